@@ -45,15 +45,16 @@ let package = Package(
         // Pure: bytes or events in, values or actions out.
         library("Time"),
         library("Signals"),
-        library("JSON"),
-        library("YAML"),
+        library("PlainText"),
+        library("JSON", ["PlainText"]),
+        library("YAML", ["PlainText"]),
         .target(name: "CHashing"),
         library("Hashing", ["CHashing"]),
         library("HTTP1"),
         library("WebSocket", ["HTTP1", "Hashing", "Time"]),
         library("Gossip", ["Hashing", "JSON", "Time", "WebSocket"]),
         library("Supervision", ["Signals", "Time"]),
-        library("ClusterConfig", ["JSON", "Signals", "Supervision", "YAML"]),
+        library("ClusterConfig", ["JSON", "PlainText", "Signals", "Supervision", "YAML"]),
         library("ControlAPI", ["JSON", "Supervision"]),
         library("Wire", ["ControlAPI", "HTTP1", "Hashing", "JSON", "Time", "WebSocket"]),
         library("Simulation", ["Gossip", "Hashing", "Time", "WebSocket"]),
@@ -69,7 +70,7 @@ let package = Package(
         // of its nodes.
         library(
             "ClusterFiles",
-            ["ClusterConfig", "ControlAPI", "Hashing", "JSON", "Posix", "Signals", "Supervision", "Time"]
+            ["ClusterConfig", "ControlAPI", "Hashing", "JSON", "PlainText", "Posix", "Signals", "Supervision", "Time"]
         ),
         library("Relay", ["ControlAPI", "EventLoop", "Posix", "Time", "Wire"]),
         library(
@@ -85,16 +86,18 @@ let package = Package(
         ),
         library(
             "Checking",
-            ["ClusterConfig", "EventLoop", "HTTP1", "JSON", "Measuring", "Posix", "Time", "Transport", "WebSocket"]
+            [
+                "ClusterConfig", "EventLoop", "HTTP1", "JSON", "Measuring", "PlainText", "Posix", "Time", "Transport",
+                "WebSocket",
+            ]
         ),
 
         // The executables. `supervisor` depends on `node-worker`, so that running one builds both.
         .executableTarget(
             name: "NodeWorker",
             dependencies: [
-                "ClusterConfig", "ControlAPI", "EventLoop", "Gossip", "HTTP1", "Hashing", "JSON", "Posix", "Time",
-                "Transport",
-                "WebSocket", "Wire",
+                "ClusterConfig", "ControlAPI", "EventLoop", "Gossip", "HTTP1", "Hashing", "JSON", "PlainText", "Posix",
+                "Time", "Transport", "WebSocket", "Wire",
             ],
             swiftSettings: strict,
             linkerSettings: standalone
@@ -103,8 +106,8 @@ let package = Package(
             name: "Supervisor",
             dependencies: [
                 "CExamples", "Checking", "ClusterConfig", "ClusterFiles", "ControlAPI", "Daemon", "Gossip", "HTTP1",
-                "Hashing", "JSON", "Measuring", "NodeWorker", "Page", "Posix", "Relay", "Signals", "Simulation",
-                "Supervision", "Time", "WebSocket", "YAML",
+                "Hashing", "JSON", "Measuring", "NodeWorker", "Page", "PlainText", "Posix", "Relay", "Signals",
+                "Simulation", "Supervision", "Time", "WebSocket", "YAML",
             ],
             swiftSettings: strict,
             linkerSettings: standalone
@@ -124,6 +127,7 @@ let package = Package(
 
         tests("PosixTests", ["Posix", "Signals", "Time"]),
         tests("EventLoopTests", ["EventLoop", "Posix", "Signals", "Time"]),
+        tests("PlainTextTests", ["PlainText"]),
         tests("JSONTests", ["JSON"]),
         tests("YAMLTests", ["YAML"]),
         tests("HashingTests", ["Hashing"]),

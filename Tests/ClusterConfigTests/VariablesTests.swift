@@ -59,6 +59,40 @@ import Testing
         #expect(try errors(text, variables: Self.variables) == [error])
     }
 
+    private func command(_ list: String) throws -> (words: [String], warnings: [String]) {
+        let plan = try plan("worker: {ports: [admin], command: \(list)}", variables: ["NAME": "lab", "PORT": "3000"])
+        return (try plan.filled(plan.node(2), among: [plan.node(2)]).program.command, plan.warnings)
+    }
+
+    @Test(arguments: [
+        (
+            #"[sh, -c, "x=1; echo ${PORT} ${x%b} ${#x} ${A:-d} ${NAME}"]"#,
+            "x=1; echo ${PORT} ${x%b} ${#x} ${A:-d} ${NAME}"
+        ),
+        (#"[env, /bin/bash, -eo, pipefail, -lc, "echo ${PORT} $${PORT}"]"#, "echo ${PORT} ${PORT}"),
+        (#"[sh, -c, "echo '${NAME}' \"'${NAME}'\" # it's\n${x}"]"#, "echo 'lab' \"'${NAME}'\" # it's\n${x}"),
+        (#"[sh, -c, "echo $1", sh, "${NAME}"]"#, "lab"),
+        (#"[sh, start.sh, -c, "${NAME}"]"#, "lab"),
+        (#"[serve, "${PORT:-80} ${PORT_ADMIN} ${NODE_ID}"]"#, "4002 5002 node-2"),
+        (#"[docker, "{{.Names}} {{range .X}}{{end}} {{port}} {{"]"#, "{{.Names}} {{range .X}}{{end}} 4002 {{"),
+    ])
+    func aProgramKeepsItsOwnVariablesAndBraces(list: String, last: String) throws {
+        let (words, warnings) = try command(list)
+        #expect(words.last == last)
+        #expect(warnings == [])
+    }
+
+    @Test(arguments: ["`${port}`", "pa${ss", "${sys:user}", "{{hostname}}"])
+    func whatMayBeAMistakeIsPassedOnWithAWarning(text: String) throws {
+        let (words, warnings) = try command("[x, '\(text)']")
+        #expect(words == ["x", text])
+        #expect(warnings.map { $0.hasPrefix("cluster.yaml:1:39: passed on as written") } == [true])
+    }
+
+    @Test func aProgramsVariableCanBeDemanded() throws {
+        #expect(try errors("worker: {env: {A: '${B:?ask}'}}") == ["cluster.yaml:1:19: the variable B is not set: ask"])
+    }
+
     @Test func nestingIsLimited() throws {
         let text = String(repeating: "${A:-", count: 20) + String(repeating: "}", count: 20)
         #expect(try errors("name: \(text)").first?.contains("nested too deeply") == true)

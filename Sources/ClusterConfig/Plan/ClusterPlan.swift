@@ -25,6 +25,8 @@ package struct ClusterPlan: Equatable, Sendable {
     package var mesh = MeshPolicy()
     /// Settings of single nodes, by node number.
     package var overrides: [Int: NodeOverride] = [:]
+    /// What is valid in the file, but may be a mistake; each with line and column.
+    package var warnings: [String] = []
 
     package init() {}
 

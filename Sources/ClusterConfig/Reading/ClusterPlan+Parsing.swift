@@ -24,7 +24,7 @@ extension ClusterPlan {
             throw ConfigErrors(list: [error])
         }
         let problems = ConfigProblems(file: file)
-        let filled = Variables(values: variables, problems: problems).replaced(in: root)
+        let filled = Variables.replace(in: root, by: variables, problems)
         // A value that could not be filled in would be reported a second time.
         try problems.check()
         let plan = ClusterPlan(filled, defaults: defaults, problems)
@@ -68,6 +68,7 @@ extension ClusterPlan {
         checkKnownPeers(file)
         var placeholders = PlaceholderCheck(self, file.problems)
         placeholders.check(file)
+        warnings = problems.warnings
     }
 
     private func checkPorts(_ file: ConfigSection) {
@@ -119,8 +120,8 @@ private struct PlaceholderCheck {
         for list in file.node("lists")?.entries ?? [] { check(list.value["each"], in: .list) }
         check(file.node("worker")?["env"], in: .variable)
         check(file.node("worker")?["command"])
-        check(file.node("health")?["ready"])
-        check(file.node("hooks"))
+        check(file.node("health")?["ready"], isStrict: true)
+        check(file.node("hooks"), isStrict: true)
         for entry in file.node("overrides")?.entries ?? [] {
             guard let number = NodeName.number(ofName: entry.key) else { continue }
             check(entry.value["env"], in: .variable, of: number)
@@ -129,14 +130,26 @@ private struct PlaceholderCheck {
     }
 
     /// Checks the placeholders in a text, or in every text of a list or mapping, with the values of one node.
-    private mutating func check(_ yaml: YAMLNode?, in place: TemplateValues.Place = .anywhere, of number: Int = 1) {
+    ///
+    /// - Parameter isStrict: whether an unknown word in braces is an error. It cannot be one in the keys that are older
+    ///   than placeholders.
+    private mutating func check(
+        _ yaml: YAMLNode?,
+        in place: TemplateValues.Place = .anywhere,
+        of number: Int = 1,
+        isStrict: Bool = false
+    ) {
         guard let yaml else { return }
         switch yaml.content {
-        case .sequence(let items): for item in items { check(item, in: place, of: number) }
-        case .mapping(let entries): for entry in entries { check(entry.value, in: place, of: number) }
+        case .sequence(let items): for item in items { check(item, in: place, of: number, isStrict: isStrict) }
+        case .mapping(let entries):
+            for entry in entries { check(entry.value, in: place, of: number, isStrict: isStrict) }
         case .scalar(let scalar) where scalar.text.contains("{{"):
-            do {
-                _ = try plan.values(of: plan.node(number), among: nodes).fill(scalar.text, in: place)
+            do throws(TemplateError) {
+                let values = plan.values(of: plan.node(number), among: nodes)
+                guard let doubt = try values.check(scalar.text, in: place) else { return }
+                if isStrict { throw doubt }
+                problems.warn("passed on as written: \(doubt.message)", at: yaml.position)
             } catch {
                 problems.report(error.message, at: yaml.position)
             }
@@ -147,7 +160,7 @@ private struct PlaceholderCheck {
 
 extension YAMLNode {
     /// Returns the value under a key of a mapping.
-    fileprivate subscript(key: String) -> YAMLNode? { entries?.first { $0.key == key }?.value }
+    subscript(key: String) -> YAMLNode? { entries?.first { $0.key == key }?.value }
 }
 
 extension ConfigSection {

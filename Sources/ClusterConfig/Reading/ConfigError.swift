@@ -30,6 +30,8 @@ final class ConfigProblems {
 
     private let file: String
     private var found: [(position: YAMLPosition, message: String)] = []
+    /// What is valid, but may be a mistake.
+    private(set) var warnings: [String] = []
 
     init(file: String) {
         self.file = file
@@ -37,6 +39,11 @@ final class ConfigProblems {
 
     func report(_ message: String, at position: YAMLPosition) {
         found.append((position, message))
+    }
+
+    func warn(_ message: String, at position: YAMLPosition) {
+        let warning = "\(ConfigError(file: file, line: position.line, column: position.column, message: message))"
+        if warnings.count < Self.limit, !warnings.contains(warning) { warnings.append(warning) }
     }
 
     /// Throws the reported errors, if there are any.

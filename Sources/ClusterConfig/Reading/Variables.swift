@@ -13,22 +13,52 @@ import YAML
 /// Texts may contain variables themselves. This is the syntax of Docker Compose, except that `$NAME` and `$$` stay as
 /// they are: they belong to the shell commands that cluster.yaml may contain. Variables are replaced after the file was
 /// parsed, so that no value can add keys or change the structure.
+///
+/// Commands and `env` are texts for the nodes' programs, which have their own use for `${…}`; see ``Reader``.
 struct Variables {
     private static let deepestNesting = 8
+    private static let programKeys = ["command", "env", "ready"] + HookPlan.Name.allCases.map(\.rawValue)
 
-    let values: [String: String]
-    let problems: ConfigProblems
+    /// Who reads a value in the end.
+    private enum Reader {
+        case supervisor
+        /// A node's program. It gets its own `${PORT}`, and whatever cannot be replaced as it is written.
+        case program
+        /// A node's shell. It replaces variables itself, and knows more of them: the node's, and those of its script.
+        case shell
+    }
 
-    /// Returns a value with its variables replaced. Keys stay as they are.
-    func replaced(in node: YAMLNode) -> YAMLNode {
+    private let values: [String: String]
+    /// The placeholders for the variables that differ from node to node.
+    private let ofNode: [String: String]
+    private let problems: ConfigProblems
+    private let reader: Reader
+
+    /// Returns the contents of the file with their variables replaced. Keys stay as they are.
+    static func replace(in root: YAMLNode, by values: [String: String], _ problems: ConfigProblems) -> YAMLNode {
+        var ofNode = ["PORT": "{{port}}", "NODE_ID": "{{name}}"]
+        for name in root["worker"]?["ports"]?.items?.compactMap(\.text) ?? [] {
+            ofNode[NamedPort(name: name, port: 0).variable] = "{{port.\(name)}}"
+        }
+        return Variables(values: values, ofNode: ofNode, problems: problems, reader: .supervisor).replaced(in: root)
+    }
+
+    private func read(by reader: Reader) -> Variables {
+        Variables(values: values, ofNode: ofNode, problems: problems, reader: reader)
+    }
+
+    private func replaced(in node: YAMLNode) -> YAMLNode {
         switch node.content {
         case .scalar(let scalar):
             return YAMLNode(.scalar(replaced(in: scalar, at: node.position)), at: node.position)
         case .sequence(let items):
-            return YAMLNode(.sequence(items.map { replaced(in: $0) }), at: node.position)
+            let script = reader == .program ? ShellScript.index(in: items.map { $0.text ?? "" }) : nil
+            let filled = items.enumerated().map { read(by: $0 == script ? .shell : reader).replaced(in: $1) }
+            return YAMLNode(.sequence(filled), at: node.position)
         case .mapping(let entries):
-            let filled = entries.map {
-                YAMLEntry(key: $0.key, keyPosition: $0.keyPosition, value: replaced(in: $0.value))
+            let filled = entries.map { entry in
+                let value = read(by: Self.programKeys.contains(entry.key) ? .program : reader).replaced(in: entry.value)
+                return YAMLEntry(key: entry.key, keyPosition: entry.keyPosition, value: value)
             }
             return YAMLNode(.mapping(filled), at: node.position)
         }
@@ -39,7 +69,11 @@ struct Variables {
     private func replaced(in scalar: YAMLScalar, at position: YAMLPosition) -> YAMLScalar {
         guard scalar.text.contains("${") else { return scalar }
         do throws(Problem) {
-            let text = try replaced(in: scalar.text[...], depth: 0)
+            let text = try replaced(in: scalar.text[...], depth: 0) { problem in
+                guard reader != .supervisor, !problem.isDemanded else { return false }
+                problems.warn("passed on as written: \(problem.message)", at: position)
+                return true
+            }
             let plain = YAMLScalar(text, style: .plain)
             switch plain.resolved {
             case .boolean, .integer, .float, .outOfRange: return plain
@@ -53,27 +87,37 @@ struct Variables {
 
     private struct Problem: Error {
         let message: String
+        /// Whether the user has asked for this error, with `${NAME:?reason}`.
+        var isDemanded = false
     }
 
-    private func replaced(in text: Substring, depth: Int) throws(Problem) -> String {
+    /// - Parameter forgives: whether a variable with this problem stays as it is written.
+    private func replaced(
+        in text: Substring,
+        depth: Int,
+        forgives: (Problem) -> Bool = { _ in false }
+    ) throws(Problem) -> String {
         if depth > Self.deepestNesting { throw Problem(message: "variables are nested too deeply") }
+        var script = reader == .shell && depth == 0 ? ShellScript() : nil
         var result = ""
         var rest = text
-        while let dollar = rest.firstIndex(of: "$") {
-            result += rest[..<dollar]
-            rest = rest[dollar...]
+        while let character = rest.first {
             if rest.hasPrefix("$${") {
-                result += "${"
-                rest = rest.dropFirst(3)
-            } else if rest.hasPrefix("${") {
-                let inside = try upToBrace(rest.dropFirst(2))
-                result += try value(of: inside, depth: depth)
-                rest = rest[inside.endIndex...].dropFirst()
-            } else {
-                result.append(rest.removeFirst())
+                rest.removeFirst()
+            } else if rest.hasPrefix("${"), script?.isInSingleQuotes != false {
+                do {
+                    let inside = try upToBrace(rest.dropFirst(2))
+                    result += try value(of: inside, depth: depth)
+                    rest = rest[inside.endIndex...].dropFirst()
+                    continue
+                } catch {
+                    if !forgives(error) { throw error }
+                }
             }
+            script?.read(character)
+            result.append(rest.removeFirst())
         }
-        return result + rest
+        return result
     }
 
     /// Returns the text before the brace that closes a variable.
@@ -100,7 +144,7 @@ struct Variables {
             let expected = "expected a name such as ${HOME}, or $${ for a literal ${"
             throw Problem(message: "'${\(String(inside).abridged)}' is not a variable; \(expected)")
         }
-        let found = values[name]
+        let found = (reader == .supervisor ? nil : ofNode[name]) ?? values[name]
         guard !rest.isEmpty else {
             if let found { return found }
             let advice = "set it, write ${\(name):-default}, or $${\(name)} to leave it to the program"
@@ -117,10 +161,17 @@ struct Variables {
         case "?":
             if let present { return present }
             let reason = try replaced(in: text, depth: depth + 1)
-            throw Problem(message: "the variable \(name) is not set" + (reason.isEmpty ? "" : ": \(reason)"))
+            let message = "the variable \(name) is not set" + (reason.isEmpty ? "" : ": \(reason)")
+            throw Problem(message: message, isDemanded: true)
         default:
             let expected = "expected ${\(name)}, ${\(name):-default} or ${\(name):?reason}"
             throw Problem(message: "'${\(String(inside).abridged)}' is not supported; \(expected)")
         }
+    }
+}
+
+extension YAMLNode {
+    fileprivate var text: String? {
+        if case .scalar(let scalar) = content { scalar.text } else { nil }
     }
 }

@@ -5,9 +5,16 @@ import YAML
 /// Spaces inside the braces are ignored. `{{{{` stands for a literal `{{`; single braces, and `}}` outside a placeholder,
 /// are copied. Any other text between double braces is an error, so that a typo never reaches a node.
 package enum TemplateRenderer {
-    /// - Parameter file: the name of the file in error messages.
+    /// - Parameters:
+    ///   - file: the name of the file in error messages.
+    ///   - isForeign: whether braces belong to another program and are copied; gets nil if they are not closed.
     /// - Throws: if a placeholder is unknown or not closed on its line, or if its variable is not set.
-    package static func render(_ text: String, values: TemplateValues, file: String) throws(TemplateError) -> String {
+    package static func render(
+        _ text: String,
+        values: TemplateValues,
+        file: String,
+        isForeign: (String?) -> Bool = { _ in false }
+    ) throws(TemplateError) -> String {
         let source = Array(text.utf8)
         var output: [UInt8] = []
         var index = 0
@@ -20,6 +27,11 @@ package enum TemplateRenderer {
                 index += 4
             } else {
                 let end = closingBraces(in: source, from: index + 2)
+                if isForeign(end.map { trimmed(source[index + 2..<$0]) }) {
+                    output.append(source[index])
+                    index += 1
+                    continue
+                }
                 do throws(TemplateError) {
                     guard let end else {
                         throw TemplateError(

@@ -30,12 +30,40 @@ package struct TemplateValues: Equatable, Sendable {
     fileprivate let lists: [String: NodeList]
     fileprivate var place = Place.anywhere
 
-    /// Returns the text with its placeholders replaced.
+    /// Returns a text of cluster.yaml with its placeholders replaced. Other programs use braces, too, as in
+    /// `docker ps --format {{.Names}}`; these stay in commands and variables.
     package func fill(_ text: String, in place: Place) throws(TemplateError) -> String {
         if !text.contains("{{") { return text }
+        let values = at(place)
+        return try TemplateRenderer.render(text, values: values, file: "", isForeign: values.isForeign)
+    }
+
+    /// Throws what ``fill(_:in:)`` would. Returns a complaint if all braces that stay hold plain words, such as
+    /// `{{host}}`, which were probably meant as placeholders.
+    func check(_ text: String, in place: Place) throws(TemplateError) -> TemplateError? {
+        let values = at(place)
+        var foreign: [String] = []
+        _ = try TemplateRenderer.render(text, values: values, file: "") { inside in
+            guard values.isForeign(inside) else { return false }
+            foreign.append(inside ?? "")
+            return true
+        }
+        return foreign.allSatisfy { EnvironmentName.isValid($0) } ? foreign.first.map(values.unknown) : nil
+    }
+
+    private func at(_ place: Place) -> TemplateValues {
         var values = self
         values.place = place
-        return try TemplateRenderer.render(text, values: values, file: "")
+        return values
+    }
+
+    /// Whether the text between braces is neither a placeholder nor a mistyped one.
+    private func isForeign(_ inside: String?) -> Bool {
+        if place == .list { return false }
+        guard let inside else { return true }
+        if ["port.", "list.", "env."].contains(where: inside.hasPrefix) { return false }
+        let word = Self.trimmed(inside.prefix { $0 != "+" && $0 != "-" })
+        return !EnvironmentName.isValid(word) || NearestName.find(word, in: names) == nil
     }
 
     /// Returns the node's settings with the placeholders of its command and its environment replaced.

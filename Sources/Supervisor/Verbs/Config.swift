@@ -20,6 +20,7 @@ extension Verb {
 enum Config {
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let plan = try load(try invocation.layout())
+        for warning in plan.warnings { invocation.console.note(warning) }
         if invocation.wantsJSON { return try invocation.console.print(plan.json) }
         try invocation.console.write(plan.yaml.utf8)
     }

@@ -102,7 +102,7 @@ package enum MessageError: Error, Equatable, Sendable, CustomStringConvertible {
 }
 
 /// The names of message types on the wire.
-package enum MessageType: String, Sendable {
+package enum MessageType: String, CaseIterable, Sendable {
     case transaction = "TRANSACTION"
     /// The answers to a client's transaction.
     case success = "SUCCESS"

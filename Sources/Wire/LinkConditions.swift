@@ -40,7 +40,7 @@ package struct LinkConditions {
     ///
     /// - Parameter type: the member `type` of the message in UTF-8; empty if it has none.
     package mutating func loses(type: UnsafeRawBufferPointer) -> Bool {
-        for (index, drop) in impairment.drops.enumerated() where drop.type.utf8.elementsEqual(type) {
+        for (index, drop) in impairment.drops.enumerated() where drop.matches(type) {
             guard dropped[index] < drop.first ?? .max else { break }
             dropped[index] += 1
             return true
@@ -64,5 +64,15 @@ package struct LinkConditions {
             freeAt = sent
         }
         return sent + .milliseconds(impairment.delayMilliseconds)
+    }
+}
+
+extension MessageDrop {
+    /// Whether a message has this type, in capital or small letters, as for `messages --type`.
+    fileprivate func matches(_ other: UnsafeRawBufferPointer) -> Bool {
+        func small(_ byte: UInt8) -> UInt8 {
+            (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte) ? byte | 0x20 : byte
+        }
+        return type.utf8.elementsEqual(other) { small($0) == small($1) }
     }
 }

@@ -125,6 +125,16 @@ import Testing
         #expect(try impairment("--like satellite --loss 1% --delay 0s") == other)
     }
 
+    @Test(arguments: [["1,", "2", "3"], ["1", ",2", "3"], ["1", ",", "2", "3"], ["1, 2", "3"]])
+    func aSpaceAtACommaBeginsNoGroup(words: [String]) throws {
+        #expect(try Partition.groups(words, of: .partition) == [["node-1", "node-2"], ["node-3"]])
+    }
+
+    @Test func aMistypedTypeIsQuestioned() {
+        #expect(Link.doubt(about: "transactions")?.hasSuffix("did you mean TRANSACTION?") == true)
+        #expect(["transaction", "VOTE", "PING"].compactMap(Link.doubt) == [])
+    }
+
     @Test func theFirstOnesOfATypeAreCountedAnewByEachCommand() throws {
         let some = try order("--drop TRANSACTION --first 2 --one-way")
         let drop = MessageDrop(type: "TRANSACTION", first: 2)
@@ -155,7 +165,7 @@ import Testing
         ["link", "1", "2", "--loss", "101%"],
         ["link", "1", "2", "--down", "--loss", "1%"], ["link", "1", "2", "--down", "--one-way"],
         ["link", "1", "2", "--one-way"], ["heal", "1"], ["partition"],
-        ["link", "1", "2", "--loss", "1%", "--seed", "-1"], ["link", "1", "2", "--seed", "1"],
+        ["link", "1", "2", "--loss", "1%", "--seed", "-1"],
         ["link", "1", "2", "--rate", "0"], ["link", "1", "2", "--rate", "99B/s"], ["link", "1", "2", "--rate", "fast"],
         ["link", "1", "2", "--like", "5g"], ["link", "1", "2", "--drop", ""], ["link", "1", "2", "--first", "2"],
         ["link", "1", "2", "--drop", "A", "--first", "0"], ["link", "1", "2", "--silent"],

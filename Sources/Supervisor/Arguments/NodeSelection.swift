@@ -13,8 +13,8 @@ enum NodeSelection: Equatable, Sendable {
     /// Reads operands such as `node-3`, `3`, `2-4`, `1,3` or `all`.
     init(_ operands: [String], of verb: Verb) throws(Failure) {
         var names: [String] = []
-        for operand in operands {
-            let words = operand.split(separator: ",").map(String.init)
+        for operand in Self.lists(in: operands) {
+            let words = operand.split { $0 == "," || $0 == " " }.map(String.init)
             for word in words.isEmpty ? [operand] : words {
                 if word == "all" {
                     self = .all
@@ -26,6 +26,17 @@ enum NodeSelection: Equatable, Sendable {
             }
         }
         self = .names(names)
+    }
+
+    /// Joins the words that the shell has made of a list with spaces at its commas, such as `1, 2`.
+    static func lists(in operands: [String]) -> [String] {
+        operands.reduce(into: []) { lists, word in
+            if let last = lists.last, last.hasSuffix(",") || word.hasPrefix(",") {
+                lists[lists.count - 1] += word
+            } else {
+                lists.append(word)
+            }
+        }
     }
 
     /// Returns the full name of a node typed as `node-3` or `3`.

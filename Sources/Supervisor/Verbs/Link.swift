@@ -1,5 +1,6 @@
 import ClusterConfig
 import ControlAPI
+import Gossip
 
 extension Verb {
     static let link = Verb(
@@ -65,6 +66,14 @@ enum Link {
         if let preparation = order.preparation { _ = try carryOut(preparation) }
         let (before, faults) = try carryOut(order)
         try change.show(faults, LinkReport(faults, ends.pairs(in: before), among: before.nodes.count).lines)
+        if let doubt = invocation.arguments[drop].flatMap(doubt) { invocation.console.note(doubt) }
+    }
+
+    /// Returns a question if a type looks mistyped. It is no error, because a program may have types of its own.
+    static func doubt(about type: String) -> String? {
+        let nearest = NearestName.find(type, in: MessageType.allCases.map(\.rawValue))
+        guard let nearest, nearest != type.uppercased() else { return nil }
+        return "this drops only messages whose type is \(type); did you mean \(nearest)?"
     }
 
     private static func show(_ ends: LinkEnds, _ invocation: Invocation) throws(Failure) {
@@ -86,7 +95,6 @@ enum LinkOrder: Equatable {
         let impairing = [Link.like, Link.delay, Link.rate, Link.loss, Link.drop].filter(arguments.has)
         for (option, needed, example) in [
             (Link.silent, Link.down, "--down --silent"), (Link.first, Link.drop, "--drop TRANSACTION --first 2"),
-            (Link.seed, Link.loss, "--loss 10% --seed 7"),
         ] where arguments.has(option) && !arguments.has(needed) {
             throw .usage("--\(option.name) needs --\(needed.name), as in \(example)", of: verb)
         }

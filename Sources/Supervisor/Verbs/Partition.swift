@@ -50,14 +50,14 @@ enum Partition {
     /// Returns the full names of the nodes of each group.
     ///
     /// If there is a `|` or a `/` anywhere, these separate the groups, and words between them belong together: `1,2 / 3`,
-    /// `'1,2|3'`, `1 2 / 3`. Otherwise each word is a group: `1,2 3`.
+    /// `'1,2|3'`, `1 2 / 3`. Otherwise each word is a group: `1,2 3`, also typed as `1, 2 3`.
     static func groups(_ operands: [String], of verb: Verb) throws(Failure) -> [[String]] {
         let bars: Set<Character> = ["|", "/"]
         let hasBars = operands.contains { $0.contains(where: bars.contains) }
         let texts =
             hasBars
             ? operands.joined(separator: " ").split(omittingEmptySubsequences: false, whereSeparator: bars.contains)
-            : operands.map { $0[...] }
+            : NodeSelection.lists(in: operands).map { $0[...] }
         return try texts.map { text throws(Failure) in
             let nodes = text.split { $0 == "," || $0 == " " }
             if nodes.isEmpty { throw Failure.usage("a group has no nodes", of: verb) }

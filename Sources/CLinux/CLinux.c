@@ -7,6 +7,7 @@
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 int linux_accept_nonblocking(int listener) {
@@ -57,4 +58,11 @@ off_t linux_next_data(int file, off_t offset) {
 
 ssize_t linux_copy_range(int source, off_t offset, int target, size_t bytes) {
     return copy_file_range(source, &offset, target, NULL, bytes, 0);
+}
+
+int64_t linux_birth_milliseconds(const char *path) {
+    struct statx status;
+    if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &status) != 0) return -1;
+    if (!(status.stx_mask & STATX_BTIME)) return -1;
+    return status.stx_btime.tv_sec * 1000 + status.stx_btime.tv_nsec / 1000000;
 }

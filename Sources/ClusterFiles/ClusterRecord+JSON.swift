@@ -8,7 +8,7 @@ import Supervision
 extension ClusterRecord {
     package var json: JSONValue {
         [
-            "schema": .integer(Self.schema), "directory": .string(directory),
+            "schema": .integer(Self.schema), "version": .string(version), "directory": .string(directory),
             "boot_id": .string(bootID), "name": .string(name),
             "nodes": .array(nodes.map(\.json)), "faults": faults.json, "page": page?.json ?? .null,
         ]
@@ -37,6 +37,7 @@ extension FolderIdentity {
         switch self {
         case .id(let id): .string(id)
         case .original: ["original": true]
+        case .inode(let place): ["device": .integer(place.device), "inode": .integer(place.inode)]
         }
     }
 }
@@ -97,11 +98,9 @@ extension FailureReason {
 extension ClusterRecord {
     package init(parsing bytes: [UInt8]) throws(DocumentError) {
         let reader = try FieldReader(parsing: bytes)
-        let schema = try reader.integer("schema", in: 1...Int.max)
-        guard schema == Self.schema else {
-            throw .senseless(path: "schema", problem: "\(schema) was written by another version of the supervisor")
-        }
-        directory = try reader.string("directory")
+        let schema = try reader.integer("schema", in: 1...Self.schema)
+        version = try reader.optional("version", reader.string) ?? Version.first
+        directory = schema == 1 ? "" : try reader.string("directory")
         bootID = try reader.string("boot_id")
         name = try reader.string("name")
         nodes = []
@@ -127,12 +126,7 @@ extension NodeRecord {
         guard name == "node-\(number)" else { throw reader.bad("name", "node-\(number)") }
         port = try reader.integer("port", in: 1...65_535)
         isPrivateByRequest = try reader.bool("private")
-        folder =
-            if let object = try? reader.object("folder"), object.has("original") {
-                .original
-            } else {
-                .id(try reader.string("folder"))
-            }
+        folder = try FolderIdentity(ofNode: reader)
         process = reader.has("process") ? try Process(try reader.object("process")) : nil
         intent = try LifecycleRecord.Intent(reader)
         lastSpawn = SpawnID(try reader.unsigned("last_spawn"))
@@ -140,6 +134,19 @@ extension NodeRecord {
         lastExit = reader.has("last_exit") ? try RecordedExit(try reader.object("last_exit")) : nil
         keepsFolder = reader.has("keeps_folder") ? try reader.bool("keeps_folder") : false
         membership = try reader.optional("membership", reader.string).flatMap(Membership.init) ?? .member
+    }
+}
+
+extension FolderIdentity {
+    fileprivate init(ofNode reader: FieldReader) throws(DocumentError) {
+        guard let folder = try? reader.object("folder") else {
+            self = .id(try reader.string("folder"))
+            return
+        }
+        self =
+            folder.has("original")
+            ? .original
+            : .inode(FileInfo.Identity(device: try folder.unsigned("device"), inode: try folder.unsigned("inode")))
     }
 }
 

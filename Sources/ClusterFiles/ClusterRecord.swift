@@ -5,10 +5,12 @@ import Supervision
 
 /// The contents of `state.json`: the nodes with their processes and folders, for the next daemon.
 package struct ClusterRecord: Equatable, Sendable {
-    /// Raised when a field changes its meaning.
+    /// Raised when a field changes its meaning. Every earlier schema stays readable; see `StateMigration`.
     package static let schema = 2
 
-    /// The cluster's directory when the record was written.
+    /// The version that has written the record.
+    package var version = Version.current
+    /// The cluster's directory when the record was written; empty if that is unknown.
     package var directory: String
     /// Identifies the boot in which the processes were started.
     package var bootID: String
@@ -54,7 +56,11 @@ package struct ClusterRecord: Equatable, Sendable {
 
     /// Whether the cluster is still in the recorded directory.
     package func isFrom(_ layout: Layout) -> Bool {
-        directory == layout.directory
+        guard directory.isEmpty else { return directory == layout.directory }
+        // Schema 1 names no directory, but the folders of a copy have other inodes.
+        return nodes.contains { node in
+            node.folder == (try? FolderIdentity.inode(FileInfo(at: layout.nodePath(node.name)).identity))
+        }
     }
 }
 

@@ -8,15 +8,21 @@ package enum FolderIdentity: Equatable, Sendable {
     case id(String)
     /// A folder of the user's own that runs in its place, and is never deleted; see ``OriginalNode``.
     case original
+    /// The folder's place on its disk, as state schema 1 has it. A daemon replaces it before it uses the record.
+    case inode(FileInfo.Identity)
 
     /// The file in a node's folder with the id in its first line.
     package static let fileName = NodeTemplate.idFile
     private static let limitInBytes = 1_024
     private static let explanation = "`supervisor down` deletes this folder, which it knows by the line above.\n"
 
-    package static func mark(_ folder: String) throws(SystemCallError) -> FolderIdentity {
+    /// Gives a folder a new id.
+    ///
+    /// - Parameter isInUse: whether the folder holds a node's data. Then the id is on the disk when this returns.
+    package static func mark(_ folder: String, isInUse: Bool = false) throws(SystemCallError) -> FolderIdentity {
         let id = String(UInt128.random(in: .min ... .max), radix: 36)
-        try File.create("\(folder)/\(fileName)", with: Array("\(id)\n\(explanation)".utf8))
+        let (path, contents) = ("\(folder)/\(fileName)", Array("\(id)\n\(explanation)".utf8))
+        if isInUse { try File.replace(path, with: contents) } else { try File.create(path, with: contents) }
         return .id(id)
     }
 

@@ -39,6 +39,11 @@ package struct InstalledFiles: Equatable, Sendable {
         }
     }
 
+    /// Whether a node's folder has a record.
+    package static func exist(in folder: String) -> Bool {
+        (try? FileInfo(at: "\(folder)/\(fileName)")) != nil
+    }
+
     /// Writes the record into a node's folder. It may be lost in a power cut; then the files stay as they are.
     package func write(in folder: String) throws(SystemCallError) {
         var text = ""

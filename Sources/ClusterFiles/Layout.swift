@@ -45,7 +45,7 @@ package struct Layout: Equatable, Sendable {
     package var pageLinkPath: String { "\(stateFolder)/ui.html" }
     package var daemonLogPath: String { "\(stateFolder)/daemon.log" }
 
-    /// The control socket. To connect or listen, use a shorter path: the system refuses more than 107 bytes.
+    /// The control socket, or a link to it. ``SocketPlace`` knows where to connect and to listen.
     package var socketPath: String { "\(stateFolder)/\(Self.socketName)" }
 
     package static let socketName = "control.sock"

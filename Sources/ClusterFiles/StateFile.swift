@@ -22,11 +22,26 @@ package enum StateFile {
         do {
             return try ClusterRecord(parsing: bytes)
         } catch {
+            if let refusal = refusal(ofNewer: bytes, at: path) { throw refusal }
             throw APIError(
                 .internalError,
                 "invalid state file \(path): \(error). To start over, move it away and kill the nodes that still run"
             )
         }
+    }
+
+    /// Returns the error for a file with a later schema than ours. Every schema keeps the two members that this reads.
+    private static func refusal(ofNewer bytes: [UInt8], at path: String) -> APIError? {
+        guard let reader = try? FieldReader(parsing: bytes), let schema = try? reader.integer("schema"),
+            schema > ClusterRecord.schema
+        else { return nil }
+        let writer = (try? reader.string("version")).map { "supervisor \(ReadableText.harmless($0))" }
+        return APIError(
+            .internalError,
+            "\(path) was written by \(writer ?? "a newer supervisor") (schema \(schema)), and this is "
+                + "\(Version.current). Your data is whole, and nothing was changed\n"
+                + "Open the cluster with that version or a later one"
+        )
     }
 
     /// Replaces the state file atomically and syncs it to the disk.
@@ -67,6 +82,7 @@ package enum StateFolder {
         for name in try Directory.list(layout.stateFolder) {
             let path = "\(layout.stateFolder)/\(name)"
             switch try FileInfo.ifExists(at: path)?.kind {
+            case .symbolicLink where path == layout.socketPath && SocketPlace(layout).hasLink: continue
             case .symbolicLink: return refusal(ofLink: path)
             case .folder where files.contains(path): return "\(path) is a folder, not a file; move it away"
             case .special where files.contains(path): return "\(path) is a pipe or a device, not a file; move it away"

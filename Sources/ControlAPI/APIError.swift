@@ -51,7 +51,11 @@ package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
     }
 
     package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
-        let error = try FieldReader(parsing: bytes).object("error")
+        try self.init(try FieldReader(parsing: bytes))
+    }
+
+    init(_ document: FieldReader) throws(DocumentError) {
+        let error = try document.object("error")
         code = Code(rawValue: try error.string("code")) ?? .internalError
         message = try error.string("message")
     }

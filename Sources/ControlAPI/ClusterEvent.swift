@@ -123,7 +123,8 @@ extension MeshProgress {
     /// `3 of 3 nodes ready, 3 of 3 links, formed and converged`.
     package var sentence: String {
         let formed = mesh.isSparse ? ", connected" : ", formed"
-        let state = ready < 2 || !mesh.isFormed ? "" : formed + (mesh.isConverged == true ? " and converged" : "")
+        let isMesh = ready > 1 && mesh.isFormed && !isLinkless
+        let state = !isMesh ? "" : formed + (mesh.isConverged == true ? " and converged" : "")
         return "\(ready) of \(ReadableText.count(nodes, "node")) ready, \(linksText)" + state
     }
 

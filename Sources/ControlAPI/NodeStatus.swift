@@ -25,6 +25,8 @@ package struct NodeStatus: Equatable, Sendable {
     package var reason: String?
     /// The files that the latest requested start has taken over from the template, because they had changed there.
     package var updated: [String] = []
+    /// The files that had changed in the template at that start, and that the node has kept as they were.
+    package var outdated: [String] = []
     package var nextRestartSeconds: Double?
     package var uptimeSeconds: Double?
     /// How long the process has computed, on all processors together.
@@ -66,6 +68,7 @@ package struct NodeStatus: Equatable, Sendable {
         lastExit = fields.has("last_exit") ? try LastExit(try fields.object("last_exit")) : nil
         reason = try fields.optional("reason", fields.string)
         updated = try fields.optional("updated", fields.strings) ?? []
+        outdated = try fields.optional("outdated", fields.strings) ?? []
         nextRestartSeconds = try fields.optional("next_restart_seconds", fields.double)
         uptimeSeconds = try fields.optional("uptime_seconds", fields.double)
         cpuSeconds = try fields.optional("cpu_seconds", fields.double)
@@ -86,7 +89,7 @@ package struct NodeStatus: Equatable, Sendable {
             "peers": .optional(peers) { .array($0.map(JSONValue.string)) },
             "transactions": .optional(transactions, JSONValue.integer), "restarts": .integer(restarts),
             "last_exit": .optional(lastExit, \.json), "reason": .optional(reason, JSONValue.string),
-            "updated": .array(updated.map(JSONValue.string)),
+            "updated": .array(updated.map(JSONValue.string)), "outdated": .array(outdated.map(JSONValue.string)),
             "next_restart_seconds": .optional(nextRestartSeconds, JSONValue.seconds),
             "uptime_seconds": .optional(uptimeSeconds, JSONValue.seconds),
             "cpu_seconds": .optional(cpuSeconds, JSONValue.seconds),

@@ -2,7 +2,7 @@
 package struct Route: Equatable, Sendable {
     package enum Operation: String, CaseIterable, Sendable {
         case status, node, addNodes, removeNode, start, stop, restart, kill, pause, resume, events, submit, down
-        case setFaults, heal, logs, messages, metrics, openAPI, link, page
+        case submitBatch, setFaults, heal, logs, messages, metrics, openAPI, link, page
 
         /// Whether the page in a browser may request it.
         package var isForPage: Bool {
@@ -10,7 +10,7 @@ package struct Route: Equatable, Sendable {
             case .status, .node, .addNodes, .removeNode, .start, .stop, .restart, .kill, .pause, .resume, .events,
                 .submit, .setFaults, .heal, .logs, .messages, .openAPI:
                 true
-            case .down, .metrics, .link, .page: false
+            case .submitBatch, .down, .metrics, .link, .page: false
             }
         }
     }
@@ -50,6 +50,7 @@ package struct Route: Equatable, Sendable {
         Route(.logs, "GET", "/v1/logs", "The lines of the nodes' logs, a JSON document a line."),
         Route(.messages, "GET", "/v1/messages", "The messages between nodes, as server-sent events."),
         Route(.submit, "POST", "/v1/transactions", "Submit a transaction to a node of the mesh."),
+        Route(.submitBatch, "POST", "/v1/transactions/batch", "Submit several transactions, one a line."),
         Route(.setFaults, "PUT", "/v1/faults", "Replace the faults of the mesh by these."),
         Route(.heal, "DELETE", "/v1/faults", "Take every fault away."),
         Route(.down, "POST", "/v1/down", "Stop every node, then the daemon."),
@@ -95,9 +96,4 @@ package struct Route: Equatable, Sendable {
     private static func segments(of path: String) -> [Substring] {
         path.split(separator: "/", omittingEmptySubsequences: false)
     }
-}
-
-/// The version of the executables and their protocols.
-package enum Version {
-    package static let current = "0.1.0"
 }

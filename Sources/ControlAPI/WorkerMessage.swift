@@ -12,6 +12,8 @@ package enum WorkerMessage: Equatable, Sendable {
     case heartbeat
     /// The answer to ``SupervisorMessage/sync(request:)``.
     case synced(request: Int)
+    /// The answer to faults that have a ``WorkerFaults/revision``. Release b6388ec has it in place of `synced`.
+    case faultsApplied(revision: Int)
     /// The answer to ``SupervisorMessage/submit(request:message:)``.
     case submitted(request: Int, SubmissionResult)
 
@@ -23,8 +25,9 @@ package enum WorkerMessage: Equatable, Sendable {
         case "pool": self = .pool(try PoolReport(fields))
         case "heartbeat": self = .heartbeat
         case "synced": self = .synced(request: try fields.integer("request"))
+        case "faults_applied": self = .faultsApplied(revision: try fields.integer("revision", in: 0...Int.max))
         case "submitted": self = .submitted(request: try fields.integer("request"), try SubmissionResult(fields))
-        default: throw fields.bad("type", "register, peers, pool, heartbeat, synced or submitted")
+        default: throw fields.bad("type", "register, peers, pool, heartbeat, synced, faults_applied or submitted")
         }
     }
 
@@ -43,6 +46,8 @@ package enum WorkerMessage: Equatable, Sendable {
             ["type": "heartbeat"]
         case .synced(let request):
             ["type": "synced", "request": .integer(request)]
+        case .faultsApplied(let revision):
+            ["type": "faults_applied", "revision": .integer(revision)]
         case .submitted(let request, .stored(let id)):
             ["type": "submitted", "request": .integer(request), "id": .string(id)]
         case .submitted(let request, .failed(let code, let message)):

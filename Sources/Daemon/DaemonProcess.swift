@@ -17,6 +17,7 @@ package enum DaemonProcess {
         let report = StartReport(options.readiness)
         do throws(APIError) {
             try enter(options.directory)
+            if let predecessor = options.predecessor { try Succession(layout: layout).end(predecessor) }
             let lock = try DaemonLock.acquire(layout)
             let daemon = try start(layout, isForStopping: options.isForStopping)
             report.ready()
@@ -62,7 +63,7 @@ private struct RunningDaemon {
 
     /// - Parameter isForStopping: whether the daemon only stops the nodes of an earlier one.
     init(_ layout: Layout, isForStopping: Bool) throws(APIError) {
-        var record = try StateFile.load(layout)
+        var record = try StateMigration(layout: layout).load()
         let setup = isForStopping ? try ClusterSetup.forStopping(layout) : try ClusterSetup.load(layout)
         let need = record.map { DescriptorNeed($0.nodes.count, of: setup.plan) }
         if let record, setup.canStart {
@@ -75,7 +76,7 @@ private struct RunningDaemon {
                 stopped = try FrugalStop(layout: layout, policy: setup.plan.lifecycle.stop).perform(on: &known)
                 record = known
             }
-            try DaemonFiles(layout: layout).removeOldSocket()
+            let socketPaths = try SocketPlace(layout).prepare()
             loop = try EventLoop()
             var limits = TransportLimits()
             limits.acceptedConnections = setup.plan.nodeNumbers.count + ClientConnections.most
@@ -87,11 +88,11 @@ private struct RunningDaemon {
                 DaemonLog.write("\(signal): stopping all nodes, keeping their data")
                 server.goDown(keepingData: true) { _ in }
             }
-            try transport.listen(privatelyAt: ".supervisor/\(Layout.socketName)")
+            for path in socketPaths { try transport.listen(privatelyAt: path) }
             if setup.canStart { server.page.open(setup.plan, last: record?.page, on: transport) }
             cluster.page = server.page.address ?? record?.page
             // Before any node is started or adopted: their connections may have to be intercepted.
-            cluster.wiring.begin()
+            cluster.wiring.begin(after: record)
             if let record { try Restoration(cluster, record).perform() }
             self.cluster = cluster
             self.server = server
@@ -118,13 +119,22 @@ package struct DaemonOptions: Equatable, Sendable {
     package var configFile: String?
     /// Whether the daemon only stops the nodes of an earlier one, even if the configuration is invalid.
     package var isForStopping: Bool
+    /// The running daemon that this one replaces.
+    package var predecessor: Int32?
     /// An inherited descriptor for the daemon's ``StartReport``.
     package var readiness: Int32?
 
-    package init(directory: String, configFile: String? = nil, isForStopping: Bool, readiness: Int32? = nil) {
+    package init(
+        directory: String,
+        configFile: String? = nil,
+        isForStopping: Bool,
+        predecessor: Int32? = nil,
+        readiness: Int32? = nil
+    ) {
         self.directory = directory
         self.configFile = configFile
         self.isForStopping = isForStopping
+        self.predecessor = predecessor
         self.readiness = readiness
     }
 }

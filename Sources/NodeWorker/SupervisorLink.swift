@@ -84,9 +84,9 @@ final class SupervisorLink {
             case .welcome(let seconds, let faults, let messagesPerSecond):
                 welcomed(heartbeatSeconds: seconds)
                 worker.reportMessages(perSecond: messagesPerSecond)
-                worker.apply(faults)
+                apply(faults)
                 worker.joinWithFaults()
-            case .faults(let faults): worker.apply(faults)
+            case .faults(let faults): apply(faults)
             case .reportMessages(let rate): worker.reportMessages(perSecond: rate)
             case .sync(let request):
                 reportPool()
@@ -118,6 +118,11 @@ final class SupervisorLink {
         worker.log.write(.debug, "registered with the supervisor")
         heartbeatInterval = heartbeatSeconds.map { .seconds($0) }
         scheduleHeartbeat()
+    }
+
+    private func apply(_ faults: WorkerFaults) {
+        worker.apply(faults)
+        if let revision = faults.revision { send(.faultsApplied(revision: revision)) }
     }
 
     private func submit(_ message: String, request: Int) {

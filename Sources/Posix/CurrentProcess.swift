@@ -24,7 +24,10 @@ package enum CurrentProcess {
 
     /// Returns the absolute path of the running executable.
     package static func executablePath() throws(SystemCallError) -> String {
-        try Directory.linkTarget("/proc/self/exe")
+        let path = try Directory.linkTarget("/proc/self/exe")
+        // The kernel appends this once an upgrade has put another file in the executable's place (proc(5)).
+        let mark = " (deleted)"
+        return path.hasSuffix(mark) ? String(path.dropLast(mark.count)) : path
     }
 
     /// Returns the absolute path of the working directory.

@@ -1,3 +1,4 @@
+import CLinux
 import Glibc
 
 /// Opens, reads, replaces and removes files.
@@ -222,6 +223,12 @@ package struct FileInfo: Equatable, Sendable {
         } catch let error where error.code == ENOENT || error.code == ENOTDIR {
             return nil
         }
+    }
+
+    /// Returns when a file was made, in milliseconds since 1970; nil if its file system does not tell.
+    package static func birthMilliseconds(of path: String) -> Int64? {
+        let milliseconds = linux_birth_milliseconds(path)
+        return milliseconds < 0 ? nil : milliseconds
     }
 
     /// Reads the metadata of an open file.

@@ -6,7 +6,8 @@ package enum SocketAddress: Hashable, Sendable {
     case ipv4(UInt32, port: UInt16)
     /// The address as two numbers of 64 bits: ::1 is (0, 1).
     case ipv6(high: UInt64, low: UInt64, port: UInt16)
-    /// The path, at most ``longestUnixPath`` bytes.
+    /// The path, at most ``longestUnixPath`` bytes. With a zero byte in front it is an abstract name, which has no file
+    /// and ends with its socket (unix(7)).
     case unix(path: String)
 
     /// 127.0.0.1.
@@ -93,10 +94,10 @@ extension SocketAddress {
     }
 
     /// Whether the system can represent the address; false only for a Unix path that is too long, empty or has a zero
-    /// byte.
+    /// byte inside.
     package var isRepresentable: Bool {
         guard case .unix(let path) = self else { return true }
-        return (1...Self.longestUnixPath).contains(path.utf8.count) && !path.utf8.contains(0)
+        return (1...Self.longestUnixPath).contains(path.utf8.count) && !path.utf8.dropFirst().contains(0)
     }
 
     /// Calls `body` with the address as a `sockaddr`.

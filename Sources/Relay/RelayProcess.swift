@@ -145,7 +145,7 @@ package final class RelayProcess {
     }
 
     private func handOver(to channel: PacketChannel) {
-        channel.send(WireReport.hello(version: Version.current, pid: Int(CurrentProcess.pid)).bytes)
+        channel.send(WireReport.hello(version: WireReport.version, pid: Int(CurrentProcess.pid)).bytes)
         // Before the calls: the daemon numbers the connections that it makes on account of them after these.
         for connection in connections.values {
             let link = connection.forth

@@ -140,3 +140,9 @@ package enum WireReport: Equatable, Sendable {
         return document.bytes(.compact)
     }
 }
+
+extension WireReport {
+    /// The version in `hello`: the release that has last changed these messages. A daemon replaces only a wire process
+    /// with another one, because that closes all connections, and some programs never dial again.
+    package static let version = Version.first
+}

@@ -17,7 +17,8 @@ import Testing
     }
 
     @Test(arguments: [
-        ("", []), ("a", ["a"]), ("a\n", ["a"]), ("\n", [""]), ("a\r\nb\n\nc", ["a", "b", "", "c"]),
+        ("", []), ("a", ["a"]), ("\u{FEFF}a\rb", ["a", "b"]), ("a\n", ["a"]), ("\n", [""]),
+        ("a\r\nb\n\nc", ["a", "b", "", "c"]),
     ])
     func splitsLines(text: String, expected: [String]) throws {
         #expect(try lines(of: text) == expected)
@@ -28,8 +29,10 @@ import Testing
         #expect(try lines(of: expected.joined(separator: "\n")) == expected)
     }
 
-    @Test func aLineWithoutEndIsRefused() throws {
-        #expect(throws: Failure.self) { try lines(of: String(repeating: "x", count: 2 << 20)) }
+    @Test func anOverlongLineIsCutAndTheNextOneIsWhole() throws {
+        let found = try lines(of: String(repeating: "x", count: 2 << 20) + "\nnext")
+        #expect((InputLines.longestInBytes + 1..<2 << 20).contains(found[0].utf8.count))
+        #expect(found.dropFirst() == ["next"])
     }
 
     @Test func knowsWhetherALineIsThereAlready() throws {

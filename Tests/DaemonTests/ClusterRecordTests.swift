@@ -102,8 +102,7 @@ import Testing
         let text = record.json.text()
         let cases = [
             ("\"port\":4001", "\"port\":0", "nodes[0].port: expected a whole number from 1 to 65535"),
-            ("\"schema\":2", "\"schema\":3", "schema: 3 was written by another version of the supervisor"),
-            ("\"schema\":2", "\"schema\":1", "schema: 1 was written by another version of the supervisor"),
+            ("\"schema\":2", "\"schema\":3", "schema: expected a whole number from 1 to 2"),
             ("\"pid\":42", "\"pid\":\"42\"", "nodes[0].process.pid: expected a whole number from 2 to 2147483647"),
             ("\"node-1\"", "\"node-2\"", "nodes[0].name: expected node-1"),
             ("\"intent\":\"running\"", "\"intent\":\"walking\"", "nodes[0].intent: expected created, running"),

@@ -163,3 +163,12 @@ import Testing
         }
     }
 }
+
+extension NodeFolders {
+    /// Installs what has changed, and returns the paths.
+    fileprivate func update(_ name: String, to files: [NodeFile]) throws -> [String] {
+        let changes = try changes(of: name, to: files)
+        try install(changes, in: name)
+        return changes.map(\.path)
+    }
+}

@@ -55,6 +55,9 @@ off_t linux_next_data(int file, off_t offset);
 /// copy_file_range(2) from an offset to the target's own position.
 ssize_t linux_copy_range(int source, off_t offset, int target, size_t bytes);
 
+/// statx(2) for the time when a file was made, in milliseconds since 1970; -1 if that is unknown.
+int64_t linux_birth_milliseconds(const char *path);
+
 // Starting a process.
 
 /// The process group and session of a child.

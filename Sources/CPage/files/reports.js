@@ -61,12 +61,19 @@ class Reports {
     this.#learnLinks({ mesh, nodes });
     this.#setFaults(mesh.faults, faultsSince);
     this.#showLinks(time);
-    this.tell({ event: 'verdict', time, formed: mesh.formed, converged: mesh.converged });
+    this.#tellVerdict(mesh, nodes.filter(({ state }) => state === 'ready').length, time);
+  }
+
+  // The daemon calls programs without links formed and converged, since scripts have nothing to wait for. That does not
+  // mean that a transaction has reached them all.
+  #tellVerdict({ formed, converged, links_expected: expected }, ready, time) {
+    const isLinkless = formed && expected === 0 && ready > 1;
+    this.tell({ event: 'verdict', time, formed: formed && !isLinkless, converged: isLinkless && converged ? null : converged });
   }
 
   event({ event, time: written, node, state, message, mesh, partition }, earliest = 0) {
     const time = Math.max(earliest, timeOf(written));
-    if (event === 'mesh') this.tell({ event: 'verdict', time, formed: mesh.formed, converged: mesh.converged });
+    if (event === 'mesh') this.#tellVerdict(mesh, mesh.ready, time);
     else if (event === 'node_removed') this.#setState(node, 'removed', time);
     else if (state) this.#setState(node, state, time);
     if (state || event === 'node_removed') this.changed.set(node, time);

@@ -29,6 +29,8 @@ package struct WorkerFaults: Equatable, Sendable {
     package var seed: UInt64
     /// Ordered by node; peers without faults are omitted.
     package var peers: [Peer]
+    /// Asks for ``WorkerMessage/faultsApplied(revision:)``. Daemons of b6388ec send it, and its workers require it.
+    package var revision: Int?
 
     package init(seed: UInt64 = 0, peers: [Peer] = []) {
         self.seed = seed
@@ -37,12 +39,15 @@ package struct WorkerFaults: Equatable, Sendable {
 
     init(_ fields: FieldReader) throws(DocumentError) {
         seed = UInt64(try fields.integer("seed", in: 0...Int.max))
+        revision = fields.has("revision") ? try fields.integer("revision", in: 0...Int.max) : nil
         peers = []
         for peer in try fields.objects("peers") { peers.append(try Peer(peer)) }
     }
 
     var json: JSONValue {
-        ["seed": .integer(seed), "peers": .array(peers.map(\.json))]
+        var members: JSONObject = ["seed": .integer(seed), "peers": .array(peers.map(\.json))]
+        members["revision"] = revision.map(JSONValue.integer)
+        return .object(members)
     }
 }
 
@@ -50,7 +55,8 @@ extension WorkerFaults.Peer {
     init(_ fields: FieldReader) throws(DocumentError) {
         name = try fields.string("name")
         address = try fields.optional("address", fields.string)
-        cut = try fields.bool("cut") ? try fields.bool("silent") ? .silent : .refused : nil
+        let isSilent = try fields.optional("silent", fields.bool) ?? false
+        cut = try fields.bool("cut") ? isSilent ? .silent : .refused : nil
         impairment = try LinkImpairment(fields)
     }
 

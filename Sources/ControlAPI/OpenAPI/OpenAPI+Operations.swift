@@ -43,7 +43,10 @@ extension Route.Operation {
             let seconds: JSONValue = ["type": "number", "minimum": 0, "maximum": 86_400]
             let summary = "For how many seconds the node has no process; then it is restarted."
             return [OpenAPI.parameter("for", in: "query", summary, seconds)]
-        case .submit:
+        case .start, .restart, .addNodes:
+            let summary = "Whether the nodes get the files that have changed in the template."
+            return [OpenAPI.parameter("update", in: "query", summary, flag)]
+        case .submit, .submitBatch:
             return [node]
         case .logs:
             let lines: JSONValue = ["type": ["integer", "string"], "default": 100]
@@ -59,13 +62,12 @@ extension Route.Operation {
                 OpenAPI.parameter("Last-Event-ID", in: "header", "The same, and stronger.", cursor),
                 OpenAPI.parameter("follow", in: "query", "Whether to go on with what happens.", follow),
             ]
-        case .node, .addNodes, .start, .stop, .restart, .pause, .resume, .down, .setFaults, .heal, .metrics, .openAPI,
-            .link, .page:
+        case .node, .stop, .pause, .resume, .down, .setFaults, .heal, .metrics, .openAPI, .link, .page:
             return []
         }
     }
 
-    /// The schema of the request's body.
+    /// The schema of the request's body, if that is one JSON document.
     var requestSchema: (name: String, isRequired: Bool)? {
         switch self {
         case .addNodes: ("AddNodes", false)
@@ -73,7 +75,7 @@ extension Route.Operation {
         case .setFaults: ("Faults", true)
         case .down: ("DownRequest", false)
         case .status, .node, .removeNode, .start, .stop, .restart, .kill, .pause, .resume, .events, .logs, .messages,
-            .heal, .metrics, .openAPI, .link, .page:
+            .submitBatch, .heal, .metrics, .openAPI, .link, .page:
             nil
         }
     }
@@ -93,6 +95,7 @@ extension Route.Operation {
             )
         case .logs: .text("application/x-ndjson", "A LogLine a line.")
         case .submit: .json("Submitted", "The transaction is stored.")
+        case .submitBatch: .json("SubmittedBatch", "Each transaction is stored or refused.")
         case .setFaults, .heal: .json("Faults", "The faults that hold now.")
         case .down: .json("DownResult", "All is stopped.")
         case .metrics: .text("text/plain", "Prometheus text format 0.0.4.")
@@ -113,10 +116,10 @@ extension Route.Operation {
         case .node: [.nodeNotFound]
         case .addNodes: [.badRequest, .conflict, .portInUse, .configuration, .internalError]
         case .removeNode: [.badRequest, .nodeNotFound, .conflict]
-        case .start, .restart: [.nodeNotFound, .conflict, .configuration]
+        case .start, .restart: [.badRequest, .nodeNotFound, .conflict, .configuration]
         case .stop, .pause, .resume: [.nodeNotFound, .conflict]
         case .kill: [.badRequest, .nodeNotFound, .conflict]
-        case .status, .events, .down: [.badRequest]
+        case .status, .events, .down, .submitBatch: [.badRequest]
         case .messages: [.badRequest, .conflict]
         case .logs: [.badRequest, .nodeNotFound, .internalError]
         case .submit: [.badRequest, .rejected, .nodeNotFound, .notStored]

@@ -19,6 +19,7 @@ extension OpenAPI {
             "PageAddress": object(["url": optional("string"), "note": optional("string")]),
             "Transaction": ["type": "object", "description": "A transaction's data, or a whole TRANSACTION message."],
             "Submitted": object(["id": text, "node": text]),
+            "SubmittedBatch": object(["results": list(["anyOf": [reference("Submitted"), reference("Error")]])]),
             "LogLine": object(["node": text, "time": time, "line": text]),
             "Message": message, "SkippedMessages": object(["cursor": count, "skipped": count]),
             "UnwatchedTime": object(["cursor": count, "unwatched_since": time, "until": time]),
@@ -74,7 +75,8 @@ extension OpenAPI {
             "ports": ["type": "object", "additionalProperties": count], "address": optional("string"),
             "peers": ["type": ["array", "null"], "items": text], "transactions": optional("integer"),
             "restarts": count, "last_exit": ["anyOf": [reference("LastExit"), ["type": "null"]]],
-            "reason": optional("string"), "updated": list(text), "next_restart_seconds": optional("number"),
+            "reason": optional("string"), "updated": list(text), "outdated": list(text),
+            "next_restart_seconds": optional("number"),
             "uptime_seconds": optional("number"), "cpu_seconds": optional("number"),
             "memory_bytes": optional("integer"), "directory": text,
         ])

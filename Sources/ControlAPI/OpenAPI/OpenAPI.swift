@@ -38,6 +38,10 @@ package enum OpenAPI {
         if let schema = route.operation.requestSchema {
             operation["requestBody"] = ["required": .bool(schema.isRequired), "content": json(reference(schema.name))]
         }
+        if route.operation == .submitBatch {
+            let lines: JSONValue = ["application/x-ndjson": ["schema": ["type": "string"]]]
+            operation["requestBody"] = ["required": true, "content": lines]
+        }
         operation["responses"] = .object(responses(to: route.operation))
         return .object(operation)
     }

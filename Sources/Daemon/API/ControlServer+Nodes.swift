@@ -7,10 +7,10 @@ import Time
 extension ControlServer {
     /// Adds or starts nodes. If that fails before any node has run under this daemon, the daemon exits: it was started
     /// for this request, and a failed start leaves nothing behind except the data of earlier nodes.
-    func add(_ request: AddNodes, _ reply: Reply) throws(APIError) {
+    func add(_ request: AddNodes, updates: Bool, _ reply: Reply) throws(APIError) {
         let names: NodeNames
         do {
-            names = try cluster.add(request)
+            names = try cluster.add(request, updates: updates)
         } catch {
             if cluster.hasRunNodes || cluster.ending != nil { throw error }
             return goDown(keepingData: !cluster.nodes.isEmpty) { _ in reply(.failure(error)) }
@@ -18,20 +18,24 @@ extension ControlServer {
         onceRecorded(reply)(.success(names.json))
     }
 
-    /// - Parameter rest: how long a killed node stays dead; nil to let the restart policy decide.
     func change(
         _ node: Node,
         _ operation: Route.Operation,
-        restFor rest: Duration?,
+        _ request: ControlRequest,
         _ reply: Reply
     ) throws(APIError) {
+        // How long a killed node stays dead; nil to let the restart policy decide.
+        let rest = try request.seconds("for")
         if cluster.ending != nil { throw .goingDown }
         if operation == .start || operation == .restart {
             try cluster.requireStarting()
             cluster.hooks.retry()
-            node.updated = []
+            (node.updated, node.outdated) = ([], [])
             // `start` does nothing to a running program.
-            if operation == .restart || node.process == nil { try cluster.update([node]) }
+            if operation == .restart || node.process == nil {
+                try cluster.compareWithTemplate([node], updates: try request.flag("update"))
+                for port in node.settings.listeningPorts { BorrowedPort.claim(port) }
+            }
         }
         let before = node.process?.spawn
         let now = cluster.loop.now

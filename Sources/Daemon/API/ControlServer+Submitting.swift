@@ -5,13 +5,35 @@ import JSON
 extension ControlServer {
     /// Passes a transaction to a node and answers when the built-in worker has stored it, or when another program has
     /// received it.
-    func submit(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        let message = try Self.message(request.body)
-        let node = try recipient(request.head.query("node"))
-        let name = node.name
-        let answer = { (result: Result<String, APIError>) in
-            reply(result.map { id in ["id": .string(id), "node": .string(name)] })
+    func submit(_ body: [UInt8], to name: String?, answer: @escaping (Result<Receipt, APIError>) -> Void) {
+        do {
+            let message = try Self.message(body)
+            let node = try recipient(name)
+            try pass(message, to: node) { [name = node.name] in answer($0.map { Receipt(id: $0, node: name) }) }
+        } catch {
+            answer(.failure(error))
         }
+    }
+
+    /// Submits all lines of the body at once, so that a node stores them with one write.
+    func submitBatch(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
+        let lines = request.body.split(separator: UInt8(ascii: "\n"))
+        guard (1...BatchReceipt.mostLines).contains(lines.count) else {
+            throw APIError(.badRequest, "the batch has \(lines.count) lines; expected 1 to \(BatchReceipt.mostLines)")
+        }
+        let node = request.head.query("node")
+        var results = [Result<Receipt, APIError>?](repeating: nil, count: lines.count)
+        var unanswered = lines.count
+        for (index, line) in lines.enumerated() {
+            submit(Array(line), to: node) { result in
+                results[index] = result
+                unanswered -= 1
+                if unanswered == 0 { reply(.success(BatchReceipt(results.compactMap(\.self)).json)) }
+            }
+        }
+    }
+
+    private func pass(_ message: String, to node: Node, answer: @escaping ProgramClient.Answer) throws(APIError) {
         if let link = node.link {
             link.submit(message, answer: answer)
         } else {

@@ -26,6 +26,11 @@ final class ControlServer: ConnectionDelegate {
         eventStreams = EventStreams(cluster.loop)
         logStreams = LogStreams(cluster)
         memory = MemoryKeeper(cluster.loop)
+        page.moved = { [unowned cluster] address, note in
+            cluster.page = address
+            cluster.events.record(.warning, message: "the page has moved, because \(note); see: supervisor ui")
+            cluster.stateChanged()
+        }
         transport.delegate = self
         transport.report = DaemonLog.write
         transport.turnEnds = { [unowned self] in turnEnded() }
@@ -162,17 +167,18 @@ final class ControlServer: ConnectionDelegate {
             let node = try findNode(name)
             node.lookAtMemory(now: cluster.loop.now)
             reply(.success(node.status(now: cluster.loop.now).json))
-        case .addNodes: try add(try request.addNodes(), reply)
+        case .addNodes: try add(try request.addNodes(), updates: try request.flag("update"), reply)
         case .removeNode: try remove(try findNode(name), request, reply)
         case .start, .stop, .restart, .kill, .pause, .resume:
-            try change(try findNode(name), operation, restFor: try request.seconds("for"), reply)
+            try change(try findNode(name), operation, request, reply)
         case .events: try eventStreams.begin(request, of: cluster.events, on: connection)
         case .messages:
             try cluster.wiring.require(for: "messages")
             let rate = client == nil ? PageDoor.messagesPerSecond : .max
             try eventStreams.begin(request, of: cluster.messages, on: connection, rate: rate)
         case .logs: try logStreams.begin(request, on: connection)
-        case .submit: try submit(request, reply)
+        case .submit: submit(request.body, to: request.head.query("node")) { reply($0.map(\.json)) }
+        case .submitBatch: try submitBatch(request, reply)
         case .setFaults: try setFaults(request, reply)
         case .heal: try heal(reply)
         case .down:
@@ -253,6 +259,7 @@ extension ControlServer {
     /// Programs of the user's own apply no faults, so the wire has to, and it can drop only what it can tell apart.
     private func requireApplicable(_ faults: Faults) throws(APIError) {
         if !faults.isEmpty { try cluster.wiring.require(for: "faults") }
+        if !faults.areBasic, let note = cluster.noteOnOldWorkers { throw APIError(.conflict, note) }
         for (from, to, impairment) in faults.impaired where !impairment.drops.isEmpty {
             guard let form = cluster.wiring.otherProtocol(between: from, to) else { continue }
             throw APIError(

@@ -9,8 +9,9 @@ import Time
 extension Cluster {
     /// Starts existing nodes that are not running, and creates new ones.
     ///
+    /// - Parameter updates: whether existing nodes get the files that have changed in the template.
     /// - Returns: the nodes being started, and the paths that were skipped.
-    func add(_ request: AddNodes) throws(APIError) -> NodeNames {
+    func add(_ request: AddNodes, updates: Bool) throws(APIError) -> NodeNames {
         try requireStarting()
         try checkMembers(request)
         // Reread the template, which may have been fixed since. Other changes to the configuration need a new daemon.
@@ -27,7 +28,7 @@ extension Cluster {
         let new = try make(outcome, fresh, isPublic: request.isPublic)
         for node in nodes { node.program = outcome.programs[node.number] ?? node.program }
         let waiting = (idle + leaving).filter { outcome.selection.existing.contains($0.number) }
-        try update(waiting, fresh.template)
+        try compareWithTemplate(waiting, fresh.template, updates: updates)
         let starting = waiting + new
         for node in starting { node.handle { $0.startRequested(at: loop.now) } }
         hooks.retry()
@@ -48,49 +49,8 @@ extension Cluster {
         )
     }
 
-    /// Takes over the files of the template that have changed since the nodes got them.
-    func update(_ nodes: [Node], _ template: TemplateFolder? = nil) throws(APIError) {
-        let nodes = nodes.filter { $0.folder != .original }
-        if nodes.isEmpty { return }
-        let template = if let template { template } else { try currentTemplate() }
-        let all = self.nodes.map(\.settings)
-        for node in nodes {
-            node.updated = []
-            guard try isInPlace(node) else { continue }
-            let files = try template.render(setup.plan.values(of: node.settings, among: all))
-            do {
-                node.updated = try folders.update(node.name, to: files) { file in
-                    // A new file in the folder of a running node may be its data.
-                    setup.plan.original == nil || NodeTemplate.isCode(file.path) || file.mode & 0o111 != 0
-                }
-            } catch {
-                throw APIError(.internalError, "cannot copy the template's changes to \(node.name): \(error)")
-            }
-            if node.updated.isEmpty { continue }
-            let names = ReadableText.few(node.updated)
-            events.record(.nodeState, node: node.name, message: "\(node.name): took over \(names) from the template")
-        }
-        synchronise(nodes.filter { !$0.updated.isEmpty })
-    }
-
-    /// Reads the template again only if it has changed, because several nodes are usually restarted together.
-    private func currentTemplate() throws(APIError) -> TemplateFolder {
-        let template = try TemplateFolder.load(setup.plan, layout, unlessLike: latestTemplate)
-        latestTemplate = template
-        return template
-    }
-
-    /// Whether the node's folder is there. If not, starting the node reports the problem.
-    private func isInPlace(_ node: Node) throws(APIError) -> Bool {
-        do {
-            return try folders.isOurs(node.name, node.folder)
-        } catch {
-            throw APIError(.internalError, "cannot read the folder of \(node.name): \(error)")
-        }
-    }
-
     /// Writes the folders to the disk after the mesh has formed, because the disk's work would slow that down.
-    private func synchronise(_ nodes: [Node]) {
+    func synchronise(_ nodes: [Node]) {
         if nodes.isEmpty { return }
         folderSync.add(nodes.map { layout.nodePath($0.name) })
         let deadline = loop.now + Self.patienceWithMesh

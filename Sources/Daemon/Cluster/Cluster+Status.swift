@@ -23,12 +23,20 @@ extension Cluster {
             mesh: meshProgress.mesh,
             nodes: nodes.map { $0.status(now: now) }
         )
-        status.notes = wiring.notes + hooks.notes
+        status.notes = setup.plan.warnings + wiring.notes + hooks.notes + [noteOnOldWorkers].compactMap(\.self)
         for (index, node) in nodes.enumerated() where !node.hasSynced(sync) {
             status.nodes[index].transactions = nil
             status.mesh.isConverged = false
         }
         return status
+    }
+
+    /// Names what the workers of b6388ec cannot do; nil if none of them runs.
+    var noteOnOldWorkers: String? {
+        let names = nodes.filter { $0.link?.isOfFirstRelease == true }.map(\.name)
+        if names.isEmpty { return nil }
+        return "messages, --rate, --drop and --silent need a newer program than that of \(ReadableText.few(names)); "
+            + "start it with: supervisor restart all --rolling"
     }
 
     /// Measures the memory of the nodes with the oldest figures, and of those without any. Each measurement makes the

@@ -95,7 +95,7 @@ final class Cluster {
         environment = NodeEnvironment(
             inherited: CurrentProcess.environment(),
             plan: setup.plan,
-            socketPath: "../.supervisor/\(Layout.socketName)"
+            socketPath: "../.supervisor/\(SocketPlace(layout).name)"
         )
         logKeeper.rotationsEnded = { [unowned self] in meshChanged() }
     }
@@ -234,9 +234,11 @@ final class Cluster {
             case .wire: makesNone || wiring.isLinkless
             case .kernel: makesNone || foreignMesh.isLinkless
             }
+        // Programs without links have nothing left to wait for, unless their pools are known to differ.
+        let isAtRest = formation.readyCount == 1 || isLinkless && formation.readyCount > 0
         let mesh = MeshStatus(
-            isFormed: formation.isFormed && (!isLinkless || formation.readyCount == 1),
-            isConverged: formation.isConverged,
+            isFormed: isAtRest || formation.isFormed,
+            isConverged: isAtRest ? !formation.hasDifferentPools : formation.isConverged,
             links: isLinkless ? 0 : formation.links,
             linksExpected: isLinkless ? 0 : formation.linksExpected,
             degree: setup.plan.mesh.topology == .partial ? setup.plan.mesh.degree : nil,

@@ -28,6 +28,7 @@ final class Restoration {
             found.append((node, recorded))
         }
         cluster.restoreFaults(record.faults)
+        if cluster.setup.canStart { cluster.recordInstalledFiles() }
         for problem in try cluster.folders.clearLeftovers() {
             cluster.events.record(.warning, message: "not deleted: \(problem)")
         }

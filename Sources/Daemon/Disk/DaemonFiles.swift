@@ -7,20 +7,9 @@ import Posix
 struct DaemonFiles {
     let layout: Layout
 
-    /// Deletes the socket of a dead daemon. The caller must hold the lock.
-    ///
-    /// - Throws: EEXIST if there is a file or folder of that name.
-    func removeOldSocket() throws(SystemCallError) {
-        let kind = try FileInfo.ifExists(at: layout.socketPath)?.kind
-        guard kind == nil || kind == .special else {
-            throw SystemCallError("bind", "\(layout.socketPath), which is not a socket; move it away", code: EEXIST)
-        }
-        try File.remove(layout.socketPath)
-    }
-
     /// Deletes the socket and the lock; without `keepingState` also the state, the logs and the folder.
     func remove(keepingState: Bool) {
-        DaemonLog.noting { () throws(SystemCallError) in try File.remove(layout.socketPath) }
+        DaemonLog.noting { () throws(SystemCallError) in try SocketPlace(layout).remove() }
         if !keepingState {
             DaemonLog.noting { () throws(SystemCallError) in try removeTemporaries() }
             // The state file last: as long as it exists, an interrupted `down` can be repeated.

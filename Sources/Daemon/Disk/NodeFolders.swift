@@ -146,33 +146,42 @@ struct NodeFolders {
 
     // MARK: Changes of the template
 
-    /// Replaces the files that have changed in the template since the node got them, except those that somebody has edited
+    /// Returns the files that have changed in the template since the node got them, except those that somebody has edited
     /// in the node's folder.
     ///
     /// Files that have left the template stay, in case it was only moved.
     /// - Parameters:
     ///   - files: the node's files according to the template as it is now.
     ///   - isWanted: whether to add a file that the node was made without.
-    /// - Returns: the paths of the files that were replaced or added.
-    func update(
-        _ name: String,
+    func changes(
+        of name: String,
         to files: [NodeFile],
         adding isWanted: (NodeFile) -> Bool = { _ in true }
-    ) throws(SystemCallError) -> [String] {
+    ) throws(SystemCallError) -> [NodeFile] {
         let folder = layout.nodePath(name)
-        let before = InstalledFiles(in: folder)
-        var installed = before
-        var changed: [String] = []
-        for file in files where file.record?.source != before.files[file.path]?.source {
-            guard before.files[file.path] != nil || isWanted(file), try before.mayReplace(file.path, in: folder) else {
-                continue
-            }
-            try Directory.createParents(of: "\(folder)/\(file.path)")
-            try File.replace("\(folder)/\(file.path)", with: file.contents, mode: file.mode, isDurable: false)
-            installed.files[file.path] = file.record
-            changed.append(file.path)
+        let installed = InstalledFiles(in: folder)
+        var changed: [NodeFile] = []
+        for file in files where file.record?.source != installed.files[file.path]?.source {
+            guard installed.files[file.path] != nil || isWanted(file) else { continue }
+            if try installed.mayReplace(file.path, in: folder) { changed.append(file) }
         }
-        if !changed.isEmpty { try installed.write(in: folder) }
         return changed
+    }
+
+    /// Writes files into a node's folder.
+    func install(_ files: [NodeFile], in name: String) throws(SystemCallError) {
+        for file in files {
+            let path = "\(layout.nodePath(name))/\(file.path)"
+            try Directory.createParents(of: path)
+            try File.replace(path, with: file.contents, mode: file.mode, isDurable: false)
+        }
+        try record(files, in: name)
+    }
+
+    /// Records that the node got these files. A copy with other contents counts as edited, and is never replaced.
+    func record(_ files: [NodeFile], in name: String) throws(SystemCallError) {
+        var installed = InstalledFiles(in: layout.nodePath(name))
+        for file in files { installed.files[file.path] = file.record }
+        try installed.write(in: layout.nodePath(name))
     }
 }

@@ -16,6 +16,15 @@ final class WorkerLink {
     private var nextRequest = 1
     /// The latest answered ``ControlAPI/SupervisorMessage/sync(request:)``.
     private(set) var lastSynced = 0
+    private let version: String
+    /// Whether the worker is of b6388ec, and has outlived an upgrade. It reports no messages, knows only cuts, delay and
+    /// loss, and does not answer `sync`. It shows itself by confirming the faults of its welcome.
+    private(set) var isOfFirstRelease = false
+
+    /// A worker closes its link after a larger message, and the transactions behind that one would be lost.
+    private static let largestOrderInBytes = 1 << 20
+    /// A little longer than such a worker holds back the report of its pool.
+    private static let poolReportDelay: Duration = .milliseconds(25)
 
     /// - Parameters:
     ///   - node: the node whose current process is at the other end.
@@ -25,6 +34,7 @@ final class WorkerLink {
         self.node = node
         peerNames = SortedSet(registration.peers.map(PeerName.init))
         pool = registration.pool
+        version = registration.version
     }
 
     /// The worker's peers: the names of nodes of the cluster, by number; the addresses of others.
@@ -36,7 +46,7 @@ final class WorkerLink {
         send(
             .welcome(
                 heartbeatSeconds: interval,
-                faults: node.cluster.faults(of: node),
+                faults: faults(),
                 messagesPerSecond: node.cluster.reportRate
             )
         )
@@ -62,6 +72,12 @@ final class WorkerLink {
         case .synced(let request):
             lastSynced = request
             node.cluster.meshChanged()
+        case .faultsApplied(let revision):
+            lastSynced = max(lastSynced, revision)
+            node.cluster.meshChanged()
+            guard !isOfFirstRelease else { return }
+            isOfFirstRelease = true
+            sync(request: node.cluster.lastSync)
         case .submitted(let request, let result):
             submissions.removeValue(forKey: request)?(result.outcome)
         }
@@ -78,24 +94,38 @@ final class WorkerLink {
 
     /// Sends a TRANSACTION message to the worker, which stores and forwards it.
     func submit(_ message: String, answer: @escaping (Result<String, APIError>) -> Void) {
+        let order = SupervisorMessage.submit(request: nextRequest, message: message).json.bytes()
+        guard order.count <= Self.largestOrderInBytes else {
+            return answer(.failure(APIError(.rejected, "the transaction is too large: \(message.utf8.count) bytes")))
+        }
         submissions[nextRequest] = answer
-        send(.submit(request: nextRequest, message: message))
+        connection.send(text: order)
         nextRequest += 1
     }
 
     /// Sends the worker its current faults.
     func sendFaults() {
-        send(.faults(node.cluster.faults(of: node)))
+        send(.faults(faults()))
+    }
+
+    private func faults(revision: Int = 0) -> WorkerFaults {
+        var faults = node.cluster.faults(of: node)
+        if version == Version.first { faults.revision = revision }
+        return faults
     }
 
     /// Tells the worker how many of its messages to report.
     func sendReportRate() {
-        send(.reportMessages(perSecond: node.cluster.reportRate))
+        if !isOfFirstRelease { send(.reportMessages(perSecond: node.cluster.reportRate)) }
     }
 
     /// Asks the worker to answer when it has carried out all earlier requests and reported all changes.
     func sync(request: Int) {
-        send(.sync(request: request))
+        guard isOfFirstRelease else { return send(.sync(request: request)) }
+        // The worker confirms unchanged faults, too, so their revision can carry the number of the request.
+        node.loop.schedule(after: Self.poolReportDelay) { [weak self] in
+            if let self { send(.faults(faults(revision: request))) }
+        }
     }
 
     /// The connection has closed. If its process is still running, the worker will reconnect.

@@ -28,6 +28,7 @@ extension Node {
         status.restarts = lifecycle.restarts
         status.lastExit = lastExit
         status.updated = updated
+        status.outdated = outdated
         status.reason = failure ?? wrongPort ?? (isMeantToRun ? probe?.complaint : nil)
         status.nextRestartSeconds = lifecycle.nextRestart.map { max(0, ($0 - now).seconds) }
         status.uptimeSeconds = lifecycle.uptime(at: now)?.seconds

@@ -44,6 +44,8 @@ final class Node {
     var wrongPorts: [UInt16] = []
     /// The files that the latest requested start has taken over from the template.
     var updated: [String] = []
+    /// The files that had changed in the template at that start, and that the node has kept as they were.
+    var outdated: [String] = []
     /// How far the node has joined the cluster, according to the hooks.
     var membership = Membership.new
     /// Whether the folder stays when the node is removed.

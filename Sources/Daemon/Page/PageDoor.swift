@@ -26,6 +26,10 @@ final class PageDoor {
     /// Why there is no page, or why it has another port than the configured one.
     private(set) var note: String? = "its daemon only stops the nodes"
 
+    /// Called with the new address and the reason when the page has left its port to a node.
+    var moved: (PageRecord?, String) -> Void = { _, _ in }
+    private var borrowed: BorrowedPort?
+
     /// Listens on the configured port, or on another one that is free and no node's.
     ///
     /// - Parameter last: the address that the page had under the last daemon.
@@ -35,17 +39,37 @@ final class PageDoor {
             return
         }
         note = nil
-        for port in Self.ports(wanted, last: last.map { Int($0.port) }, nodes: plan.nodePorts) {
+        let ports = Self.ports(wanted, last: last.map { Int($0.port) }, nodes: plan.nodePorts)
+        open(onOneOf: ports, key: last?.key ?? Self.makeKey(), transport)
+        // A port that the user has chosen for the page stays the page's.
+        if let port = address?.port, wanted == plan.basePort || port != wanted { borrow(port, transport) }
+    }
+
+    private func open(onOneOf ports: [UInt16], key: String, _ transport: Transport) {
+        for port in ports {
             do throws(SystemCallError) {
-                try listen(on: port, transport)
-                address = PageRecord(port: port, key: last?.key ?? Self.makeKey())
+                address = PageRecord(port: try listen(on: port, transport), key: key)
                 return
             } catch {
                 transport.stopListening(at: door)
-                note = note ?? (error.code == EADDRINUSE ? "port \(wanted) is taken" : "\(error)")
+                note = note ?? (error.code == EADDRINUSE ? "port \(port) is taken" : "\(error)")
             }
         }
         DaemonLog.write("no port is free for the page: \(note ?? "")")
+    }
+
+    private func borrow(_ port: UInt16, _ transport: Transport) {
+        DaemonLog.noting { () throws(SystemCallError) in
+            borrowed = try BorrowedPort(port, loop: transport.loop) { [unowned self, unowned transport] in
+                transport.stopListening(at: door)
+                let reason = "a node of another cluster needs port \(port)"
+                (address, note) = (nil, reason)
+                // The ports below are that cluster's, too, so the system picks one. An open page sends its key to
+                // whoever has the old port next, so the key changes.
+                open(onOneOf: Array(repeating: 0, count: Self.mostPorts), key: Self.makeKey(), transport)
+                moved(address, reason)
+            }
+        }
     }
 
     /// Returns the ports to try, in this order: the configured one, the last one, then from the base port downwards,
@@ -56,12 +80,16 @@ final class PageDoor {
     }
 
     /// Listens on both loopback addresses: on the one that is left out, another user could pass off a page as this one.
-    private func listen(on port: UInt16, _ transport: Transport) throws(SystemCallError) {
+    ///
+    /// - Returns: the port, which the system picks if it is 0.
+    private func listen(on port: UInt16, _ transport: Transport) throws(SystemCallError) -> UInt16 {
+        var port = port
         var missing: SystemCallError?
         var count = 0
-        for address in [SocketAddress.loopbackIPv4(port: port), .loopbackIPv6(port: port)] {
+        for loopback in [SocketAddress.loopbackIPv4, SocketAddress.loopbackIPv6] {
             do throws(SystemCallError) {
-                try transport.listen(on: address, at: door)
+                let address = try transport.listen(on: loopback(port), at: door)
+                port = address.port ?? port
                 // Some sandboxes hide whose a socket is. There the key alone protects the page.
                 let user = try? FileDescriptor.user(listeningOn: address)
                 if user == CurrentProcess.uid { door.admits = Self.isOurs }
@@ -72,6 +100,7 @@ final class PageDoor {
             }
         }
         if count == 0, let missing { throw missing }
+        return port
     }
 
     /// Whether the client is a process of this user or of root, as at the control socket.

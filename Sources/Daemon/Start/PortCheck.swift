@@ -18,7 +18,8 @@ struct PortCheck {
                 guard let port = UInt16(exactly: number), port > 0 else {
                     throw APIError(.configuration, "\(node.name) has the port \(number); expected 1 to 65535")
                 }
-                if try isTaken(port, from: node) { taken.append((node, port)) }
+                guard try isTaken(port, from: node) else { continue }
+                if !BorrowedPort.claim(number) { taken.append((node, port)) }
             }
         }
         if taken.isEmpty { return }

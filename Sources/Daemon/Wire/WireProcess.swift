@@ -15,7 +15,7 @@ final class WireProcess {
     private let loop: EventLoop
     private var channel: PacketChannel?
     private var exit: ChildExitSource?
-    /// Whether an earlier version of the supervisor has started the process. Of its messages, only those have to keep
+    /// Whether the process speaks another ``WireReport/version``. Of its messages, only those have to keep
     /// their form that return the nodes' calls. Nodes whose calls do not arrive are restarted.
     private(set) var isOfOtherVersion = false
 
@@ -55,7 +55,7 @@ final class WireProcess {
         do {
             let report = try WireReport(parsing: message)
             if case .hello(let version, let pid) = report {
-                isOfOtherVersion = version != Version.current
+                isOfOtherVersion = version != WireReport.version
                 hold(Int32(pid))
             }
             wiring.received(report, &descriptors)

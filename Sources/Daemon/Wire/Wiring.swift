@@ -80,16 +80,31 @@ final class Wiring {
     // MARK: The wire process
 
     /// Takes over the wire process of an earlier daemon, or starts one if the nodes need it.
-    func begin() {
+    func begin(after record: ClusterRecord?) {
         let plan = cluster.setup.plan
         let isWanted = plan.observesConnections
         if process.takeOver() {
             isActive = isWanted
+        } else if isWanted, let record, hasUnobservedNodes(record) {
+            obstacle =
+                "the nodes were started without that; start them again with: supervisor down --keep && supervisor up"
         } else if isWanted, cluster.setup.canStart {
             start()
         }
         if plan.runsOwnPrograms, plan.wire == .off {
             obstacle = "`wire: off` in cluster.yaml forbids it"
+        }
+    }
+
+    /// Whether nodes run without the filter, which only a new process can get: they were started by b6388ec, or with
+    /// `wire: off`. The kernel's table shows their links, and the wire would not.
+    private func hasUnobservedNodes(_ record: ClusterRecord) -> Bool {
+        guard let own = SystemCallFilters.count(of: CurrentProcess.pid) else { return false }
+        return record.nodes.contains { node in
+            guard let process = record.identity(of: node, in: cluster.layout), (try? process.isAlive()) == true else {
+                return false
+            }
+            return SystemCallFilters.count(of: process.pid) == own
         }
     }
 

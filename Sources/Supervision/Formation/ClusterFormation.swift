@@ -54,9 +54,12 @@ package struct ClusterFormation: Sendable {
     /// Whether the mesh is formed and all ready nodes have equal pools. Nil if the answer depends on a node that does not
     /// report its pool.
     package var isConverged: Bool? {
-        if readyByPool.count > 1 { return false }
+        if hasDifferentPools { return false }
         return readyWithoutPool == 0 ? isFormed : nil
     }
+
+    /// Whether two ready nodes have reported different pools.
+    package var hasDifferentPools: Bool { readyByPool.count > 1 }
 
     /// Adds a node that is not ready. Ignores a known name.
     ///

@@ -51,19 +51,30 @@ struct Failure: Error, Equatable, Sendable {
     init(_ error: APIError) {
         switch error.code {
         case .configuration: self.init(.configuration, error.message)
-        case .nodeNotFound: self.init(.usage, error.message, advice: Self.listNodes)
+        case .nodeNotFound: self.init(.failed, error.message, advice: Self.listNodes)
+        case .notFound: self = .oldDaemon
         case .badRequest: self.init(.usage, error.message)
-        case .forbidden, .noSession, .notFound, .methodNotAllowed, .conflict, .portInUse, .notStored, .rejected,
+        case .forbidden, .noSession, .methodNotAllowed, .conflict, .portInUse, .notStored, .rejected,
             .unavailable, .internalError:
             self.init(.failed, error.message)
         }
     }
 
+    /// Returns the same failure with another exit code.
+    func exiting(with code: ExitCode) -> Failure { Failure(code, message, advice: advice) }
+
+    static let replaceDaemon = "Replace the daemon, while the nodes keep running, with: supervisor up"
     private static let listNodes = "List the nodes with: supervisor status"
 }
 
 extension Failure {
     static let interrupted = Failure(.interrupted, "interrupted")
+
+    static let oldDaemon = Failure(
+        .failed,
+        "the running daemon is of an earlier version, which cannot do this",
+        advice: replaceDaemon
+    )
 
     /// A command line that cannot be parsed; `verb` is nil if the mistake comes before the verb.
     static func usage(_ message: String, of verb: Verb? = nil) -> Failure {
@@ -81,7 +92,7 @@ extension Failure {
     }
 
     static func noNodes(_ names: [String]) -> Failure {
-        Failure(.usage, "there is no \(names.joined(separator: " or ")) in this cluster", advice: listNodes)
+        Failure(.failed, "there is no \(names.joined(separator: " or ")) in this cluster", advice: listNodes)
     }
 
     static func noCluster(in directory: String) -> Failure {

@@ -48,9 +48,17 @@ final class ControlClient {
     }
 
     /// Starts nodes that are not running and creates missing ones; returns all of these.
-    func addNodes(_ request: AddNodes) throws(Failure) -> NodeNames {
-        let bytes = try self.request("POST", "/v1/nodes", request.json, lacking: "the nodes are not created")
-        return try Self.read(NodeNames(parsing: bytes))
+    ///
+    /// - Parameter updates: whether existing nodes get the files that have changed in the template.
+    func addNodes(_ request: AddNodes, updates: Bool = false) throws(Failure) -> NodeNames {
+        do {
+            let target = "/v1/nodes?update=\(updates)"
+            let bytes = try self.request("POST", target, request.json, lacking: "the nodes are not created")
+            return try Self.read(NodeNames(parsing: bytes))
+        } catch let error where error.exitCode == .usage {
+            // The command line was right, but the cluster has no more numbers for nodes.
+            throw error.exiting(with: .failed)
+        }
     }
 
     /// Requests an operation on a node; ``answer(lacking:)`` then waits until it is done.
@@ -68,28 +76,40 @@ final class ControlClient {
         )
     }
 
-    /// Submits a transaction without waiting for the response; ``submitted(to:)`` returns the responses in order.
+    /// Submits a transaction, and waits until it is stored.
     ///
-    /// - Parameter transaction: JSON, which is sent unchanged so that no number loses a digit.
-    func beginSubmitting(_ transaction: [UInt8], to node: String?) throws(Failure) {
-        try send("POST", "/v1/transactions" + (node.map { "?node=\($0)" } ?? ""), body: transaction)
+    /// - Parameters:
+    ///   - transaction: JSON, which is sent unchanged so that no number loses a digit.
+    ///   - node: nil lets the daemon choose one.
+    func submit(_ transaction: [UInt8], to node: String?) throws(Failure) -> Receipt {
+        let bytes = try submit(transaction, at: "/v1/transactions", to: node)
+        return try Self.read(Receipt(FieldReader(parsing: bytes)))
     }
 
-    /// Waits until the oldest transaction in flight is stored; returns its id, and the node that has it.
+    /// Submits transactions of one line each, and returns their results in the same order.
     ///
-    /// - Parameter node: the node that it was submitted to; nil if the daemon has chosen one.
-    func submitted(to node: String?) throws(Failure) -> (id: String, node: String) {
-        let bytes = try answer(lacking: "\(node ?? "the node") has not confirmed the transaction")
-        let response = try? JSONValue(parsing: bytes)
-        guard let id = response?["id"]?.string, let node = response?["node"]?.string else {
-            throw Failure(.failed, "the daemon's response has no id: \(String(decoding: bytes, as: UTF8.self))")
-        }
-        return (id, node)
+    /// - Throws: ``Failure/oldDaemon`` if the daemon takes no batches.
+    func submit(batch: [[UInt8]], to node: String?) throws(Failure) -> [Result<Receipt, APIError>] {
+        let lines = Array(batch.joined(separator: [UInt8(ascii: "\n")]))
+        let bytes = try submit(lines, at: "/v1/transactions/batch", to: node)
+        return try Self.read(BatchReceipt(parsing: bytes)).results
+    }
+
+    private func submit(_ body: [UInt8], at path: String, to node: String?) throws(Failure) -> [UInt8] {
+        try send("POST", path + (node.map { "?node=\($0)" } ?? ""), body: body)
+        return try answer(lacking: "\(node ?? "the node") has not confirmed the transaction")
+    }
+
+    /// Throws if the daemon is of b6388ec, which would ignore later options without a word. It has the same version as
+    /// its successor, but no page.
+    func requireLaterRelease() throws(Failure) {
+        _ = try pageAddress()
     }
 
     /// Replaces the faults, and returns the new ones as soon as they apply to all links. Throws if somebody has changed the
     /// faults since they were read.
     func setFaults(_ faults: Faults) throws(Failure) -> Faults {
+        if !faults.areBasic { try requireLaterRelease() }
         let bytes = try request("PUT", "/v1/faults", faults.json)
         return try Self.read(Faults(parsing: bytes))
     }

@@ -51,8 +51,9 @@ final class ControlConnection {
             throw failure(error, layout)
         }
         if let problem { throw Failure(.failed, problem) }
+        guard let name = SocketPlace(layout).nameToConnect else { throw .noDaemon(layout) }
         // The socket's own path may be longer than the system takes.
-        let path = "/proc/self/fd/\(folder.rawValue)/\(Layout.socketName)"
+        let path = "/proc/self/fd/\(folder.rawValue)/\(name)"
         let start = MonotonicClock.now()
         while true {
             do throws(SystemCallError) {

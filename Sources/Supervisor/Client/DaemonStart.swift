@@ -19,10 +19,29 @@ struct DaemonStart {
         self.patience = patience
     }
 
-    /// Connects to the running daemon, or starts one.
+    /// Connects to the running daemon, or starts one. A daemon of another version is replaced.
     func findOrStart() throws(Failure) -> RunningDaemon {
-        if let daemon = try answeringDaemon() { return daemon }
-        return (try start(), nil)
+        guard let daemon = try answeringDaemon() else { return (try start(), nil) }
+        guard let old = daemon.found?.supervisor, old.version != Version.current else { return daemon }
+        let client = try start(replacing: try reporting(Predecessor(Int32(old.pid))))
+        console.note("replaced the daemon of version \(old.version) by \(Version.current); the nodes keep running")
+        return (client, try client.status())
+    }
+
+    /// How a running daemon was started. Its successor starts in the same way, because cluster.yaml and the nodes may
+    /// need variables that the user's present shell lacks.
+    struct Predecessor {
+        let pid: Int32
+        let environment: [String: String]
+        let file: String?
+
+        /// Returns nil if the process has exited: another `up` has been faster.
+        init?(_ pid: Int32) throws(SystemCallError) {
+            guard let start = try ProcessStart(of: pid) else { return nil }
+            self.pid = pid
+            environment = CurrentProcess.environment().merging(start.environment) { _, old in old }
+            file = start.arguments.drop { $0 != "--file" }.dropFirst().first
+        }
     }
 
     /// A daemon that answers, and the status in which it was found; nil if this command has started it.
@@ -34,7 +53,7 @@ struct DaemonStart {
     /// the lock may also be about to exit, so this retries until a daemon answers.
     ///
     /// - Parameter isForStopping: whether the daemon should only stop the nodes that an earlier one has left.
-    func start(isForStopping: Bool = false) throws(Failure) -> ControlClient {
+    func start(isForStopping: Bool = false, replacing old: Predecessor? = nil) throws(Failure) -> ControlClient {
         do {
             try StateFolder.make(layout)
         } catch {
@@ -44,7 +63,7 @@ struct DaemonStart {
         var pause = Self.pauses.first
         let watch = try reporting(FileWatch())
         try reporting(watch.addFolder(layout.stateFolder))
-        while try !launch(isForStopping: isForStopping) {
+        while try !launch(isForStopping: isForStopping, replacing: old) {
             if let daemon = try answeringDaemon() {
                 console.note("another command has just started the daemon of \(layout.directory); using that one")
                 return daemon.client
@@ -59,9 +78,9 @@ struct DaemonStart {
     }
 
     /// Starts a daemon; returns false if it has exited because another one holds the lock.
-    private func launch(isForStopping: Bool) throws(Failure) -> Bool {
+    private func launch(isForStopping: Bool, replacing old: Predecessor?) throws(Failure) -> Bool {
         let ends = try reporting(StreamSocket.pair())
-        let process = try spawn(readiness: ends.second.rawValue, isForStopping: isForStopping)
+        let process = try spawn(readiness: ends.second.rawValue, isForStopping: isForStopping, replacing: old)
         let answer = try readAnswer(
             from: ends.first,
             process,
@@ -89,16 +108,20 @@ struct DaemonStart {
         }
     }
 
-    private func spawn(readiness: Int32, isForStopping: Bool) throws(Failure) -> ProcessHandle {
+    private func spawn(readiness: Int32, isForStopping: Bool, replacing old: Predecessor?) throws(Failure)
+        -> ProcessHandle
+    {
         let executable = try reporting(CurrentProcess.executablePath())
-        let file = layout.file.map { ["--file", $0] } ?? []
+        let file = (layout.file ?? old?.file).map { ["--file", $0] } ?? []
         let stopping = isForStopping ? ["--\(Verb.stopping.name)"] : []
-        let arguments = ["-C", layout.directory] + file + [Verb.daemon.name, "--readiness", "3"] + stopping
+        let replacing = old.map { ["--\(Verb.replacing.name)", String($0.pid)] } ?? []
+        let verb = [Verb.daemon.name, "--readiness", "3"] + stopping + replacing
+        let arguments = ["-C", layout.directory] + file + verb
         let request = SpawnRequest(
             command: executable,
             arguments: arguments,
             // Without this a daemon started by a node of another cluster would be killed with that node.
-            environment: CurrentProcess.environment().filter { $0.key != ProcessMarker.variable },
+            environment: (old?.environment ?? CurrentProcess.environment()).filter { $0.key != ProcessMarker.variable },
             workingDirectory: layout.directory,
             output: .append(toFile: layout.daemonLogPath),
             standing: .sessionLeader,

@@ -220,6 +220,8 @@ struct FormationProgress: Equatable, Sendable {
 }
 
 extension ClusterStatus {
+    var hasUnknownPools: Bool { nodes.contains { $0.state == .ready && $0.transactions == nil } }
+
     var progress: MeshProgress {
         let ready = nodes.count { $0.state == .ready }
         return MeshProgress(ready: ready, nodes: nodes.count(where: \.state.isMeantToRun), mesh: mesh)

@@ -66,7 +66,7 @@ struct Shortfall {
             return "Find out why \(failed.name) failed with: supervisor logs \(failed.name)"
         }
         if let waiting = status.nodes.first(where: { $0.state != .ready && $0.reason != nil }) {
-            return "Fix this, then type: supervisor restart \(waiting.name)\n"
+            return "Fix this, then type: supervisor restart \(waiting.name) --update\n"
                 + "A program finds the port of its node in the variable PORT"
         }
         return "Wait longer with: supervisor wait --timeout 2m"
@@ -79,7 +79,8 @@ struct Shortfall {
         var lines = failed.prefix(Self.mostLines).map { "\($0.name) failed: \($0.reason ?? "see its log")" }
         if failed.count > lines.count { lines.append("and \(failed.count - lines.count) more") }
         return Failure(
-            .failed,
+            // Scripts know a mesh that does not form by this code, however soon the command can tell.
+            status.mesh.isFormed ? .failed : .timedOut,
             lines.joined(separator: "\n"),
             advice: "Find out why with: supervisor logs \(first.name)\n"
                 + "Start it again with: supervisor start \(first.name), or remove it with: supervisor remove \(first.name)"
@@ -99,7 +100,7 @@ struct Shortfall {
         )
     }
 
-    /// The failure of `wait --formed` for nodes that make no links.
+    /// The failure of `wait` for nodes that would need links, and make none.
     var noLinks: Failure {
         Failure(.failed, "\(status.progress.readyText), \(status.progress.linksText)", advice: Self.waitForNodes)
     }

@@ -106,7 +106,8 @@ struct StatusTable {
     private var mesh: String {
         let progress = status.progress
         if progress.ready == 1 { return style(.good, progress.readyText) }
-        let pools = status.mesh.isConverged == nil ? ", pools unknown" : ""
+        let isUnknown = status.mesh.isConverged == nil || progress.isLinkless && status.hasUnknownPools
+        let pools = isUnknown ? ", pools unknown" : ""
         if progress.isLinkless { return style(.good, progress.readyText) + ", \(progress.linksText)" + pools }
         return state + pools + ", \(progress.linksText)"
     }

@@ -95,8 +95,11 @@ struct SimulatedRun {
         case .mesh(let isFormed, let isConverged):
             event.kind = .mesh
             event.message = "\(isFormed ? "formed" : "not formed"), \(isConverged ? "converged" : "not converged")"
-            let mesh = MeshStatus(isFormed: isFormed, isConverged: isConverged, links: 0, linksExpected: 0)
-            event.mesh = MeshProgress(ready: states.values.count { $0 == .ready }, nodes: states.count, mesh: mesh)
+            let ready = states.values.count { $0 == .ready }
+            // The record has no count of links, but it takes at least so many to connect the nodes.
+            let least = max(0, ready - 1)
+            let mesh = MeshStatus(isFormed: isFormed, isConverged: isConverged, links: 0, linksExpected: least)
+            event.mesh = MeshProgress(ready: ready, nodes: states.count, mesh: mesh)
         case .trouble(let text):
             event.kind = .supervisor
             event.message = text

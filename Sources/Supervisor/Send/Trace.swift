@@ -22,8 +22,8 @@ enum Trace {
     ) throws(Failure) {
         // Every node reports its messages once the stream has begun.
         let stream = try EventStream<MessageEvent>(client.layout, client.patience)
-        try client.beginSubmitting(transaction, to: node)
-        let (id, origin) = try client.submitted(to: node)
+        let receipt = try client.submit(transaction, to: node)
+        let (id, origin) = (receipt.id, receipt.node)
         if !invocation.wantsJSON { try invocation.console.print(id) }
         var spread = TransactionSpread(of: transaction, id: id, from: origin)
         let reach = try follow(&spread, stream, client, until: invocation.deadlineForNodes())
@@ -105,7 +105,7 @@ struct Reach: Equatable {
             }
         }
         nodes = status.nodes.map(\.name).filter(reached.contains)
-        areAllEqual = status.mesh.isConverged == true
+        areAllEqual = status.mesh.isConverged == true && !status.hasUnknownPools
         others = status.nodes.filter { !reached.contains($0.name) }.map { node in
             Other(name: node.name, reason: node.state == .ready ? "no link leads there" : node.state.rawValue)
         }

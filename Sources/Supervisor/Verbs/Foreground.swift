@@ -113,7 +113,7 @@ struct Foreground {
         console.note("\(ReadableText.few(changed)) changed; restarting \(ReadableText.count(nodes.count, "node"))")
         // --timeout was for the start of the cluster.
         let deadline = MonotonicClock.now() + Self.longestRestart
-        let report = try Restart.action.begin(on: nodes.map(\.name), client, until: deadline)
+        let report = try Restart.action.updating(true).begin(on: nodes.map(\.name), client, until: deadline)
         // The template may have a mistake. The next save is the next try.
         for failure in Set(report.failures.map(\.failure.message)) { console.note(failure) }
         let now = MonotonicClock.now()

@@ -9,23 +9,26 @@ extension Verb {
     static let daemon = Verb(
         name: "daemon",
         summary: "run the daemon of a cluster",
-        options: [readiness, stopping],
+        options: [readiness, stopping, replacing],
         details: "`supervisor up` starts the daemon; you need not do so yourself.",
         examples: [("daemon", "in the foreground")],
         isHidden: true,
         run: { invocation throws(Failure) in
             let arguments = invocation.arguments
             let readiness = try arguments.number(readiness, in: 3...1_023, of: invocation.verb)
+            let predecessor = try arguments.number(replacing, in: 1...Int(Int32.max), of: invocation.verb)
             let options = DaemonOptions(
                 directory: try invocation.layout().directory,
                 configFile: arguments[.file],
                 isForStopping: arguments.has(stopping),
+                predecessor: predecessor.map(Int32.init),
                 readiness: readiness.map(Int32.init)
             )
             CurrentProcess.exit(DaemonProcess.run(options))
         }
     )
 
+    static let replacing = CommandOption("replacing", value: "PID", "end this daemon, and take over its nodes")
     static let stopping = CommandOption("stopping", "only stop the nodes that an earlier daemon has left")
 
     private static let readiness = CommandOption(

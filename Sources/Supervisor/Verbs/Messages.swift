@@ -48,7 +48,8 @@ enum Messages {
         if !filter.nodes.isEmpty {
             let known = try ControlClient(invocation).status().nodes.map(\.name)
             let missing = filter.nodes.filter { !known.contains($0) }
-            if !missing.isEmpty { throw .noNodes(missing) }
+            // Unlike the older verbs, this one was released with exit code 2.
+            if !missing.isEmpty { throw Failure.noNodes(missing).exiting(with: .usage) }
         }
         var output = MessageOutput(invocation, filter)
         guard arguments.has(follow) else {

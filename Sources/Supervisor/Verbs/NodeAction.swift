@@ -33,6 +33,11 @@ struct NodeAction: Sendable {
         try perform(on: names, client, invocation.console, until: invocation.deadlineForNodes()).show(invocation)
     }
 
+    /// Returns the same start or restart, after which the nodes have the template's changes if `updates` is set.
+    func updating(_ updates: Bool) -> NodeAction {
+        NodeAction(operation: operation, query: "?update=\(updates)", deed: deed, outcome: outcome)
+    }
+
     func perform(
         on names: [String],
         _ client: ControlClient,
@@ -102,8 +107,7 @@ struct NodeAction: Sendable {
             outcomes(status).allSatisfy { if case .waiting = $0.1 { false } else { true } }
         }
         if operation == .start || operation == .restart {
-            report.updated = status.nodes.filter { accepted.contains($0.name) && !$0.updated.isEmpty }
-                .map { ($0.name, $0.updated.sorted()) }
+            report.template = TemplateNews(of: accepted, in: status)
         }
         for (name, outcome) in outcomes(status) {
             let advice = "Find out why with: supervisor logs \(name)"
@@ -140,8 +144,7 @@ struct NodeReport {
     private let deed: String
     private(set) var done: [String]
     private(set) var failures: [(node: String, failure: Failure)] = []
-    /// The nodes that have taken over files from the template, and which.
-    var updated: [(node: String, files: [String])] = []
+    var template = TemplateNews()
 
     init(_ done: [String], _ deed: String) {
         self.done = done
@@ -172,6 +175,7 @@ struct NodeReport {
         } else if !done.isEmpty {
             invocation.console.note("\(deed) \(ReadableText.list(done))\(news)")
         }
+        if let hint = template.hint { invocation.console.note(hint) }
         guard let first = failures.first?.failure else { return }
         if done.isEmpty, failures.count == 1 { throw first }
         let lines = failures.map { node, failure in
@@ -181,13 +185,10 @@ struct NodeReport {
         throw Failure(code, lines.joined(separator: "\n"), advice: first.advice)
     }
 
-    /// Which nodes have taken over what: a clone that was edited keeps its own files.
     private var news: String {
-        let groups = Dictionary(grouping: updated, by: \.files).map { files, nodes in (nodes.map(\.node), files) }
-        if groups.count == 1, groups[0].0 == done { return " with the new \(ReadableText.few(groups[0].1))" }
-        return groups.map { nodes, files in
-            "; \(ReadableText.few(nodes)) took over the new \(ReadableText.few(files))"
-        }.sorted().joined()
+        let updates = template.updates
+        if updates.count == 1, updates[0].nodes == done { return " with the new \(ReadableText.few(updates[0].files))" }
+        return template.sentences.map { "; " + $0 }.joined()
     }
 
     private var json: JSONValue {
@@ -196,7 +197,7 @@ struct NodeReport {
         }
         return [
             "nodes": .array(done.map(JSONValue.string)), "failed": .array(failed),
-            "updated": .array(Set(updated.flatMap(\.files)).sorted().map(JSONValue.string)),
+            "updated": .array(Set(template.updates.flatMap(\.files)).sorted().map(JSONValue.string)),
         ]
     }
 }

@@ -2,11 +2,18 @@ import Posix
 import Time
 
 extension Verb {
-    static let start = forNodes(
-        NodeAction(operation: .start, deed: "started") { _, now in .whenReady(now) },
-        "start nodes that are not running",
+    static let start = Verb(
+        name: "start",
+        summary: "start nodes that are not running",
+        operands: "NODE…",
+        operandCount: 1...1_000,
+        options: [TemplateNews.option],
         details: "Forgets the earlier crashes of a node that has failed. Returns when the nodes are ready.",
-        examples: [("start node-2", "start node-2 again"), ("start all", "start all that are not running")]
+        examples: [("start node-2", "start node-2 again"), ("start all", "start all that are not running")],
+        run: { invocation throws(Failure) in
+            let action = NodeAction(operation: .start, deed: "started") { _, now in .whenReady(now) }
+            try action.updating(invocation.wantsUpdate()).run(invocation)
+        }
     )
 
     static let stop = forNodes(
@@ -71,10 +78,11 @@ extension Verb {
         summary: "stop nodes and start them again",
         operands: "NODE…",
         operandCount: 1...1_000,
-        options: [Restart.rolling],
+        options: [Restart.rolling, TemplateNews.option],
         details: "Returns when the nodes are ready again.",
         examples: [
             ("restart node-2", "restart node-2"),
+            ("restart all --update", "with the files that you have changed in the template"),
             ("restart all --rolling", "one after the other, so that the mesh stays up"),
         ],
         run: Restart.run
@@ -91,6 +99,7 @@ enum Kill {
                 .run(invocation)
         }
         if time > longest { throw .usage("--for takes a time up to 24h", of: invocation.verb) }
+        try ControlClient(invocation).requireLaterRelease()
         // A node that had no process has none now either.
         try NodeAction(operation: .kill, query: "?for=\(time.seconds)", deed: "killed") { before, now in
             .when(now.pid == nil || now.pid != before?.pid)
@@ -107,6 +116,7 @@ enum Restart {
     }
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let action = action.updating(try invocation.wantsUpdate())
         guard invocation.arguments.has(rolling) else { return try action.run(invocation) }
         let selection = try NodeSelection(invocation)
         let client = try ControlClient(invocation)
@@ -114,6 +124,7 @@ enum Restart {
         for name in try selection.names(in: client) {
             let deadline = invocation.deadlineForNodes()
             let one = try action.perform(on: [name], client, invocation.console, until: deadline)
+            all.template.nodes += one.template.nodes
             try all.note(name) { () throws(Failure) in
                 if let failure = one.failures.first?.failure { throw failure }
             }
@@ -124,5 +135,14 @@ enum Restart {
             invocation.console.note("restarted \(name)")
         }
         try all.show(invocation)
+    }
+}
+
+extension Invocation {
+    /// Whether the command line has `--update`; throws if the daemon would ignore that.
+    fileprivate func wantsUpdate() throws(Failure) -> Bool {
+        guard arguments.has(TemplateNews.option) else { return false }
+        try ControlClient(self).requireLaterRelease()
+        return true
     }
 }

@@ -101,7 +101,11 @@ enum Status {
     private static func show(_ client: ControlClient, _ invocation: Invocation) throws(Failure) {
         let console = invocation.console
         if invocation.wantsJSON { return try console.write(client.statusDocument() + [UInt8(ascii: "\n")]) }
-        try console.print(text(client.status(), client.layout, invocation))
+        let status = try client.status()
+        try console.print(text(status, client.layout, invocation))
+        if let version = status.supervisor?.version, version != Version.current {
+            console.note("the daemon has version \(version), this command \(Version.current)\n\(Failure.replaceDaemon)")
+        }
     }
 
     /// Returns the table, and below it the crash that most nodes have in common, if there is one.
@@ -148,7 +152,7 @@ extension ClusterRecord {
             status.restarts = node.restarts
             statuses.append(status)
         }
-        let mesh = MeshStatus(isFormed: false, isConverged: nil, links: 0, linksExpected: 0)
+        let mesh = MeshStatus(isFormed: false, isConverged: false, links: 0, linksExpected: 0)
         return ClusterStatus(name: name, directory: layout.directory, supervisor: nil, mesh: mesh, nodes: statuses)
     }
 }

@@ -9,11 +9,11 @@ extension Verb {
         summary: "start the cluster, or add nodes to it until there are N",
         operands: "[N]",
         operandCount: 0...1,
-        options: [Up.nodes, Up.foreground, Up.watch, Up.noWait],
+        options: [Up.nodes, Up.foreground, Up.watch, Up.noWait, TemplateNews.option],
         details: """
             Starts the daemon if none is running, creates the folders up to node-N, starts the nodes, and returns when all are
             linked. Without N, cluster.yaml says how many nodes there are. --timeout limits the start; it does not end
-            --foreground.
+            --foreground. A daemon of another version is replaced, while the nodes keep running.
             """,
         examples: [
             ("up 3", "three nodes, linked with each other"),
@@ -110,7 +110,13 @@ enum Up {
         waits: Bool
     ) throws(Failure) {
         let formation = try Formation(client, invocation.console)
-        let names = try client.addNodes(AddNodes(amount)).names
+        let hadNodes = client.layout.hasRecord
+        let updates = invocation.arguments.has(TemplateNews.option) || invocation.arguments.has(watch)
+        let names = try client.addNodes(AddNodes(amount), updates: updates).names
+        if hadNodes {
+            let news = TemplateNews(of: names, in: try client.status())
+            for line in news.sentences + [news.hint].compactMap(\.self) { invocation.console.note(line) }
+        }
         if !waits || invocation.arguments.has(noWait) { return try NodeReport(names, "started").show(invocation) }
         let progress = try progress(of: amount, starting: names, client)
         try formation.wait(from: progress, until: invocation.deadlineForNodes()).show(invocation)

@@ -13,8 +13,8 @@ extension Verb {
             missing, and exits with code 5.
 
             --formed and --converged are about the nodes that should run: those that are stopped or paused do not count. They
-            fail at once if no wait can help: because a node has failed, or because your own program makes no links or keeps
-            its transactions elsewhere than in transactions.json.
+            fail at once if no wait can help: because a node has failed, or because your own program keeps its transactions
+            elsewhere than in transactions.json. Programs that make no links count as formed once they are ready.
             """,
         examples: [
             ("wait --formed --converged", "until all nodes are linked and hold the same transactions"),
@@ -44,6 +44,9 @@ enum Wait {
             return condition.holds(in: status)
         }
         guard isDone else { throw condition.timeout(in: status) }
+        if condition.needsMesh, status.progress.isLinkless {
+            invocation.console.note(Shortfall(status).noLinks.message)
+        }
         if invocation.wantsJSON { try invocation.console.print(status.json) }
     }
 }
@@ -68,6 +71,8 @@ struct WaitCondition: Equatable, Sendable {
         needsFormed = arguments.has(Wait.formed) || !needsConverged && nodes == nil
     }
 
+    var needsMesh: Bool { needsFormed || needsConverged }
+
     func holds(in status: ClusterStatus) -> Bool {
         let shortfall = Shortfall(status)
         if needsFormed, !shortfall.isFormed { return false }
@@ -78,9 +83,13 @@ struct WaitCondition: Equatable, Sendable {
     /// Throws if the condition cannot hold, however long the command waits.
     func requireChance(in status: ClusterStatus) throws(Failure) {
         let shortfall = Shortfall(status)
-        if needsFormed || needsConverged, let failure = shortfall.failedNodes { throw failure }
-        if needsConverged, status.mesh.isConverged == nil { throw shortfall.unknownPools }
-        if needsFormed || needsConverged, shortfall.isLinkless { throw shortfall.noLinks }
+        if needsMesh, let failure = shortfall.failedNodes { throw failure }
+        // Until the first link, the programs may turn out to make none.
+        if needsConverged, status.mesh.isConverged == nil, status.mesh.links + status.mesh.linksCut > 0 {
+            throw shortfall.unknownPools
+        }
+        let isReached = needsConverged ? shortfall.isConverged : shortfall.isFormed
+        if needsMesh, shortfall.isLinkless, !isReached { throw shortfall.noLinks }
     }
 
     func timeout(in status: ClusterStatus) -> Failure {

@@ -1,0 +1,36 @@
+import ClusterFiles
+import ControlAPI
+import Posix
+import Signals
+import Time
+
+/// Ends a daemon of another version, so that this one can take over its nodes.
+///
+/// SIGKILL is the handover that all releases understand: SIGTERM stops the nodes, and each daemon keeps its files so that
+/// it may be killed at any moment.
+struct Succession {
+    /// Longer than a daemon gathers changes before it saves them.
+    private static let timeToSave: Duration = .milliseconds(100)
+    /// After this time the lock decides whether the old daemon is gone.
+    private static let timeToExit: Duration = .seconds(5)
+
+    let layout: Layout
+
+    /// - Throws: if this daemon could not run the cluster. The old one then goes on.
+    func end(_ pid: Int32) throws(APIError) {
+        let record = try StateFile.load(layout)
+        let setup = try ClusterSetup.load(layout)
+        try DescriptorNeed(record?.nodes.count ?? 0, of: setup.plan).check()
+        do throws(SystemCallError) {
+            guard let identity = try ProcessIdentity.of(pid: pid), layout.lockHolder == pid,
+                let process = try ProcessHandle.adopt(identity)
+            else { return }
+            let exit = [process.descriptor.rawValue]
+            _ = try Readable.wait(for: exit, until: MonotonicClock.now() + Self.timeToSave)
+            try process.send(.kill)
+            _ = try Readable.wait(for: exit, until: MonotonicClock.now() + Self.timeToExit)
+        } catch {
+            throw APIError(.internalError, "cannot replace the daemon (process \(pid)): \(error)")
+        }
+    }
+}

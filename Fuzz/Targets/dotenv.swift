@@ -1,66 +1,25 @@
+import PlainText
+
 @testable import ClusterConfig
 
-/// Parses the input as a `.env` file.
+/// Reads the input as a `.env` file.
 @_cdecl("LLVMFuzzerTestOneInput")
 func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let input = Array(UnsafeBufferPointer(start: start, count: count))
-    let result = parse(input)
-    checkLineEnds(input, result)
-    switch result {
-    case .failure(let error):
-        let lines = input.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).count
-        require((1...lines).contains(error.line), "\(error) is outside the file")
-        require(!error.message.isEmpty, "an error says nothing")
-    case .success(let settings):
-        checkEntries(settings, in: input)
-    }
+    let text = TextDecoder.decode(input)
+    var decoder = TextDecoder()
+    require(input.flatMap { decoder.decode([$0]) } + decoder.finish() == text, "pieces make a difference")
+
+    let settings = DotEnv(input)
+    let lines = text.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+    require(settings.remarks.allSatisfy { (1...lines.count).contains($0.line) }, "a remark is outside the file")
+    let fromNotepad = Array("\u{FEFF}".utf8) + lines.flatMap { $0 + "\r\n".utf8 }
+    require(DotEnv(fromNotepad) == settings, "a mark or CRLF makes a difference to \(settings)")
+    require(settings.environment.allSatisfy { settings[$0] == $1 && !$1.utf8.contains(0) }, "a variable is wrong")
+
+    let written = settings.values.map { "export \($0)=\"\($1.escaped)\" # comment\n" }.joined()
+    require(DotEnv(Array(written.utf8)).environment == settings.values, "\(settings) changes when it is written")
     return 0
-}
-
-private func parse(_ bytes: [UInt8]) -> Result<DotEnv, DotEnvError> {
-    do throws(DotEnvError) {
-        return .success(try DotEnv.parse(bytes.span, file: ".env"))
-    } catch {
-        return .failure(error)
-    }
-}
-
-/// CRLF, a byte order mark and a line end at the very end make no difference.
-private func checkLineEnds(_ input: [UInt8], _ result: Result<DotEnv, DotEnvError>) {
-    if !input.contains(UInt8(ascii: "\r")) {
-        let withReturns = input.flatMap { $0 == UInt8(ascii: "\n") ? [UInt8(ascii: "\r"), $0] : [$0] }
-        require(parse(withReturns) == result, "CRLF makes a difference to \(result)")
-    }
-    let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
-    if !input.starts(with: mark) { require(parse(mark + input) == result, "a mark makes a difference to \(result)") }
-    if case .success = result {
-        require(parse(input + Array("\n".utf8)) == result, "a line end makes a difference to \(result)")
-    }
-}
-
-private func checkEntries(_ settings: DotEnv, in input: [UInt8]) {
-    let lines = input.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-    var keys: Set<String> = []
-    var lastLine = 0
-    var written = ""
-    for entry in settings.entries {
-        require(EnvironmentName.isValid(entry.key), "\(entry.key) is no name")
-        require(keys.insert(entry.key).inserted, "\(entry.key) is there twice")
-        require(settings[entry.key] == entry.value, "\(entry.key) is not found")
-        require(entry.line > lastLine && entry.line <= lines.count, "\(entry) is on no line of its own")
-        require(lines[entry.line - 1].containsText(of: entry.key), "\(entry) is not on its line")
-        lastLine = entry.line
-        written += "export \(entry.key)=\"\(entry.value.escaped)\" # comment\n"
-    }
-    guard case .success(let again) = parse(Array(written.utf8)) else { fatalError("\(settings) cannot be written") }
-    let pairs = { (settings: DotEnv) in settings.entries.map { Array("\($0.key)=\($0.value)".utf8) } }
-    require(pairs(again) == pairs(settings), "\(settings) changes when it is written")
-}
-
-extension ArraySlice<UInt8> {
-    fileprivate func containsText(of key: String) -> Bool {
-        String(decoding: self, as: UTF8.self).utf8.firstRange(of: key.utf8) != nil
-    }
 }
 
 extension String {

@@ -1,4 +1,5 @@
 import JSON
+import PlainText
 
 /// Parses the input, and checks that tape, tree, writer and canonical form agree.
 @_cdecl("LLVMFuzzerTestOneInput")
@@ -17,7 +18,23 @@ func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
         require(!error.description(in: input).isEmpty, "an error says nothing")
         require(parseError(input) == error, "a tape that was used before gives another error")
     }
+    let array = (try? JSONValue(parsing: TextDecoder.decode(input), limits: JSONLimits(depth: 33)))?.array
+    require((try? elements(of: input)) == array, "the array reader and the parser disagree")
     return 0
+}
+
+/// Reads an array byte by byte.
+private func elements(of input: [UInt8]) throws(JSONFileError) -> [JSONValue] {
+    var reader = JSONArrayReader()
+    var values: [JSONValue] = []
+    for piece in input.map({ [$0] }) + [[]] {
+        reader.append(piece, isLast: piece.isEmpty)
+        while let text = try reader.next() {
+            guard let value = try? JSONValue(parsing: Array(text)) else { throw reader.errorInElement("not JSON") }
+            values.append(value)
+        }
+    }
+    return values
 }
 
 private func parseError(_ text: [UInt8], limits: JSONLimits = .standard) -> JSONError? {

@@ -1,13 +1,18 @@
 import ClusterConfig
 import JSON
+import PlainText
 import YAML
 
 /// Parses the input as a document, as cluster.yaml and, if it is JSON, as JSON.
 @_cdecl("LLVMFuzzerTestOneInput")
 func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let input = Array(UnsafeBufferPointer(start: start, count: count))
-    checkDocument(input)
-    checkPlan(input)
+    let text = TextDecoder.decode(input)
+    // The checks add marks and carriage returns, so they need a text in its final form.
+    guard TextDecoder.decode(text + [.carriageReturn]).dropLast() == text[...] else { return 0 }
+    require(parse(input) == parse(text), "the encoding makes a difference")
+    checkDocument(text)
+    checkPlan(text)
     checkJSON(input)
     return 0
 }
@@ -89,7 +94,7 @@ private func checkPlan(_ input: [UInt8]) {
     require(input.contains(.carriageReturn) || plan(input.withCarriageReturns) == result, "CRLF makes another plan")
     guard case .failure(let errors) = result else { return }
     require(!errors.list.isEmpty, "a plan is refused without an error")
-    for error in errors.list { checkPosition(line: error.line, column: error.column, in: input) }
+    for error in errors.explained(by: input).list { checkPosition(line: error.line, column: error.column, in: input) }
     let places = errors.list.map { [$0.line, $0.column] }
     let isInOrder = zip(places, places.dropFirst()).allSatisfy { !$1.lexicographicallyPrecedes($0) }
     require(isInOrder, "errors are not in the order of the file: \(errors)")

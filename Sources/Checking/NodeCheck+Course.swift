@@ -1,5 +1,6 @@
 import ClusterConfig
 import JSON
+import PlainText
 import Posix
 import WebSocket
 
@@ -15,7 +16,9 @@ extension NodeCheck {
         let path = "\(node.folder ?? "")/known-peers.json"
         let isThere = try reporting(FileInfo.ifExists(at: path)) != nil
         let text = isThere ? try reporting(File.read(path, limitInBytes: Self.largestFileInBytes)) : []
-        let present = isThere ? withUsualPorts(String(decoding: text, as: UTF8.self)) : "there is no such file"
+        let present =
+            isThere
+            ? withUsualPorts(String(decoding: TextDecoder.decode(text), as: UTF8.self)) : "there is no such file"
         // The node has got the addresses of its mesh in place of those in the user's file, which may be wrong.
         let written = control?.original.knownPeers.map { String(decoding: $0, as: UTF8.self) }
         let expected: JSONValue = .array([1, 3].map { .string(withUsualPorts(address(ofNode: $0))) })

@@ -1,4 +1,5 @@
 import JSON
+import PlainText
 import Posix
 import Transport
 import WebSocket
@@ -22,7 +23,7 @@ extension NodeCheck {
         var stored: [Int]?
         let isStored = try wait(lookingEvery: Self.pause) { () throws(CheckError) in
             // The program may be in the middle of writing.
-            guard let text = try? File.read(path, limitInBytes: Self.poolLimits.bytes),
+            guard let text = try? TextDecoder.decode(File.read(path, limitInBytes: Self.poolLimits.bytes)),
                 (try? JSONValue(parsing: text, limits: Self.poolLimits))?.array != nil
             else { return false }
             stored = transactions.numbers(in: text)

@@ -41,7 +41,7 @@ extension ClusterPlan {
             let variables = CurrentProcess.environment()
             return try ClusterPlan.parse(bytes.span, file: file, variables: variables, defaults: defaults)
         } catch {
-            throw APIError(.configuration, "\(error)")
+            throw APIError(.configuration, "\(error.explained(by: bytes))")
         }
     }
 }

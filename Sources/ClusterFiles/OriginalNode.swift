@@ -1,6 +1,7 @@
 import ClusterConfig
 import ControlAPI
 import JSON
+import PlainText
 import Posix
 
 /// A node-1 that the user has written. It runs in its place, and the other nodes are clones of it.
@@ -21,8 +22,8 @@ package struct OriginalNode {
             return nil
         }
         command = Self.command(in: folder)
-        let settings = try? File.read("\(folder)/.env", limitInBytes: Self.limitInBytes)
-        port = settings.flatMap { DotEnv.value(of: "PORT", in: $0) }.flatMap { Int($0) }
+        // `up` names a `.env` that cannot be read.
+        port = (try? DotEnv.load(from: folder))?["PORT"].flatMap { Int($0.prefix(while: \.isNumber)) }
     }
 
     // MARK: Recognising the program
@@ -61,7 +62,7 @@ package struct OriginalNode {
             return ["./node"]
         }
         let package = try? File.read("\(folder)/package.json", limitInBytes: limitInBytes)
-        let description = package.flatMap { try? JSONValue(parsing: $0) }
+        let description = package.flatMap { try? JSONValue(parsing: TextDecoder.decode($0)) }
         return description?["scripts"]?["start"]?.string == nil ? nil : ["npm", "start"]
     }
 

@@ -1,3 +1,5 @@
+import PlainText
+
 /// Why a text is refused, and at which byte.
 package enum JSONError: Error, Sendable, Equatable {
     /// The text ends too early.
@@ -26,6 +28,8 @@ package enum JSONError: Error, Sendable, Equatable {
     case tooManyEntries(limit: Int, offset: Int)
 
     package enum Expectation: String, Sendable {
+        case array = "a JSON array"
+        case end = "the end"
         case value = "a value"
         case valueOrArrayEnd = "a value or ']'"
         case key = "a key in double quotes"
@@ -63,8 +67,37 @@ extension JSONError: CustomStringConvertible {
     /// What is wrong and what was expected, with line and column instead of an offset.
     ///
     /// - Parameter text: the bytes whose parsing failed.
-    package func description(in text: some Sequence<UInt8>) -> String {
-        describe(at: JSONPosition(offset: offset, in: text).description)
+    package func description(in text: [UInt8]) -> String {
+        describe(at: JSONPosition.start.advanced(over: text.prefix(offset)).description) + advice(in: text)
+    }
+
+    /// Returns the same as ``description(in:)``, without the position.
+    func message(in text: [UInt8]) -> String { problem + advice(in: text) }
+
+    static let extraComma = "remove the comma before it"
+
+    /// Returns a semicolon and the likely cause, for the mistakes that people make by hand; otherwise nothing.
+    private func advice(in text: [UInt8]) -> String {
+        switch self {
+        case .unexpectedByte(_, .escape, _): "; write a backslash itself as \\\\"
+        case .unexpectedByte, .trailingBytes: Self.cause(at: offset, in: text).map { "; \($0)" } ?? ""
+        case .controlCharacter(UInt8(ascii: "\n"), _): "; is a closing quote missing?"
+        case .invalidUTF8: "; save the text as UTF-8"
+        default: ""
+        }
+    }
+
+    private static func cause(at offset: Int, in text: [UInt8]) -> String? {
+        let rest = text.dropFirst(offset)
+        if let lookalike = Lookalike(startOf: rest) { return "this is \(lookalike), \(lookalike.advice)" }
+        if ["//", "/*", "#"].contains(where: { rest.starts(with: $0.utf8) }) { return "JSON has no comments" }
+        let previous = text.prefix(offset).last { !$0.isJSONWhitespace }
+        switch (Unicode.Scalar(previous ?? 0), Unicode.Scalar(rest.first ?? 0)) {
+        case (_, "'"): return "JSON needs double quotes"
+        case (",", "]"), (",", "}"), (",", ","): return extraComma
+        case ("\"", "a"..."z"), ("\"", "A"..."Z"): return "is a quote missing earlier on the line?"
+        default: return nil
+        }
     }
 
     private func describe(at place: String) -> String {
@@ -97,35 +130,4 @@ extension JSONError: CustomStringConvertible {
         }
         return "'\(Character(UnicodeScalar(byte)))'"
     }
-}
-
-/// A line and column of a text.
-package struct JSONPosition: Sendable, Equatable, CustomStringConvertible {
-    /// The line, from 1; lines end with a line feed.
-    package let line: Int
-    /// The column in Unicode scalars, from 1.
-    package let column: Int
-
-    /// Finds the position of a byte.
-    ///
-    /// - Parameters:
-    ///   - offset: the byte's offset, which may be the end of the text.
-    ///   - text: the whole text; it may contain invalid UTF-8.
-    package init(offset: Int, in text: some Sequence<UInt8>) {
-        var line = 1
-        var column = 1
-        for byte in text.prefix(offset) {
-            if byte == UInt8(ascii: "\n") {
-                line += 1
-                column = 1
-            } else if byte & 0xC0 != 0x80 {
-                column += 1
-            }
-        }
-        self.line = line
-        self.column = column
-    }
-
-    /// For example `line 3, column 14`.
-    package var description: String { "line \(line), column \(column)" }
 }

@@ -214,6 +214,11 @@ package struct JSONObject: Sendable, Equatable {
 
     package init() {}
 
+    /// Creates an object in linear time, from members whose keys the caller knows to be distinct.
+    package init(uniqueMembers: [Member]) {
+        members = uniqueMembers
+    }
+
     /// The value of a key. Setting nil removes the member; for a JSON null set `.null`.
     package subscript(key: String) -> JSONValue? {
         get {

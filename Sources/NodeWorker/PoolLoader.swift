@@ -56,10 +56,10 @@ struct PoolLoader {
         guard size <= Self.largestFile else {
             throw .folder("\(path) has \(size) bytes; at most \(Self.largestFile) are read")
         }
-        if size <= PoolFile.emptyArray.count, try Self.isEmptyArray(readAll()) {
+        if size <= PoolFile.emptyArray.count, try Self.isEmptyArray(read(from: 0, to: size)) {
             return LoadedPool(file: try open(end: 0), repair: nil)
         }
-        return try load(bytes: size, into: &node)
+        return try load(info, into: &node)
     }
 
     private static func isEmptyArray(_ bytes: [UInt8]) -> Bool {
@@ -68,29 +68,27 @@ struct PoolLoader {
 
     /// Reads the file line by line and, if that fails, as JSON in any layout.
     ///
-    /// A line that is not JSON means either damage or another layout. If both attempts fail, the first error is thrown.
-    private func load(bytes fileSize: Int64, into node: inout GossipNode) throws(WorkerFailure) -> LoadedPool {
+    /// A line that is no transaction means either damage or another layout. The second attempt tells which.
+    private func load(_ info: FileInfo, into node: inout GossipNode) throws(WorkerFailure) -> LoadedPool {
         let empty = node
-        let size = try sizeWithoutZeros(fileSize)
+        let size = try sizeWithoutZeros(info.sizeInBytes)
         // An empty array, whose first transactions were lost.
-        if size == 1, size < fileSize, try read(from: 0, to: 1) == [UInt8(ascii: "[")] {
+        if size == 1, size < info.sizeInBytes, try read(from: 0, to: 1) == [UInt8(ascii: "[")] {
             return try mend(PoolLines(), bytes: size)
         }
-        var damage: WorkerFailure?
-        var lines: PoolLines?
         do throws(WorkerFailure) {
-            lines = try readLines(bytes: size, into: &node)
+            return try mend(try readLines(bytes: size, into: &node), bytes: size)
         } catch {
-            guard case .pool = error else { throw error }
-            damage = error
+            guard case .pool = error, info.sizeInBytes <= PoolRewrite.largestFileInBytes else { throw error }
         }
-        if let lines { return try mend(lines, bytes: size) }
         node = empty
-        do throws(WorkerFailure) {
-            return try readAnyLayout(try readAll(), into: &node)
-        } catch {
-            throw damage ?? error
-        }
+        let backup = newBackupPath()
+        var rewrite = PoolRewrite(path: path, info: info)
+        try rewrite.run(into: &node, backup: backup)
+        return LoadedPool(
+            file: try open(end: rewrite.end),
+            repair: .relaidOut(transactions: node.pool.count, backup: backup)
+        )
     }
 
     /// Returns the size of the file without zeros at its end.
@@ -117,28 +115,55 @@ struct PoolLoader {
 
     // MARK: Our own layout
 
-    private func readLines(bytes size: Int64, into node: inout GossipNode) throws(WorkerFailure) -> PoolLines? {
+    private func readLines(bytes size: Int64, into node: inout GossipNode) throws(WorkerFailure) -> PoolLines {
+        let opening = try read(from: 0, to: min(size, Int64(PoolFile.opening.count)))
+        guard opening == PoolFile.opening else { throw otherLayout(from: 1) }
         let file = try WorkerFailure.accessingFolder(try File.open(path, .reading))
         var line = 1
         var locations: [TextLocation] = []
         let lines = try PoolLines.read(size: size) { space, offset throws(WorkerFailure) in
             try WorkerFailure.accessingFolder(try file.readAll(into: space, at: offset))
         } _: { text, offset, mayBeTorn throws(WorkerFailure) in
-            line += 1
             do throws(Rejection) {
                 try node.beginRestoring(text)
             } catch {
                 if mayBeTorn, case .malformedMessage = error { return false }
                 // An earlier line may be wrong, too.
-                try finishRestoring(&locations, upTo: line - 1, into: &node)
-                throw .pool("\(path):\(line): \(error)")
+                try finishRestoring(&locations, upTo: line, into: &node)
+                let start = JSONPosition(line: line + 1, column: 1)
+                throw .pool(JSONFileError(error.descriptionInPool, about: Array(text), at: start).description(in: path))
             }
+            line += 1
             locations.append(TextLocation(offset: offset, count: Int32(text.count)))
             if locations.count == Self.restoredAtATime { try finishRestoring(&locations, upTo: line, into: &node) }
             return true
         }
         try finishRestoring(&locations, upTo: line, into: &node)
+        guard let lines, try !endsInAnotherLayout(lines, bytes: size) else { throw otherLayout(from: line + 1) }
         return lines
+    }
+
+    /// Returns whether the last line, which looks torn, holds whole transactions and the end of the array.
+    private func endsInAnotherLayout(_ lines: PoolLines, bytes size: Int64) throws(WorkerFailure) -> Bool {
+        guard !lines.isClosed else { return false }
+        let array = PoolFile.opening + (try rest(after: lines, bytes: size))
+        return (try? JSONValue(parsing: Array(array))) != nil
+    }
+
+    /// Returns the error for a file that leaves our layout and is too large to be rewritten.
+    private func otherLayout(from line: Int) -> WorkerFailure {
+        .pool(
+            "\(path):\(line):1: a file of more than "
+                + "\(PoolRewrite.largestFileInBytes >> 20) MiB needs '[', each transaction with its comma, and ']' on lines of "
+                + "their own, in UTF-8 with LF, without indentation or byte order mark"
+        )
+    }
+
+    /// Returns the text behind the last whole transaction and its line end.
+    private func rest(after lines: PoolLines, bytes size: Int64) throws(WorkerFailure) -> ArraySlice<UInt8> {
+        let start = min(size, max(lines.end, Int64(PoolFile.opening.count)))
+        // There are fewer than `PoolLines.pieceBytes`, since a longer line would mean another layout.
+        return try read(from: start, to: size).drop { Self.endOfLine.contains($0) }
     }
 
     /// Adds the transactions of the last lines to the node.
@@ -149,7 +174,7 @@ struct PoolLoader {
     ) throws(WorkerFailure) {
         for (index, result) in node.finishRestoring(at: locations).enumerated() {
             guard case .failure(let error) = result else { continue }
-            throw .pool("\(path):\(line - locations.count + 1 + index): \(error)")
+            throw .pool("\(path):\(line - locations.count + 1 + index):1: \(error)")
         }
         locations.removeAll(keepingCapacity: true)
     }
@@ -160,29 +185,23 @@ struct PoolLoader {
     private func mend(_ lines: PoolLines, bytes size: Int64) throws(WorkerFailure) -> LoadedPool {
         var file = try open(end: lines.end)
         guard !lines.isClosed else { return LoadedPool(file: file, repair: nil) }
-        let start = min(size, max(lines.end, Int64(PoolFile.opening.count)))
-        // There are fewer than `PoolLines.pieceBytes`, since a longer line would mean another layout.
-        let torn = try read(from: start, to: size).drop { Self.endOfLine.contains($0) }
+        let torn = try rest(after: lines, bytes: size)
         let repair = torn.isEmpty ? PoolRepair.wrongEnd : .tornEnd(bytes: torn.count, backup: keep(torn))
         file.mendEnd()
         return LoadedPool(file: file, repair: repair)
     }
 
     private func read(from start: Int64, to end: Int64) throws(WorkerFailure) -> [UInt8] {
-        var bytes = [UInt8](repeating: 0, count: Int(end - start))
-        let file = try WorkerFailure.accessingFolder(try File.open(path, .reading))
-        try bytes.withUnsafeMutableBufferPointer { space throws(WorkerFailure) in
-            let space = UnsafeMutableRawBufferPointer(space)
-            try WorkerFailure.accessingFolder(try file.readAll(into: space, at: start))
-        }
-        return bytes
+        try WorkerFailure.accessingFolder(try File.open(path, .reading).read(start..<end))
     }
 
     /// Saves a torn line to a backup file if there is room. The pool can do without the line, since it was never
     /// acknowledged.
     private func keep(_ torn: ArraySlice<UInt8>) -> Result<String, SystemCallError> {
         do throws(SystemCallError) {
-            return .success(try writeBackup(Array(torn)))
+            let backup = newBackupPath()
+            try File.replace(backup, with: Array(torn))
+            return .success(backup)
         } catch {
             return .failure(error)
         }
@@ -191,72 +210,7 @@ struct PoolLoader {
     /// Bytes that may follow a complete transaction.
     private static let endOfLine = Array(",]\r\n\t ".utf8)
 
-    // MARK: Any layout
-
-    /// Reads any JSON array, such as a file that was edited or written by another program.
-    private func readAnyLayout(_ bytes: [UInt8], into node: inout GossipNode) throws(WorkerFailure) -> LoadedPool {
-        var tape = JSONTape(limits: JSONLimits(bytes: 1 << 28, depth: 34, entries: 1 << 26))
-        let root: JSONEntry
-        do {
-            root = try tape.parse(bytes)
-        } catch {
-            throw .pool("\(path): \(error.description(in: bytes))")
-        }
-        guard let elements = tape.elements(of: root) else {
-            throw .pool("\(path): expected a JSON array of transactions")
-        }
-        var output: [UInt8] = []
-        for (index, element) in elements.enumerated() {
-            let text = bytes[element.range].map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 }
-            let separator = output.isEmpty ? PoolFile.opening : PoolFile.separator
-            let location = TextLocation(offset: Int64(output.count + separator.count), count: Int32(text.count))
-            if try restore(text, at: location, item: index + 1, into: &node) { output += separator + text }
-        }
-        let backup = try relayOut(bytes, as: output.isEmpty ? PoolFile.emptyArray : output + PoolFile.closing)
-        return LoadedPool(
-            file: try open(end: Int64(output.count)),
-            repair: .relaidOut(transactions: node.pool.count, backup: backup)
-        )
-    }
-
-    /// Keeps the original file under another name, whose path it returns, and replaces it.
-    private func relayOut(_ original: [UInt8], as output: [UInt8]) throws(WorkerFailure) -> String {
-        do throws(SystemCallError) {
-            let backup = try writeBackup(original)
-            do {
-                // If the path is a link, this replaces the file that it leads to, and keeps the link.
-                try File.replace(Directory.canonicalPath(path), with: output)
-            } catch {
-                // Otherwise each attempt would leave one, and fill the disk further.
-                try File.remove(backup)
-                throw error
-            }
-            return backup
-        } catch {
-            let advice = error.isDiskFull ? "; make room on the disk, then start the node again" : ""
-            throw .folder(
-                "cannot rewrite \(path) with one transaction per line and keep the original beside it: \(error)\(advice)"
-            )
-        }
-    }
-
-    // MARK: Pieces
-
-    /// Adds a transaction to the node.
-    ///
-    /// - Returns: false if the pool had the transaction already.
-    private func restore(
-        _ text: [UInt8],
-        at location: TextLocation,
-        item: Int,
-        into node: inout GossipNode
-    ) throws(WorkerFailure) -> Bool {
-        do {
-            return try text.withUnsafeBytes { text throws(Rejection) in try node.restore(text, at: location).isNew }
-        } catch {
-            throw .pool("\(path): item \(item): \(error)")
-        }
-    }
+    // MARK: Files
 
     private func open(end: Int64) throws(WorkerFailure) -> PoolFile {
         // If the path is a link, this opens the file that it leads to, perhaps on a disk with more space.
@@ -264,19 +218,10 @@ struct PoolLoader {
         return PoolFile(opened: file, end: end)
     }
 
-    private func readAll() throws(WorkerFailure) -> [UInt8] {
-        try WorkerFailure.accessingFolder(try File.read(path, limitInBytes: Int(Self.largestFile)))
-    }
-
     private func replace(with bytes: [UInt8]) throws(WorkerFailure) {
         try WorkerFailure.accessingFolder(try File.replace(path, with: bytes))
     }
 
-    /// Saves bytes that are about to be removed from the pool file in a file beside it, and returns the path of that
-    /// file.
-    private func writeBackup(_ bytes: [UInt8]) throws(SystemCallError) -> String {
-        let backup = "\(path).\(Timestamp.now().milliseconds)"
-        try File.replace(backup, with: bytes)
-        return backup
-    }
+    /// Returns where to keep bytes that are about to be removed from the pool file.
+    private func newBackupPath() -> String { "\(path).\(Timestamp.now().milliseconds)" }
 }

@@ -101,6 +101,9 @@ final class Worker {
         // at once after a long load.
         let loop = try WorkerFailure.callingSystem(try EventLoop())
         self.init(settings, loop: loop, node: node, poolFile: pool.file)
+        for remark in settings.remarks {
+            log.write(.warn, "odd line in .env", ["line": "\(remark.line)", "reason": remark.reason])
+        }
         if let repair { log.write(.warn, "repaired transactions.json", ["repair": "\(repair)"]) }
     }
 

@@ -2,6 +2,7 @@ import ClusterConfig
 import Gossip
 import Hashing
 import JSON
+import PlainText
 import Posix
 import WebSocket
 
@@ -31,6 +32,8 @@ struct WorkerSettings {
     var supervisorSocket: String?
     /// Whether to wait for the supervisor's welcome, with its faults, before opening links.
     var awaitsFaults: Bool
+    /// The odd lines of `.env`, for the log.
+    var remarks: [DotEnv.Remark] = []
 
     static func read(folder: String, environment: [String: String]) throws(WorkerFailure) -> WorkerSettings {
         try checkFolder(folder)
@@ -67,7 +70,8 @@ struct WorkerSettings {
             clientToken: try values.clientToken(),
             logLevel: try values.logLevel(),
             supervisorSocket: values["SUPERVISOR_SOCKET"],
-            awaitsFaults: values["SUPERVISOR_SOCKET"] != nil && environment["SUPERVISOR_FAULTS"] == "wait"
+            awaitsFaults: values["SUPERVISOR_SOCKET"] != nil && environment["SUPERVISOR_FAULTS"] == "wait",
+            remarks: values.file.remarks
         )
     }
 
@@ -77,18 +81,8 @@ struct WorkerSettings {
         guard info.kind == .folder else { throw .folder("\(path) is not a folder") }
     }
 
-    fileprivate static func dotEnv(in folder: String) throws(WorkerFailure) -> DotEnv? {
-        let path = folder + "/.env"
-        guard let bytes = try contents(of: path) else { return nil }
-        do {
-            return try DotEnv.parse(bytes.span, file: path)
-        } catch {
-            throw .settings("\(error)")
-        }
-    }
-
     /// Returns the contents of a small file in the folder; nil if the file does not exist.
-    private static func contents(of path: String) throws(WorkerFailure) -> [UInt8]? {
+    fileprivate static func contents(of path: String) throws(WorkerFailure) -> [UInt8]? {
         let info = try WorkerFailure.accessingFolder(try FileInfo.ifExists(at: path, followingLinks: true))
         return info == nil ? nil : try WorkerFailure.accessingFolder(try File.read(path, limitInBytes: 1 << 20))
     }
@@ -100,7 +94,7 @@ struct WorkerSettings {
             return try addresses(values.list("KNOWN_PEERS"), from: "KNOWN_PEERS")
         }
         let path = folder + "/known-peers.json"
-        guard let bytes = try contents(of: path) else { return [] }
+        guard let bytes = try contents(of: path).map({ TextDecoder.decode($0) }) else { return [] }
         let value: JSONValue
         do {
             value = try JSONValue(parsing: bytes)
@@ -130,17 +124,17 @@ struct WorkerSettings {
 /// Reads settings by name. The environment takes precedence over the file.
 struct SettingValues {
     let folder: String
-    let file: DotEnv?
+    let file: DotEnv
     let environment: [String: String]
 
     init(folder: String, environment: [String: String]) throws(WorkerFailure) {
         self.folder = folder
         self.environment = environment
-        file = try WorkerSettings.dotEnv(in: folder)
+        file = DotEnv(try WorkerSettings.contents(of: folder + "/.env") ?? [])
     }
 
     subscript(name: String) -> String? {
-        environment[name] ?? file?[name]
+        environment[name] ?? file[name]
     }
 
     func list(_ name: String) -> [String] {
@@ -158,7 +152,10 @@ struct SettingValues {
 
     func port() throws(WorkerFailure) -> UInt16 {
         guard let text = self["PORT"] else {
-            throw .settings("PORT is not set: write PORT=4001 into the folder's .env, or set it in the environment")
+            let cause = file.remarks.first.map { " (.env:\($0.line): \($0.reason))" } ?? ""
+            throw .settings(
+                "PORT is not set: write PORT=4001 into the folder's .env, or set it in the environment\(cause)"
+            )
         }
         guard let port = UInt16(text), port > 0 else {
             throw .settings("PORT is \"\(text)\"; expected a number from 1 to 65535")
@@ -309,7 +306,7 @@ struct SettingValues {
 
 extension Substring {
     fileprivate func trimmingSpaces() -> String {
-        let text = drop { $0 == " " }
-        return text.lastIndex { $0 != " " }.map { String(text[...$0]) } ?? ""
+        let text = drop(while: \.isWhitespace)
+        return text.lastIndex { !$0.isWhitespace }.map { String(text[...$0]) } ?? ""
     }
 }

@@ -7,6 +7,7 @@ package struct Lookalike: Equatable, Sendable, CustomStringConvertible {
         case space, invisible, quote
     }
 
+    package let scalar: Unicode.Scalar
     package let kind: Kind
     /// For example `a no-break space (U+00A0)`.
     package let description: String
@@ -24,6 +25,14 @@ package struct Lookalike: Equatable, Sendable, CustomStringConvertible {
         default: return nil
         }
         description = "\(name) (\(scalar.notation))"
+        self.scalar = scalar
+    }
+
+    /// Returns nil unless the UTF-8 text starts with such a character.
+    package init?(startOf text: ArraySlice<UInt8>) {
+        var (bytes, codec) = (text.makeIterator(), UTF8())
+        guard case .scalarValue(let scalar) = codec.decode(&bytes) else { return nil }
+        self.init(scalar)
     }
 
     /// What to do about the character.

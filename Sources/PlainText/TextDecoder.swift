@@ -12,12 +12,16 @@ package struct TextDecoder: Sendable {
     /// The beginning of a byte order mark or of a UTF-16 character.
     private var pending: [UInt8] = []
     private var isAfterCarriageReturn = false
+    private var keepsLineEnds = false
 
     package init() {}
 
     /// Decodes a whole text.
-    package static func decode(_ bytes: [UInt8]) -> [UInt8] {
+    ///
+    /// - Parameter keepingLineEnds: true for a text that is meant for another program, to which they may matter.
+    package static func decode(_ bytes: [UInt8], keepingLineEnds: Bool = false) -> [UInt8] {
         var decoder = TextDecoder()
+        decoder.keepsLineEnds = keepingLineEnds
         return decoder.decode(bytes) + decoder.finish()
     }
 
@@ -40,7 +44,7 @@ package struct TextDecoder: Sendable {
 
     /// Replaces CRLF and CR by LF.
     private mutating func withLineFeeds(_ text: consuming [UInt8]) -> [UInt8] {
-        guard isAfterCarriageReturn || text.contains(Self.carriageReturn) else { return text }
+        guard !keepsLineEnds, isAfterCarriageReturn || text.contains(Self.carriageReturn) else { return text }
         var count = 0
         for index in text.indices {
             let byte = text[index]

@@ -1,5 +1,5 @@
 /// The encoding of a text, as its first bytes show it. Notepad and PowerShell write byte order marks and UTF-16.
-package struct TextEncoding: Sendable {
+struct TextEncoding: Sendable {
     private enum Form: CaseIterable {
         case utf8, utf16LittleEndian, utf16BigEndian
 
@@ -20,7 +20,7 @@ package struct TextEncoding: Sendable {
     let mark: [UInt8]
 
     /// Without a mark, the zero byte of a first character from ASCII gives UTF-16 away (YAML 1.2.2, section 5.2).
-    package init(of text: [UInt8]) {
+    init(of text: [UInt8]) {
         if let marked = Form.allCases.first(where: { text.starts(with: $0.mark) }) {
             (form, mark) = (marked, marked.mark)
         } else if text.count >= 2, (text[0] == 0) != (text[1] == 0) {
@@ -30,7 +30,7 @@ package struct TextEncoding: Sendable {
         }
     }
 
-    package var isUTF16: Bool { form != .utf8 }
+    private var isUTF16: Bool { form != .utf8 }
 
     /// Returns whether further bytes cannot change the encoding of a text that starts like this.
     static func isEvident(from start: [UInt8]) -> Bool {

@@ -26,6 +26,15 @@ extension FileDescriptor {
             done += count
         }
     }
+
+    /// Returns the bytes at these offsets, all of which the file must have.
+    package func read(_ range: Range<Int64>) throws(SystemCallError) -> [UInt8] {
+        var bytes = [UInt8](repeating: 0, count: range.count)
+        try bytes.withUnsafeMutableBufferPointer { space throws(SystemCallError) in
+            try readAll(into: UnsafeMutableRawBufferPointer(space), at: range.lowerBound)
+        }
+        return bytes
+    }
 }
 
 extension FileDescriptor {

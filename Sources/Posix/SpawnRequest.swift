@@ -247,7 +247,8 @@ extension SpawnError: CustomStringConvertible {
         case .commandNotFound(let command, nil): "\(command): there is no such file"
         case .commandNotFound(let command, let path?): "\(command): command not found in PATH (\(path))"
         case .notExecutable(let path): "\(path): not an executable file"
-        case .interpreterMissing(let path): "\(path): the interpreter that it names does not exist"
+        case .interpreterMissing(let path):
+            "\(path): the interpreter that it names does not exist, or its lines end in CRLF instead of LF"
         case .invalidText(let text): "\(text.debugDescription) cannot be an argument or a variable of a process"
         case .system(let error): error.description
         }

@@ -1,3 +1,5 @@
+import PlainText
+
 /// An error in a document, with its position.
 package struct YAMLError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The line, counted from 1.
@@ -34,10 +36,11 @@ package struct YAMLLimits: Sendable {
 }
 
 extension String {
-    /// The text for an error message: shortened to 40 characters, with control characters escaped.
+    /// The text for an error message: shortened to 40 characters, with control characters and odd spaces made visible.
     package var abridged: String {
         let shown = count > 40 ? prefix(40) + "…" : self[...]
         return shown.unicodeScalars.map { scalar in
+            if let lookalike = Lookalike(scalar), lookalike.kind != .quote { return "<\(scalar.notation)>" }
             let isControl = scalar.properties.generalCategory == .control
             return isControl ? scalar.escaped(asASCII: true) : String(scalar)
         }.joined()

@@ -53,7 +53,7 @@ extension YAMLNode {
     /// merge keys, complex keys, directives, several documents) are refused with an error that names them. An empty
     /// document is an empty plain scalar.
     ///
-    /// - Parameter bytes: UTF-8, with or without a byte order mark; lines end in LF or CRLF.
+    /// - Parameter bytes: the text in any form that `TextDecoder` knows.
     /// - Throws: the first error in the document.
     package static func parse(_ bytes: Span<UInt8>, limits: YAMLLimits = YAMLLimits()) throws(YAMLError) -> YAMLNode {
         let source = try YAMLSource.validated(bytes, limits: limits)

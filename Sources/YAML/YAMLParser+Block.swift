@@ -11,9 +11,17 @@ extension YAMLParser {
         guard cursor.isAtIndicator(":") else {
             try count(at: start)
             try endLine()
+            if isBeforeKey(indent: start.indent) { throw YAMLError("a key followed by ': ' is expected", at: start) }
             return YAMLNode(.scalar(scalar), at: start)
         }
         return try blockMapping(startingWith: key(scalar, at: start), indent: start.indent)
+    }
+
+    /// Returns whether the next line has a key with this indentation, so that this line was meant to have one, too.
+    private func isBeforeKey(indent: Int) -> Bool {
+        var ahead = self
+        // The parser reports the errors of that line when it gets there.
+        return (try? ahead.isAtBlock(indent: indent)) == true && (try? ahead.blockKey(indent: indent)) != nil
     }
 
     /// Parses a value on the line of its key: anything but a block collection.

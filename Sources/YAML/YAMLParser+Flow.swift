@@ -1,3 +1,5 @@
+import PlainText
+
 /// Flow collections (YAML 1.2.2, chapter 7.4), structured by brackets. They include JSON.
 extension YAMLParser {
     /// Parses the value at the cursor, which is inside brackets or an opening bracket.
@@ -20,7 +22,7 @@ extension YAMLParser {
         while try !closes(with: "]", openedAt: start) {
             items.append(try flowNode())
             try skipFlowBlanks()
-            if cursor.byte == UInt8(ascii: ":") {
+            if cursor.byte == UInt8(ascii: ":"), quotingAdvice.isEmpty {
                 throw error("a key inside [ ] is not supported; write the pair in braces, {key: value}")
             }
             try separate(before: "]", openedAt: start)
@@ -81,12 +83,20 @@ extension YAMLParser {
         try skipFlowBlanks()
         guard !cursor.isAtEnd else { throw unclosed(bracket, openedAt: start) }
         if cursor.byte == UInt8(ascii: bracket) { return }
-        guard cursor.byte == UInt8(ascii: ",") else {
-            let isVariable = cursor.byte == UInt8(ascii: "{") && cursor.byte(ahead: -1) == UInt8(ascii: "$")
-            let advice = isVariable ? "; quote a value with a variable, as in \"${NAME}\"" : ""
-            throw error("',' or '\(bracket)' is expected\(advice)")
-        }
+        guard cursor.byte == UInt8(ascii: ",") else { throw error("',' or '\(bracket)' is expected\(quotingAdvice)") }
         cursor.advance()
+    }
+
+    /// The advice for a plain value that an opening bracket at the cursor has cut short; otherwise empty.
+    private var quotingAdvice: String {
+        if ["{{", ":{{"].contains(where: { cursor.rest.starts(with: $0.utf8) }) {
+            return "; quote a value with a placeholder, as in \"--port={{port}}\""
+        }
+        guard cursor.byte == UInt8(ascii: "{") || cursor.byte == UInt8(ascii: "["), !cursor.isAfterBlank else {
+            return ""
+        }
+        return cursor.byte(ahead: -1) == UInt8(ascii: "$")
+            ? "; quote a value with a variable, as in \"${NAME}\"" : "; quote a value that contains brackets"
     }
 
     private func unclosed(_ bracket: Unicode.Scalar, openedAt start: YAMLPosition) -> YAMLError {
@@ -100,6 +110,9 @@ extension YAMLParser {
                 cursor.advance()
             } else if byte == UInt8(ascii: "#"), cursor.isAfterBlank {
                 cursor.skipToLineEnd()
+            } else if let lookalike = Lookalike(startOf: cursor.rest), lookalike.kind == .space {
+                // YAML makes it the first character of the next value, where nobody would see it.
+                for _ in 0..<UTF8.width(lookalike.scalar) { cursor.advance() }
             } else {
                 return
             }

@@ -1,69 +1,40 @@
+import PlainText
+
 /// Checks the characters of a document before it is parsed.
 enum YAMLSource {
     /// Returns the document as valid UTF-8, without byte order mark, with LF as the only line end.
     ///
-    /// - Throws: if the document is too long or not UTF-8, or has a character that YAML does not allow unescaped (YAML
+    /// - Throws: if the document is too long or malformed, or has a character that YAML does not allow unescaped (YAML
     ///   1.2.2, section 5.1) or that only some parsers treat as a line break.
     static func validated(_ bytes: Span<UInt8>, limits: YAMLLimits) throws(YAMLError) -> [UInt8] {
         guard bytes.count <= limits.documentBytes else {
             throw YAMLError("the document is longer than \(limits.documentBytes) bytes", at: .start)
         }
-        let text: String
-        do {
-            text = String(copying: try UTF8Span(validating: bytes))
-        } catch {
-            throw YAMLError("the text is not valid UTF-8", at: position(of: error.byteOffsets.lowerBound, in: bytes))
-        }
-        return try normalised(text)
-    }
-
-    private static func normalised(_ text: String) throws(YAMLError) -> [UInt8] {
-        var output: [UInt8] = []
-        output.reserveCapacity(text.utf8.count)
+        let text = TextDecoder.decode(bytes.withUnsafeBufferPointer { Array($0) })
+        var (input, codec) = (text.makeIterator(), UTF8())
         var position = YAMLPosition.start
-        var scalars = text.unicodeScalars[...]
-        if scalars.first == "\u{FEFF}" { scalars.removeFirst() }
-        while let scalar = scalars.popFirst() {
-            if scalar == "\r", scalars.first == "\n" { continue }
-            if let problem = problem(with: scalar) { throw YAMLError(problem, at: position) }
-            output.append(contentsOf: UTF8.encode(scalar) ?? UTF8.encodedReplacementCharacter)
-            position = scalar == "\n" ? YAMLPosition(line: position.line + 1, column: 1) : position.next
+        while true {
+            switch codec.decode(&input) {
+            case .emptyInput: return text
+            case .error: throw YAMLError("the text is not valid UTF-8; save the file as UTF-8", at: position)
+            case .scalarValue(let scalar):
+                if let problem = problem(with: scalar) { throw YAMLError(problem, at: position) }
+                position = scalar == "\n" ? YAMLPosition(line: position.line + 1, column: 1) : position.next
+            }
         }
-        return output
     }
 
     private static func problem(with scalar: Unicode.Scalar) -> String? {
         switch scalar.value {
         case 0x09, 0x0A, 0x20..<0x7F: nil
-        case 0x0D: "a carriage return without a line feed; end lines with LF or CRLF"
         case 0xFEFF: "a byte order mark is allowed at the start of the document only"
-        case 0x2028, 0x2029, 0x85: "\(name(of: scalar)) is a line break to some readers; \(advice)"
-        case 0x00..<0x20, 0x7F..<0xA0, 0xFFFE, 0xFFFF: "control character \(name(of: scalar)); \(advice)"
+        case 0x2028, 0x2029, 0x85: "\(scalar.notation) is a line break to some readers; \(advice)"
+        case 0x00..<0x20, 0x7F..<0xA0, 0xFFFE, 0xFFFF: "control character \(scalar.notation); \(advice)"
         default: nil
         }
     }
 
     private static let advice = "write it as an escape in double quotes"
-
-    private static func name(of scalar: Unicode.Scalar) -> String {
-        let digits = String(scalar.value, radix: 16, uppercase: true)
-        return "U+" + String(repeating: "0", count: max(0, 4 - digits.count)) + digits
-    }
-
-    private static func position(of offset: Int, in bytes: Span<UInt8>) -> YAMLPosition {
-        var position = YAMLPosition.start
-        // The byte order mark does not count as a character. Since it is valid, it always lies before the offset.
-        let hasByteOrderMark = bytes.count >= 3 && bytes[0] == 0xEF && bytes[1] == 0xBB && bytes[2] == 0xBF
-        for index in (hasByteOrderMark ? 3 : 0)..<offset {
-            let byte = bytes[index]
-            if byte == .lineFeed {
-                position = YAMLPosition(line: position.line + 1, column: 1)
-            } else if !UTF8.isContinuation(byte) {
-                position = position.next
-            }
-        }
-        return position
-    }
 }
 
 extension YAMLPosition {
@@ -82,6 +53,9 @@ struct YAMLCursor {
 
     /// The byte under the cursor, nil at the end.
     var byte: UInt8? { byte(ahead: 0) }
+
+    /// The document from the cursor on.
+    var rest: ArraySlice<UInt8> { bytes[offset...] }
 
     var isAtEnd: Bool { offset == bytes.count }
 

@@ -1,75 +1,73 @@
-import ClusterConfig
 import Testing
+
+@testable import ClusterConfig
 
 @Suite(".env files")
 struct DotEnvTests {
     @Test(
-        "are read",
+        "are read without a remark",
         arguments: [
-            ("", []),
-            ("# comment\n\n  \t\n", []),
-            ("A=1\nB=2\n", ["A=1", "B=2"]),
-            ("A=1\r\nB='2'\r\n", ["A=1", "B=2"]),
-            ("\u{FEFF}A=1", ["A=1"]),
-            ("  export A=1", ["A=1"]),
-            ("exported=1", ["exported=1"]),
-            ("A=", ["A="]),
-            ("A= # comment", ["A="]),
-            ("A= x y \t# comment", ["A=x y"]),
-            ("A=x=y", ["A=x=y"]),
-            ("A=it's", ["A=it's"]),
-            (#"A='x # \n "y"' # comment"#, [#"A=x # \n "y""#]),
-            (#"A="x # \n\t\"\\\$HOME 'y'""#, ["A=x # \n\t\"\\$HOME 'y'"]),
-            ("A=$HOME", ["A=$HOME"]),
-            ("A=é", ["A=é"]),
-        ] as [(String, [String])]
+            ("", [:]),
+            ("# comment\n\n  \t\n", [:]),
+            ("A=1\r\nB='2'\rC=3", ["A": "1", "B": "2", "C": "3"]),
+            ("\u{FEFF}A=1\n\u{FEFF}B=2", ["A": "1", "B": "2"]),
+            ("  export  A = 1", ["A": "1"]),
+            ("exported=1\nexport =2", ["exported": "1", "export": "2"]),
+            ("\u{A0}A\u{A0}=\u{A0}x\u{A0}y\u{A0}# comment", ["A": "x\u{A0}y"]),
+            ("log.level=1\n2-B=2", ["log.level": "1", "2-B": "2"]),
+            ("A=1\nA=2", ["A": "2"]),
+            ("A=\nB= # comment", ["A": "", "B": ""]),
+            ("A= x y \t# comment", ["A": "x y"]),
+            ("A=x=y\nB=it's\nC=$HOME\nD=à", ["A": "x=y", "B": "it's", "C": "$HOME", "D": "à"]),
+            (#"A='x # \n "${y}"' # comment"#, ["A": #"x # \n "${y}""#]),
+            (#"A="x # \n'y'""#, ["A": "x # \n'y'"]),
+            ("A=\"x\r\nB=y\"\r\nC='\n# z\n'", ["A": "x\nB=y", "C": "\n# z\n"]),
+        ] as [(String, [String: String])]
     )
-    func accepts(text: String, settings: [String]) throws {
-        #expect(try DotEnv.parse(text, file: ".env").entries.map { "\($0.key)=\($0.value)" } == settings)
+    func agreed(text: String, values: [String: String]) {
+        let settings = DotEnv(Array(text.utf8))
+        #expect(settings.values == values)
+        #expect(settings.environment == values)
+        #expect(settings.remarks.isEmpty)
     }
 
     @Test(
-        "are refused with the line",
+        "leave an odd line to the program, and keep the others",
         arguments: [
-            ("A=1\nB", 2, "there is no '='"),
-            ("A =1", 1, "'A ' is not a variable name"),
-            ("=1", 1, "'' is not a variable name"),
-            ("A=1\n\u{FEFF}B=2", 2, "is not a variable name"),
-            ("1A=1", 1, "'1A' is not a variable name"),
-            ("A-B=1", 1, "'A-B' is not a variable name"),
-            ("A=1\n\nA=2", 3, "A is given twice, first on line 1"),
-            ("A='x", 1, "not closed"),
-            ("A=\"x\ny\"", 1, "not closed"),
-            (#"A="x\""#, 1, "not closed"),
-            (#"A="\q""#, 1, "unknown escape"),
-            (#"A="\"#, 1, "unknown escape"),
-            ("A='x'y", 1, "after the closing quote"),
-            ("A=x#y", 1, "'#' in a value"),
-            ("A=#y", 1, "'#' in a value"),
-            ("A=\u{0}", 1, "control character"),
-            ("A=1\rB=2", 1, "control character"),
-        ]
+            ("A=#ff0000", "#ff0000", .hash), ("A=x#y # z", "x#y", .hash),
+            ("A=${B}/x", "${B}/x", .variable), (#"A="${B}\t""#, "${B}\t", .variable),
+            ("A=`x`", "x", .backticks), ("A: x", "x", .colon),
+            (#"A="C:\new\dir""#, #"C:\new\dir"#, .unknownEscape),
+            ("A='x", nil, .strayQuote), ("A=\"x", nil, .strayQuote), (#"A="{"a":1}""#, nil, .strayQuote),
+            ("A=\0", nil, .notText),
+        ] as [(String, String?, DotEnvOddity)]
     )
-    func refuses(text: String, line: Int, message: String) throws {
-        let error = try #require(throws: DotEnvError.self) { try DotEnv.parse(text, file: ".env") }
-        #expect(error.line == line)
-        #expect(error.description.hasPrefix(".env:\(line): "))
-        #expect(error.message.contains(message), "\(error)")
+    func disputed(line: String, value: String?, oddity: DotEnvOddity) {
+        let settings = DotEnv(Array("A=earlier\nB='1\n'\n\(line)\nC=\"2\"\n".utf8))
+        #expect(settings["A"] == value)
+        #expect(settings.environment == ["B": "1\n", "C": "2"])
+        #expect(settings.remarks == [DotEnv.Remark(line: 4, key: "A", oddity: oddity)])
     }
 
-    @Test("must be UTF-8 of bounded length")
-    func bytes() throws {
-        let invalid: [UInt8] = Array("A=1\nB=".utf8) + [0xFF]
-        let error = try #require(throws: DotEnvError.self) { try DotEnv.parse(invalid.span, file: ".env") }
-        #expect(error.line == 2)
-        let long = [UInt8](repeating: UInt8(ascii: "#"), count: (1 << 20) + 1)
-        #expect(throws: DotEnvError.self) { try DotEnv.parse(long.span, file: ".env") }
+    @Test("pass on some values with a remark", arguments: [(#""\t\r\"\\\${x}""#, "\t\r\"\\${x}"), ("“x”", "“x”")])
+    func remarked(text: String, value: String) {
+        let settings = DotEnv(Array("A=\(text)".utf8))
+        #expect(settings.environment == ["A": value])
+        #expect(settings.remarks.map(\.line) == [1])
     }
 
-    @Test("give the last word to a key once")
-    func lookup() throws {
-        let settings = try DotEnv.parse("A=1\nB=2", file: ".env")
-        #expect(settings["B"] == "2")
-        #expect(settings["C"] == nil)
+    @Test("skip a line that is no setting", arguments: ["A", "=1", "// A=1", "[section]", "set A=1"])
+    func skipped(line: String) {
+        let settings = DotEnv(Array("\(line)\nB=1".utf8))
+        #expect(settings.environment == ["B": "1"])
+        let expected = ".env:1: the line is skipped: expected KEY=VALUE, or '#' before a comment"
+        #expect(settings.remarks.map { $0.description(in: ".env") } == [expected])
+    }
+
+    @Test("in Latin-1 lose only the values that are not ASCII")
+    func latin1() {
+        let settings = DotEnv("# café\nA=é\nB=1 # é".unicodeScalars.map { UInt8($0.value) })
+        #expect(settings.values == ["B": "1"])
+        #expect(settings.remarks == [DotEnv.Remark(line: 2, key: "A", oddity: .notText)])
     }
 }

@@ -39,7 +39,7 @@ struct NodeTemplateTests {
         for number in 1...3 {
             let folder = try template.render(plan.values(of: plan.node(number), among: (1...3).map(plan.node)))
             #expect(folder.map(\.path) == template.outputPaths)
-            let settings = try DotEnv.parse(String(decoding: folder[0].contents, as: UTF8.self), file: ".env")
+            let settings = DotEnv(folder[0].contents)
             #expect(settings["PORT"] == "400\(number)")
             #expect(settings["MY_PUBLIC_KEY"] == "node-\(number)")
             #expect(
@@ -71,19 +71,22 @@ struct NodeTemplateTests {
             ("NAME=x\n", "NAME=x\nPORT=4002\n"),
             ("# PORT=1\nexport PORT=4001\nNAME=x", "# PORT=1\nPORT=4002\nNAME=x"),
             ("  PORT = 4001 # mine\r\nPORTS=1\n", "PORT=4002\nPORTS=1\n"),
+            ("\u{FEFF}PORT=1\r\nA=1\r\n", "PORT=4002\nA=1\n"),
+            ("A='\nPORT=1\n'", "A='\nPORT=1\n'\nPORT=4002\n"),
         ] as [(String?, String)]
     )
     func port(given: String?, expected: String) throws {
         let template = try NodeTemplate(files: files(given.map { [".env": $0] } ?? [:]))
-        // The built-in node would refuse some of these files.
-        var values = Self.values
-        values.node.program = NodeProgram(command: ["node", "index.js"], key: "worker.command")
-        #expect(try template.render(values).map { String(decoding: $0.contents, as: UTF8.self) } == [expected])
+        #expect(try template.render(Self.values).map { String(decoding: $0.contents, as: UTF8.self) } == [expected])
     }
 
-    @Test("has settings that the built-in node can read")
-    func settings() throws {
-        #expect(try failure([".env.template": "PORT"]).hasPrefix(".env.template:1: expected KEY=VALUE"))
+    @Test(
+        "keeps line ends, except in scripts",
+        arguments: [("\u{FEFF}{{port}}\r\n", "4002\r\n"), ("#!/bin/sh\r\nls\r\n", "#!/bin/sh\nls\n")]
+    )
+    func lineEnds(given: String, expected: String) throws {
+        let folder = try NodeTemplate(files: files(["a.template": given])).render(Self.values)
+        #expect(folder.last?.contents == Array(expected.utf8))
     }
 
     @Test("names the file and place of a wrong placeholder")

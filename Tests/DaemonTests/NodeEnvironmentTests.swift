@@ -15,7 +15,7 @@ import Testing
         change(&plan)
         return NodeEnvironment(inherited: inherited, plan: plan, socketPath: socketPath).variables(
             of: plan.node(2),
-            dotEnv: try DotEnv.parse(dotEnv, file: ".env").entries,
+            dotEnv: DotEnv(Array(dotEnv.utf8)).environment,
             marker: "/cluster/.supervisor/node-2"
         )
     }

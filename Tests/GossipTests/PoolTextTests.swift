@@ -22,17 +22,14 @@ struct PoolTextTests {
         return node.pool.summary
     }
 
-    private func summary(of pieces: [[UInt8]]) throws(PoolTextError) -> PoolSummary {
+    private func summary(of pieces: [[UInt8]]) throws(JSONFileError) -> PoolSummary {
         var text = PoolText()
-        for piece in pieces {
-            try piece.withUnsafeBufferPointer { piece throws(PoolTextError) in
-                try text.read(UnsafeRawBufferPointer(piece))
-            }
-        }
-        return try text.finish()
+        for piece in pieces { try text.read(piece, isLast: false) }
+        try text.read([], isLast: true)
+        return text.summary
     }
 
-    private func summary(of text: String) throws(PoolTextError) -> PoolSummary {
+    private func summary(of text: String) throws(JSONFileError) -> PoolSummary {
         try summary(of: [Array(text.utf8)])
     }
 
@@ -59,15 +56,19 @@ struct PoolTextTests {
 
     @Test(
         arguments: [
-            ("", .incomplete), ("[", .incomplete), ("[{}", .incomplete), ("[{},", .incomplete),
-            ("[{\"a\":", .incomplete),
-            ("{}", .notAnArray), ("[]]", .notAnArray), ("[{}] {}", .notAnArray), ("[{} {}]", .notAnArray),
-            ("[,]", .invalid(number: 1)), ("[{},]", .invalid(number: 2)), ("[{},{]}]", .invalid(number: 2)),
-            ("[{\"a\":1}{}]", .invalid(number: 1)), ("[{\"a\":1e999}]", .invalid(number: 1)),
-        ] as [(String, PoolTextError)]
+            ("", "1:1", "expected a JSON array"), ("{}", "1:1", "expected a JSON array"),
+            ("[", "1:2", "no closing"), ("[{}", "1:4", "no closing"), ("[{},", "1:5", "no closing"),
+            ("[{\"a\":", "1:7", "the JSON text ends"), ("[]]", "1:3", "expected the end"),
+            ("[{} {}]", "1:5", "expected ','"), ("[,]", "1:2", "expected a value"), ("[{},{]}]", "1:6", "a key"),
+            ("\u{FEFF}[\r\n{},\r\n]", "3:1", "remove the comma"), ("[{\n\"é\":1,}]", "2:7", "remove the comma"),
+            ("[{}\u{A0}]", "1:4", "no-break space"), ("[\n // a\n{}]", "2:2", "no comments"),
+            ("[{“a”:1}]", "1:3", "typographic quote"), (#"[{"a":"b, "c":1}]"#, "1:12", "quote missing"),
+            ("[{\"a\":1e999}]", "1:2", "too large"),
+        ] as [(String, String, String)]
     )
-    func isRefusedWhenItIsNoArrayOfJSON(text: String, error: PoolTextError) {
-        #expect(throws: error) { try summary(of: text) }
+    func isRefusedWithPlaceAndCause(text: String, place: String, cause: String) throws {
+        let error = try #require(throws: JSONFileError.self) { try summary(of: text) }
+        #expect(error.description(in: "f").hasPrefix("f:\(place): ") && error.message.contains(cause), "\(error)")
         #expect(throws: error) { try summary(of: Array(text.utf8).byteByByte) }
     }
 
@@ -96,9 +97,10 @@ struct PoolTextTests {
     }
 
     @Test func holdsNoTransactionAsLargeAsAFile() {
+        let error = JSONFileError("the value is longer than 1048576 bytes", at: JSONPosition(line: 1, column: 2))
         let text = "[\"" + String(repeating: "x", count: 1 << 20) + "\"]"
-        #expect(throws: PoolTextError.invalid(number: 1)) { try summary(of: text) }
+        #expect(throws: error) { try summary(of: text) }
         let pieces = [Array(text.utf8.prefix(1_000)), Array(text.utf8.dropFirst(1_000))]
-        #expect(throws: PoolTextError.invalid(number: 1)) { try summary(of: pieces) }
+        #expect(throws: error) { try summary(of: pieces) }
     }
 }

@@ -36,7 +36,8 @@ struct LimitAndErrorTests {
         "errors say what was found, what was expected, and where",
         arguments: [
             ("{\"a\":1,\n \"b\" 2}", "unexpected '2', expected ':' at line 2, column 6"),
-            ("[1,]", "unexpected ']', expected a value at line 1, column 4"),
+            ("[1,]", "unexpected ']', expected a value at line 1, column 4; remove the comma before it"),
+            ("['a']", "unexpected ''', expected a value or ']' at line 1, column 2; JSON needs double quotes"),
             ("[1;2]", "unexpected ';', expected ',' or ']' at line 1, column 3"),
             ("{\"é\":\n\"é\u{1}\"}", "control character byte 0x01 in a string, expected an escape at line 2, column 3"),
             ("{\"a\":1", "the JSON text ends, expected ',' or '}' at line 1, column 7"),
@@ -45,7 +46,7 @@ struct LimitAndErrorTests {
         ]
     )
     func descriptions(_ text: String, expected: String) {
-        #expect(parseError(text)?.description(in: text.utf8) == expected)
+        #expect(parseError(text)?.description(in: Array(text.utf8)) == expected)
     }
 
     @Test("an error without the text gives the offset")

@@ -207,8 +207,10 @@ import Testing
     }
 
     @Test(arguments: [
-        ("", "0 bytes"), ("[", "line"), ("{}", "expected a JSON array"), ("[\n1\n]\n", "not a JSON object"),
-        ("[\n{\"a\":1},\n{\"b\" 2},\n{\"c\":3}\n]\n", "transactions.json:3"),
+        ("", "0 bytes"), ("[", "json:1:2: the array has no closing"), ("{}", "expected a JSON array"),
+        ("[\n1\n]\n", "not a JSON object"),
+        ("[\n{\"a\":1},\n{\"b\" 2},\n{\"c\":3}\n]\n", "transactions.json:3:6: unexpected '2'"),
+        ("[\n{\"a\":{}\n},\n  {},\n]\n", "transactions.json:5:1: unexpected ']'"),
     ])
     func damageIsRefusedByName(_ text: String, _ expected: String) throws {
         try folder.write("transactions.json", text)
@@ -216,5 +218,35 @@ import Testing
         #expect(error.exitCode == 12)
         #expect(error.description.contains(expected) && error.description.contains(folder.path), "\(error)")
         #expect(try folder.text("transactions.json") == text, "the file stays as it was")
+        #expect(try folder.names() == ["transactions.json"])
+    }
+
+    @Test(arguments: ["[\n{\"a\":1}, {\"b\":2}]", "[\n{\"a\":1},\n  {\"b\":2} ]\n"])
+    func aWholeLastLineInAnotherLayoutIsNotTorn(_ text: String) throws {
+        try folder.write("transactions.json", text)
+        #expect(try load().count == 2)
+        #expect(try keptText(in: folder) == text)
+    }
+
+    @Test func anotherLayoutOfManyPiecesIsRewrittenAfterAKilledAttempt() throws {
+        let transactions = (0..<60).map { "{\"\($0)\":\"\(String(repeating: "é", count: 5_000))\"}" }
+        let text = "[" + transactions.joined(separator: ", ") + "]"
+        try folder.write("transactions.json", text)
+        try folder.write(".transactions.json.rewriting", "[")
+        #expect(try load().count == 60)
+        #expect(try folder.text("transactions.json") == "[\n" + transactions.joined(separator: ",\n") + "\n]\n")
+        #expect(try keptText(in: folder) == text)
+    }
+
+    @Test(arguments: [
+        ("[ {}", "json:1:1: a file of more than 256 MiB"), ("[\n{},\n {},\n", "json:3:1: a file of more than"),
+        ("[\n{},\n{\"a\":1,},\n", "json:3:8: unexpected '}'"),
+    ])
+    func aFileTooLargeToRewriteIsRefusedWithItsPlace(_ start: String, _ expected: String) throws {
+        try folder.write("transactions.json", start)
+        let file = try File.open(folder.path + "/transactions.json", .updating)
+        try file.writeAll(Array("{}]".utf8), at: PoolRewrite.largestFileInBytes)
+        let error = try #require(throws: WorkerFailure.self) { try load() }
+        #expect(error.exitCode == 12 && error.description.contains(expected), "\(error)")
     }
 }

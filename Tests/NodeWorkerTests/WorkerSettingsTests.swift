@@ -26,8 +26,11 @@ import Testing
         #expect(settings.supervisorSocket == nil)
     }
 
-    @Test func aFileThatIsNotTextIsRefusedWithItsLine() throws {
+    @Test func anOddLineIsNamed() throws {
         try folder.write(".env", Array("PORT=4001\nNODE_ID=".utf8) + [0xFF])
+        #expect(try read().name == "node-4001")
+        #expect(try read().remarks.map(\.line) == [2])
+        try folder.write(".env", "\nPORT 4001\n")
         let error = try #require(throws: WorkerFailure.self) { try read() }
         #expect(error.description.contains(".env:2: "), "\(error)")
     }

@@ -82,13 +82,12 @@ struct RejectionTests {
             ("a: | b\n", "1:6", "unexpected text"),
             ("a: |\n    \n  b\n", "3:1", "an empty line above"),
             ("a: |\n    b\n  c\n", "3:3", "indented by 2"),
-            ("a\u{0}b", "1:2", "U+0000"),
+            ("ab\u{0}", "1:3", "U+0000"),
             ("a: 1\nb: \u{1B}", "2:4", "U+001B"),
             ("a: \u{7F}", "1:4", "U+007F"),
             ("a: \u{85}", "1:4", "U+0085"),
             ("a: \u{2028}", "1:4", "U+2028"),
             ("a: \u{FEFF}b", "1:4", "byte order mark"),
-            ("a: 1\rb: 2", "1:5", "carriage return"),
         ]
     )
     func refuses(source: String, place: String, name: String) throws {
@@ -110,6 +109,6 @@ struct RejectionTests {
     )
     func refusesInvalidUTF8(bytes: [UInt8], place: String) throws {
         let error = try #require(throws: YAMLError.self) { try YAMLNode.parse(bytes.span) }
-        #expect(error.description == "\(place): the text is not valid UTF-8")
+        #expect(error.description == "\(place): the text is not valid UTF-8; save the file as UTF-8")
     }
 }

@@ -1,3 +1,4 @@
+import PlainText
 import YAML
 
 /// An error in a configuration file.
@@ -21,6 +22,38 @@ package struct ConfigErrors: Error, Equatable, Sendable, CustomStringConvertible
 
     /// One line for each error.
     package var description: String { list.map(\.description).joined(separator: "\n") }
+
+    /// Returns the errors with the causes that only the text shows: to YAML, a no-break space or `//` is a part of a value.
+    package func explained(by contents: [UInt8]) -> ConfigErrors {
+        let lines = TextDecoder.decode(contents).split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+        return ConfigErrors(
+            list: list.map { error in
+                var error = error
+                // Inside brackets, the parser stumbles over the line that follows a comment.
+                let near = lines.prefix(error.line).suffix(2).map(Self.withoutComment)
+                if let cause = near.last.flatMap(Self.lookalike) ?? near.compactMap(Self.foreignComment).first {
+                    error.message += " (\(cause))"
+                }
+                return error
+            }
+        )
+    }
+
+    private static func withoutComment(_ line: ArraySlice<UInt8>) -> String {
+        String(decoding: line.prefix { $0 != UInt8(ascii: "#") }, as: UTF8.self)
+    }
+
+    private static func lookalike(in line: String) -> String? {
+        for (column, scalar) in zip(1..., line.unicodeScalars) {
+            if let lookalike = Lookalike(scalar) { return "column \(column) has \(lookalike); \(lookalike.advice)" }
+        }
+        return nil
+    }
+
+    private static func foreignComment(in line: String) -> String? {
+        let start = line.split(whereSeparator: \.isWhitespace).first { $0.hasPrefix("//") || $0.hasPrefix("/*") }
+        return start.map { "a comment begins with #, not with \($0.prefix(2))" }
+    }
 }
 
 /// Collects the errors in a file, so that the user sees all of them at once.

@@ -1,3 +1,4 @@
+import PlainText
 import YAML
 
 /// The files from which every node's folder is made.
@@ -31,31 +32,30 @@ package struct NodeTemplate: Equatable, Sendable {
 
     /// Returns the files of one node's folder, and sets `PORT` in its `.env` to the node's port.
     ///
-    /// - Throws: if a placeholder is wrong, or if the built-in node could not read the `.env`.
+    /// - Throws: if a placeholder is wrong.
     package func render(_ values: TemplateValues) throws(TemplateError) -> [TemplateFile] {
         var output: [TemplateFile] = []
         for file in files {
             var contents = file.isRendered ? try Self.rendered(file, values: values) : file.contents
             if file.outputPath == Self.settingsFile {
                 contents = DotEnv.setting("PORT", to: String(values.node.port), in: contents)
-                if values.node.program.isBuiltIn { try Self.check(contents, from: file) }
             }
             output.append(TemplateFile(path: file.outputPath, contents: contents))
         }
         return output
     }
 
-    private static func check(_ settings: [UInt8], from file: TemplateFile) throws(TemplateError) {
-        do {
-            _ = try DotEnv.parse(settings.span, file: file.path)
-        } catch {
-            throw TemplateError(file: file.path, line: error.line, message: error.message)
-        }
-    }
-
     private static func rendered(_ file: TemplateFile, values: TemplateValues) throws(TemplateError) -> [UInt8] {
-        guard let text = String(validating: file.contents, as: UTF8.self) else {
-            throw TemplateError(file: file.path, message: "is not valid UTF-8; only text can have placeholders")
+        var contents = TextDecoder.decode(file.contents, keepingLineEnds: true)
+        // Linux takes a carriage return for a part of the interpreter's name.
+        if contents.starts(with: "#!".utf8), contents.first(where: "\r\n".utf8.contains) == UInt8(ascii: "\r") {
+            contents = TextDecoder.decode(contents)
+        }
+        guard let text = String(validating: contents, as: UTF8.self) else {
+            throw TemplateError(
+                file: file.path,
+                message: "is not valid UTF-8; save it as UTF-8, since only text can have placeholders"
+            )
         }
         return Array(try TemplateRenderer.render(text, values: values, file: file.path).utf8)
     }

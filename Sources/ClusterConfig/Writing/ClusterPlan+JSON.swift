@@ -113,6 +113,6 @@ extension JSONValue {
     }
 
     fileprivate static func members(_ members: [(key: String, value: JSONValue)]) -> JSONValue {
-        .object(members.reduce(into: JSONObject()) { $0[$1.key] = $1.value })
+        .object(JSONObject(uniqueMembers: members.map(JSONObject.Member.init)))
     }
 }

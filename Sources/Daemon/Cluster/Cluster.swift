@@ -307,7 +307,7 @@ final class Cluster {
             arguments: Array(settings.program.command.dropFirst()),
             environment: environment.variables(
                 of: settings,
-                dotEnv: node.isBuiltIn ? [] : dotEnv(of: node),
+                dotEnv: node.isBuiltIn ? [:] : dotEnv(of: node),
                 marker: layout.marker(of: node.name),
                 awaitsWelcome: messages.isWatched || !faults(of: node).peers.isEmpty
             ),
@@ -319,13 +319,13 @@ final class Cluster {
         )
     }
 
-    /// Read before each start, because users edit it. Errors are left for the program to report.
-    private func dotEnv(of node: Node) -> [DotEnv.Entry] {
-        let path = "\(layout.nodePath(node.name))/.env"
-        guard
-            let bytes = try? File.read(path, limitInBytes: 1 << 20),
-            let settings = try? DotEnv.parse(bytes.span, file: path)
-        else { return [] }
-        return settings.entries
+    /// Read before each start, because users edit it.
+    private func dotEnv(of node: Node) -> [String: String] {
+        do {
+            return try DotEnv.load(from: layout.nodePath(node.name)).environment
+        } catch {
+            DaemonLog.write("\(node.name) gets no variables from its .env: \(error)")
+            return [:]
+        }
     }
 }

@@ -150,9 +150,10 @@ final class ProgramPool {
         }
         offset += Int64(count)
         guard offset <= Self.largestFile else { throw Unreadable(reason: "it is larger than 1 GiB") }
-        do throws(PoolTextError) {
-            try text.read(UnsafeRawBufferPointer(rebasing: pools.buffer[..<count]))
-            return count < pools.buffer.count ? try text.finish() : nil
+        let isLast = count < pools.buffer.count
+        do {
+            try text.read(Array(pools.buffer[..<count]), isLast: isLast)
+            return isLast ? text.summary : nil
         } catch {
             throw Unreadable(reason: "\(error)")
         }

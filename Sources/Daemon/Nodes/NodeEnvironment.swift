@@ -29,7 +29,7 @@ struct NodeEnvironment {
     ///     it has faults to apply or messages to report.
     func variables(
         of settings: NodeSettings,
-        dotEnv: [DotEnv.Entry],
+        dotEnv: [String: String],
         marker: String,
         awaitsWelcome: Bool = false
     ) -> [String: String] {
@@ -37,7 +37,7 @@ struct NodeEnvironment {
         // A node that the user has made need not have a `.env`. The built-in worker would obey this rather than its own.
         variables["PORT"] = settings.program.isBuiltIn ? nil : String(settings.port)
         for port in settings.namedPorts { variables[port.variable] = String(port.port) }
-        for entry in dotEnv { variables[entry.key] = entry.value }
+        variables.merge(dotEnv) { _, own in own }
         variables.merge(settings.environment) { _, own in own }
         variables["NODE_ID"] = settings.name
         variables["PUBLIC"] = String(settings.isPublic)

@@ -4,6 +4,7 @@ import ClusterFiles
 import ControlAPI
 import Glibc
 import JSON
+import PlainText
 import Posix
 import Supervision
 
@@ -132,7 +133,7 @@ struct TemporaryMesh {
             try link(copied, from: source, to: self.plan.template)
             if names.contains(Self.knownPeersFile) {
                 let path = "\(source)/\(Self.knownPeersFile)"
-                let text = try reporting(File.read(path, limitInBytes: Self.largestFileInBytes))
+                let text = TextDecoder.decode(try reporting(File.read(path, limitInBytes: Self.largestFileInBytes)))
                 original.knownPeers = text
                 knownPeers = moved(text, from: plan.basePort)
             } else if names.contains("\(Self.knownPeersFile).template") {

@@ -82,17 +82,14 @@ struct NodeExporter {
     }
 
     /// Returns the variables in the `.env` of the template.
-    private func dotEnv(_ own: NodeSettings) throws(TemplateError) -> [String: String] {
+    private mutating func dotEnv(_ own: NodeSettings) throws(TemplateError) -> [String: String] {
         let files = try template.render(plan.values(of: own, among: nodes))
-        let contents = files.first { $0.path == ".env" }?.contents ?? []
-        do {
-            let entries = try DotEnv.parse(contents.span, file: ".env").entries
-            // The built-in node does not read its public key.
-            return Dictionary(uniqueKeysWithValues: entries.map { ($0.key, $0.value) })
-                .filter { !own.program.isBuiltIn || $0.key != "MY_PUBLIC_KEY" }
-        } catch {
-            throw TemplateError(file: ".env", line: error.line, message: error.message)
+        let settings = DotEnv(files.first { $0.path == ".env" }?.contents ?? [])
+        for remark in settings.remarks {
+            note(".env:\(remark.line): check the line against the output: \(remark.reason)")
         }
+        // The built-in node does not read its public key.
+        return settings.values.filter { !own.program.isBuiltIn || $0.key != "MY_PUBLIC_KEY" }
     }
 
     /// Returns the variables that tell a node where it is, and where the others are.

@@ -1,4 +1,5 @@
 import ClusterConfig
+import ClusterFiles
 import ControlAPI
 import Hashing
 import JSON
@@ -82,9 +83,7 @@ enum Send {
             if let name { throw .noNodes([name]) }
             throw Failure(.failed, "no node is ready", advice: "Check the nodes with: supervisor status")
         }
-        let file = "\(node.directory)/.env"
-        let bytes = try reporting(File.read(file, limitInBytes: 1 << 20))
-        return (try? DotEnv.parse(bytes.span, file: file))?["MY_PUBLIC_KEY"] ?? node.name
+        return try reporting(DotEnv.load(from: node.directory))["MY_PUBLIC_KEY"] ?? node.name
     }
 }
 

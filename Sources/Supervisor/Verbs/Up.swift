@@ -1,3 +1,4 @@
+import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import Posix
@@ -117,6 +118,7 @@ enum Up {
             let news = TemplateNews(of: names, in: try client.status())
             for line in news.sentences + [news.hint].compactMap(\.self) { invocation.console.note(line) }
         }
+        for note in DotEnv.notes(about: names, in: client.layout) { invocation.console.note(note) }
         if !waits || invocation.arguments.has(noWait) { return try NodeReport(names, "started").show(invocation) }
         let progress = try progress(of: amount, starting: names, client)
         try formation.wait(from: progress, until: invocation.deadlineForNodes()).show(invocation)

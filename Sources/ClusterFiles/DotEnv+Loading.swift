@@ -1,0 +1,26 @@
+import ClusterConfig
+import Posix
+
+extension DotEnv {
+    /// Reads the `.env` in a node's folder. There are no settings if it is missing, or if it is a folder, such as a
+    /// virtual environment of Python.
+    package static func load(from folder: String) throws(SystemCallError) -> DotEnv {
+        let path = "\(folder)/.env"
+        let info = try FileInfo.ifExists(at: path, followingLinks: true)
+        return DotEnv(info == nil || info?.kind == .folder ? [] : try File.read(path, limitInBytes: limitInBytes))
+    }
+
+    /// Returns what the user should know about the `.env` of these nodes. A line that several nodes have from their
+    /// template is named once.
+    package static func notes(about nodes: [String], in layout: Layout) -> [String] {
+        var named: Set<Remark> = []
+        return nodes.flatMap { node in
+            do throws(SystemCallError) {
+                let remarks = try load(from: layout.nodePath(node)).remarks
+                return remarks.filter { named.insert($0).inserted }.map { $0.description(in: "\(node)/.env") }
+            } catch {
+                return ["\(node) gets no variables from its .env: \(error)"]
+            }
+        }
+    }
+}

@@ -1,0 +1,3 @@
+base_port: 11100
+name: kept
+nodes: 2

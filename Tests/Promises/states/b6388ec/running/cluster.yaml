@@ -1,0 +1,3 @@
+base_port: 19100
+name: kept
+nodes: 2

@@ -1,0 +1,3 @@
+base_port: 13100
+name: kept
+nodes: 2

@@ -1,0 +1,30 @@
+"""Every recorded call gets the answer that its release gave."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import transcript
+from cluster import SUPERVISOR
+
+HERE = Path(__file__).parent
+
+
+@pytest.mark.parametrize("path", sorted(HERE.glob("calls/*/*.txt")), ids=lambda path: f"{path.parent.name}/{path.stem}")
+def test_calls(cluster, path):
+    variables = {f"P{number}": str(cluster.port(number)) for number in range(10)} | {"PWD": str(cluster.directory)}
+    environment = variables | {
+        "PATH": f"{SUPERVISOR.parent}:{Path(sys.executable).parent}:{os.environ['PATH']}",
+        "PROMISES": str(HERE),
+    }
+    for call in transcript.read(path.read_text()):
+        result = subprocess.run(
+            ["bash", "-c", f'. "$PROMISES/prelude.sh"\n{call.command}'],
+            cwd=cluster.directory, env=environment, input="", capture_output=True, text=True, check=False,
+        )
+        if missing := call.missing_from(result, variables):
+            report = [f"{path}:{call.line}: {call.command}", "expected:", *missing, f"got exit code {result.returncode}:"]
+            pytest.fail("\n".join([*report, result.stdout, result.stderr]), pytrace=False)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -9,10 +10,19 @@ import pytest
 
 from cluster import SUPERVISOR, Cluster, MakeCluster
 
+#: Files that take long although they have few tests.
+SLOW_FILES = {"test_several_hosts.py", "test_examples.py", "test_naive_node.py"}
+
 
 def pytest_sessionstart() -> None:
     if not SUPERVISOR.is_file():
         pytest.exit(f"no executable at {SUPERVISOR}: swift build -c release, or set SUPERVISOR", returncode=2)
+
+
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Puts long files first, so that no worker begins one when the others are about to finish."""
+    counts = Counter(item.path for item in items)
+    items.sort(key=lambda item: (item.path.name not in SLOW_FILES, -counts[item.path]))
 
 
 @pytest.fixture

@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import errno
+import itertools
 import os
 import random
 import select
 import signal
 import socket
 from pathlib import Path
+
+#: Taken in turn, so that two clusters of one test get different ports even before either listens.
+_thousands = itertools.count(random.randrange(10))
 
 
 def _links(process: Path) -> list[str]:
@@ -91,12 +95,12 @@ def free_base_port(count: int = 120, named: int = 0) -> int:
     """A port P such that P + 1 … P + `count` are free, below 20000, where the ports of `supervisor check` begin.
 
     The same holds for P + 1000, P + 2000 and so on, of which a cluster with `named` named ports has one each. Each of up
-    to three processes of pytest has 300 ports of every thousand to itself.
+    to five processes has a lane of 200 ports in every thousand to itself: that of its pytest worker, or PORT_LANE.
     """
-    process = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
-    assert process < 3, "run at most three processes: pytest -n 3"
+    lane = int(os.environ.get("PYTEST_XDIST_WORKER", os.environ.get("PORT_LANE", "0")).removeprefix("gw"))
+    assert lane < 5, "run at most five processes: pytest -n 5"
     for _ in range(200):
-        base = random.randrange(10_000, 20_000 - 1000 * named, 1000) + 300 * process + random.choice((0, 100))
+        base = 10_000 + 1000 * (next(_thousands) % (10 - named)) + 200 * lane
         firsts = range(base, base + 1000 * named + 1, 1000)
         if all(_is_free(first + number) for first in firsts for number in range(1, count + 1)):
             return base

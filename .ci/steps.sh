@@ -1,0 +1,36 @@
+# shellcheck shell=bash
+# Named steps, which may run side by side. The caller sets `logs` to an empty folder, and the options errexit and pipefail.
+: "${logs:?}"
+
+# step NAME COMMAND…: shows and keeps the command's output and its time. Does not begin once any step has failed.
+step() {
+    local name=$1 began=$SECONDS result=passed
+    shift
+    [[ ! -e $logs/failed ]] || return 1
+    echo "==> $name: $*"
+    if ! "$@" 2>&1 | tee "$logs/$name.log" | sed --unbuffered "s/^/$name | /"; then
+        result=FAILED
+        echo "$name" >>"$logs/failed"
+    fi
+    printf '==> %-12s %s %4d s\n' "$name" "$result" $((SECONDS - began)) | tee --append "$logs/times"
+    [[ $result == passed ]]
+}
+
+# Waits for the steps in the background. Fails if any step has failed.
+join_steps() {
+    wait
+    [[ ! -e $logs/failed ]]
+}
+
+# Prints the time of each step, the unsteady tests, and the end of the output of each step that has failed.
+summarise() {
+    local name
+    echo "==> $SECONDS s in all"
+    cat "$logs/times"
+    [[ ! -e $logs/unsteady ]] || cat "$logs/unsteady"
+    [[ -e $logs/failed ]] || return 0
+    while read -r name; do
+        echo "==> $name has failed; the end of $logs/$name.log:"
+        tail --lines 60 "$logs/$name.log"
+    done <"$logs/failed"
+}

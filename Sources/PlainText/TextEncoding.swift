@@ -1,5 +1,5 @@
 /// The encoding of a text, as its first bytes show it. Notepad and PowerShell write byte order marks and UTF-16.
-struct TextEncoding: Sendable {
+package struct TextEncoding: Sendable {
     private enum Form: CaseIterable {
         case utf8, utf16LittleEndian, utf16BigEndian
 
@@ -20,7 +20,7 @@ struct TextEncoding: Sendable {
     let mark: [UInt8]
 
     /// Without a mark, the zero byte of a first character from ASCII gives UTF-16 away (YAML 1.2.2, section 5.2).
-    init(of text: [UInt8]) {
+    package init(of text: [UInt8]) {
         if let marked = Form.allCases.first(where: { text.starts(with: $0.mark) }) {
             (form, mark) = (marked, marked.mark)
         } else if text.count >= 2, (text[0] == 0) != (text[1] == 0) {

@@ -116,7 +116,7 @@ def test_no_links_are_awaited_if_none_are_made(make: MakeCluster) -> None:
     cluster = make("mesh: {links: none}\n")
     cluster.do("up", 3)
     mesh = cluster.status()["mesh"]
-    assert (mesh["formed"], mesh["links_expected"]) == (False, 0)
+    assert (mesh["formed"], mesh["links_expected"]) == (True, 0)
 
 
 def test_looking_whether_a_server_is_ready_leaves_no_trace(make: MakeCluster) -> None:

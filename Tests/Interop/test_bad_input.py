@@ -248,7 +248,7 @@ def test_a_broken_pool_file_is_reported_and_kept(mesh: Cluster) -> None:
 )
 def test_a_node_that_is_not_there_is_told_in_the_same_words(mesh: Cluster, arguments: str) -> None:
     result = mesh.run(*arguments.split())
-    assert result.returncode == USAGE
+    assert result.returncode == FAILED
     assert result.stderr == "supervisor: there is no node-9 in this cluster\nList the nodes with: supervisor status\n"
 
 

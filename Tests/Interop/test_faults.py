@@ -326,7 +326,7 @@ class TestRefusals:
     def test_unknown_nodes_are_named(self, mesh: Cluster) -> None:
         for words in (["partition", "1", "2,9"], ["link", "1", "9", "--down"]):
             result = mesh.run(*words)
-            assert result.returncode == WRONG_USAGE
+            assert result.returncode == FAILED
             assert "there is no node-9" in result.stderr
         assert mesh.status()["mesh"]["faults"]["partition"] == []
 

@@ -175,10 +175,10 @@ def test_a_program_that_keeps_crashing_is_failed(own_program: MakeCluster) -> No
     assert node["pid"] is None
     for condition in ("--formed", "--converged"):
         useless = cluster.run("wait", condition)
-        assert useless.returncode == 1 and "node-1 failed: gave up after" in useless.stderr
+        assert useless.returncode == 5 and "node-1 failed: gave up after" in useless.stderr
 
 
-def test_programs_that_make_no_links_are_ready_and_no_more_is_claimed(own_program: MakeCluster) -> None:
+def test_programs_that_make_no_links_count_as_formed_and_people_are_told_what_is_known(own_program: MakeCluster) -> None:
     config = f"worker: {{command: ['{sys.executable}', worker.py]}}\n"
     program = "import http.server, os; http.server.test(port=int(os.environ['PORT']), bind='127.0.0.1')"
     cluster = own_program(config, {"worker.py": program})
@@ -187,12 +187,11 @@ def test_programs_that_make_no_links_are_ready_and_no_more_is_claimed(own_progra
     assert (up.returncode, "3 nodes ready" in up.stderr) == (0, True)
     assert "mesh: 3 nodes ready, no links between them seen, pools unknown" in up.stdout
     status = cluster.status()
-    assert (status["mesh"]["formed"], status["mesh"]["converged"], status["mesh"]["links_expected"]) == (False, None, 0)
+    assert (status["mesh"]["formed"], status["mesh"]["converged"], status["mesh"]["links_expected"]) == (True, True, 0)
     assert [node["peers"] for node in status["nodes"]] == [None, None, None]
-    for condition, words in [("--formed", "no links between them seen"), ("--converged", "keep no JSON array of transactions")]:
+    for condition in ("--formed", "--converged"):
         result = cluster.run("wait", condition)
-        assert result.returncode == FAILED, "no time can change that"
-        assert words in result.stderr
+        assert (result.returncode, result.stderr) == (0, "3 nodes ready, no links between them seen\n")
     cluster.do("restart", "1", "--rolling")
     cluster.do("wait", "--node", "all")
 

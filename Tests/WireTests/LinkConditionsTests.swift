@@ -27,7 +27,7 @@ import Wire
     @Test func theFirstMessagesOfATypeAreDropped() {
         let rule = LinkImpairment(drops: [MessageDrop(type: "B"), MessageDrop(type: "A", first: 2)])
         var link = conditions(rule)
-        #expect(losses(&link, ["A", "C", "B", "A", "A", "B", ""]) == [true, false, true, true, false, true, false])
+        #expect(losses(&link, ["A", "C", "b", "A", "A", "B", ""]) == [true, false, true, true, false, true, false])
         var later = conditions(LinkImpairment(delayMilliseconds: 5, drops: rule.drops), replacing: link)
         #expect(losses(&later, ["A"]) == [false], "a change of another rule does not begin to count again")
         var healed = conditions(.none, replacing: later)

@@ -1,5 +1,7 @@
 import ClusterConfig
 import ClusterFiles
+import PlainText
+import Posix
 
 extension Verb {
     static let config = Verb(
@@ -19,7 +21,14 @@ extension Verb {
 
 enum Config {
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
-        let plan = try load(try invocation.layout())
+        let layout = try invocation.layout()
+        let plan = try load(layout)
+        // There may be no file; any other problem with it was reported above.
+        if let text = try? File.read(layout.configFile, limitInBytes: .max - 1), TextEncoding(of: text).isUTF16 {
+            invocation.console.note(
+                "\(layout.file ?? "cluster.yaml") was read as UTF-16; save it as UTF-8, so that git and grep can read it, too"
+            )
+        }
         for warning in plan.warnings { invocation.console.note(warning) }
         if invocation.wantsJSON { return try invocation.console.print(plan.json) }
         try invocation.console.write(plan.yaml.utf8)

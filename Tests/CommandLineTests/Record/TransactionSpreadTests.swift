@@ -49,6 +49,7 @@ import Testing
                 directory: ""
             )
             node.peers = peers.map { "node-\($0)" }
+            node.transactions = 1
             return node
         }
         let mesh = MeshStatus(isFormed: true, isConverged: isConverged, links: 0, linksExpected: 0)

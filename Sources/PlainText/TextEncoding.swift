@@ -30,7 +30,7 @@ package struct TextEncoding: Sendable {
         }
     }
 
-    private var isUTF16: Bool { form != .utf8 }
+    package var isUTF16: Bool { form != .utf8 }
 
     /// Returns whether further bytes cannot change the encoding of a text that starts like this.
     static func isEvident(from start: [UInt8]) -> Bool {

@@ -92,22 +92,27 @@ let package = Package(
             ]
         ),
 
+        library(
+            "BuiltInNode",
+            [
+                "ClusterConfig", "ControlAPI", "EventLoop", "Gossip", "HTTP1", "Hashing", "JSON", "PlainText", "Posix",
+                "Time", "Transport", "WebSocket", "Wire",
+            ]
+        ),
+
         // The executables. `supervisor` depends on `node-worker`, so that running one builds both.
         .executableTarget(
             name: "NodeWorker",
-            dependencies: [
-                "ClusterConfig", "ControlAPI", "EventLoop", "Gossip", "HTTP1", "Hashing", "JSON", "PlainText", "Posix",
-                "Time", "Transport", "WebSocket", "Wire",
-            ],
+            dependencies: ["BuiltInNode", "Posix"],
             swiftSettings: strict,
             linkerSettings: standalone
         ),
         .executableTarget(
             name: "Supervisor",
             dependencies: [
-                "CExamples", "Checking", "ClusterConfig", "ClusterFiles", "ControlAPI", "Daemon", "Gossip", "HTTP1",
-                "Hashing", "JSON", "Measuring", "NodeWorker", "Page", "PlainText", "Posix", "Relay", "Signals",
-                "Simulation", "Supervision", "Time", "WebSocket", "YAML",
+                "BuiltInNode", "CExamples", "Checking", "ClusterConfig", "ClusterFiles", "ControlAPI", "Daemon",
+                "Gossip", "HTTP1", "Hashing", "JSON", "Measuring", "NodeWorker", "Page", "PlainText", "Posix", "Relay",
+                "Signals", "Simulation", "Supervision", "Time", "WebSocket", "YAML",
             ],
             swiftSettings: strict,
             linkerSettings: standalone
@@ -159,9 +164,9 @@ let package = Package(
         ),
         tests("IntegrationTests", ["ControlAPI", "NodeWorker", "Posix", "Supervisor"]),
         tests(
-            "NodeWorkerTests",
+            "BuiltInNodeTests",
             [
-                "ControlAPI", "EventLoop", "Gossip", "HTTP1", "Hashing", "JSON", "NodeWorker", "Posix", "Time",
+                "BuiltInNode", "ControlAPI", "EventLoop", "Gossip", "HTTP1", "Hashing", "JSON", "Posix", "Time",
                 "Transport", "WebSocket",
             ]
         ),

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <nss.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -61,7 +62,13 @@ static void *look_up(void *argument) {
     return NULL;
 }
 
+// The C library has these two sources built in. For any other in nsswitch.conf, such as mdns4_minimal or myhostname, a
+// static program would load a module of the machine's C library, and crash if that is another version.
+static void choose_sources(void) { __nss_configure_lookup("hosts", "files dns"); }
+
 int linux_look_up(const char *host) {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, choose_sources);
     struct lookup *lookup = malloc(sizeof *lookup);
     if (!lookup) return -1;
     int ends[2] = {-1, -1};

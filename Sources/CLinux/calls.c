@@ -147,3 +147,19 @@ int linux_terminal(void) {
 }
 
 int linux_terminal_end(int terminal) { return ioctl(terminal, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC); }
+
+const char *linux_waiting_function(long call) {
+    switch (call) {
+#ifdef SYS_poll // Newer architectures lack these three.
+    case SYS_poll: case SYS_select: return "poll_schedule_timeout";
+    case SYS_epoll_wait:
+#endif
+    case SYS_epoll_pwait: case SYS_epoll_pwait2: return "ep_poll";
+    case SYS_ppoll: case SYS_pselect6: return "poll_schedule_timeout";
+    case SYS_accept: case SYS_accept4: return "inet_csk_accept";
+    case SYS_wait4: case SYS_waitid: return "do_wait";
+    case SYS_nanosleep: case SYS_clock_nanosleep: return "hrtimer_nanosleep";
+    case SYS_futex: return "futex_wait";
+    default: return NULL;
+    }
+}

@@ -77,7 +77,9 @@ static int intercept(struct start *start) {
     // The table of descriptors is still the parent's, so that the parent gets this one.
     start->intercepted = install_filter();
     if (start->intercepted < 0) return fail(start, "seccomp");
-    if (unshare(CLONE_FILES) != 0) return fail(start, "unshare");
+    // Closes nothing, and gives this process a table of its own. Docker's default profile refuses unshare(2), and
+    // kernels before 5.9 have nothing else.
+    if (close_range(~0U, ~0U, CLOSE_RANGE_UNSHARE) != 0 && unshare(CLONE_FILES) != 0) return fail(start, "close_range");
     return 0;
 }
 

@@ -71,36 +71,20 @@ extension NodeCheck {
     func listen(at port: UInt16 = 0) throws(CheckError) -> Peer {
         for _ in 0..<Self.mostAttempts {
             let door = Door(mostConnections: 64)
-            let bound = try reporting(transport.listen(on: .loopbackIPv4(port: port), at: door)).port ?? port
-            if try listenOnIPv6(bound, at: door) {
-                let peer = Peer(port: bound, door: door)
+            do throws(SystemCallError) {
+                let peer = Peer(port: try transport.listen(onLoopbacks: port, at: door), door: door)
                 peers.append(peer)
                 return peer
+            } catch {
+                guard error.code == EADDRINUSE, port == 0 else { throw .system(error) }
             }
-            transport.stopListening(at: door)
         }
         throw .system(SystemCallError("listen", "a port that is free on both loopbacks", code: EADDRINUSE))
     }
 
     /// Listens at the address of a peer that has gone away.
     func resume(_ peer: Peer) throws(CheckError) {
-        _ = try reporting(transport.listen(on: .loopbackIPv4(port: peer.port), at: peer.door))
-        _ = try listenOnIPv6(peer.port, at: peer.door)
-    }
-
-    /// Returns false if the port is taken.
-    private func listenOnIPv6(_ port: UInt16, at door: Door) throws(CheckError) -> Bool {
-        do throws(SystemCallError) {
-            try transport.listen(on: .loopbackIPv6(port: port), at: door)
-            return true
-        } catch {
-            switch error.code {
-            case EADDRINUSE: return false
-            // The machine has no IPv6.
-            case EADDRNOTAVAIL, EAFNOSUPPORT: return true
-            default: throw .system(error)
-            }
-        }
+        _ = try reporting(transport.listen(onLoopbacks: peer.port, at: peer.door))
     }
 
     /// Has a peer stop listening and close its connections.

@@ -50,8 +50,8 @@ package struct Layout: Equatable, Sendable {
 
     package static let socketName = "control.sock"
 
-    /// The socket of the wire process, in the daemon's folder.
-    package static let wireSocketName = "wire.sock"
+    /// A file with the path of the control socket, if the directory's file system has no sockets.
+    var socketNotePath: String { "\(stateFolder)/control.path" }
     /// The hidden verb that runs the wire process.
     package static let wireVerb = "wire"
 
@@ -62,10 +62,10 @@ package struct Layout: Equatable, Sendable {
     package var hasRecord: Bool { isThere(statePath) }
 
     /// Whether there is a control socket. A daemon deletes it at exit, unless it is killed.
-    package var hasSocket: Bool { isThere(socketPath) }
+    package var hasSocket: Bool { isThere(socketPath) || isThere(socketNotePath) }
 
     /// Whether a wire process sees all messages between the nodes. Otherwise built-in nodes report theirs on demand.
-    package var hasWireSocket: Bool { isThere("\(stateFolder)/\(Self.wireSocketName)") }
+    package var hasWireSocket: Bool { isThere(path(of: SocketPlace(self).wirePath)) }
 
     private func isThere(_ path: String) -> Bool {
         do {

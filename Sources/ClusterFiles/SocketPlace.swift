@@ -2,11 +2,13 @@ import Glibc
 import Hashing
 import Posix
 
-/// Where the control socket of a cluster lies.
+/// Where the sockets of a cluster lie. That is `.supervisor`, with two exceptions:
 ///
-/// The path of a Unix socket has at most 107 bytes. In a deeper directory, `control.sock` is a link to a socket in the
-/// user's runtime folder, whose path any client can use. The system empties that folder when the user logs out, so the
-/// daemon also listens beside the link, where commands and nodes reach it by relative paths.
+/// - The path of a Unix socket has at most 107 bytes. In a deeper directory, `control.sock` is a link to a socket in the
+///   user's runtime folder, whose path any client can use. The system empties that folder when the user logs out, so the
+///   daemon also listens beside the link, where commands and nodes reach it by relative paths.
+/// - exFAT, SSHFS and the Windows drives of WSL have no sockets, and may have no links either. Then all sockets lie
+///   outside, and the file `control.path` says where.
 package struct SocketPlace {
     private static let directName = "supervisor-direct.sock"
 
@@ -16,45 +18,104 @@ package struct SocketPlace {
         self.layout = layout
     }
 
-    /// The name in `.supervisor` at which a daemon that starts here listens.
-    package var name: String {
-        SocketAddress.unix(path: layout.socketPath).isRepresentable ? Layout.socketName : Self.directName
+    // MARK: Finding the sockets
+
+    /// Returns where to reach the daemon; nil if the way leads to that of another directory, as in the copy of a running
+    /// cluster.
+    ///
+    /// - Parameter folder: a short path of `.supervisor`.
+    package func controlPath(from folder: String) -> String? {
+        guard let outside = noted ?? linkTarget else { return "\(folder)/\(Layout.socketName)" }
+        if (try? FileInfo(at: directPath)) != nil { return "\(folder)/\(Self.directName)" }
+        // A daemon of b6388ec, too, listens only at the far end of the link.
+        return isOwn(outside) || hasMovedHere ? outside : nil
     }
 
-    /// The name in `.supervisor` at which to look for the daemon; nil if it would lead to that of another directory, as
-    /// in the copy of a running cluster.
-    package var nameToConnect: String? {
-        if linkTarget == nil { return Layout.socketName }
-        if (try? FileInfo(at: directPath)) != nil { return Self.directName }
-        // A daemon of b6388ec listens only at the far end of the link.
-        return ownTarget == nil ? nil : Layout.socketName
-    }
+    /// The socket of the wire process, absolute or relative to the cluster's directory.
+    package var wirePath: String { noted.map { $0.dropLast("sock".count) + "wire" } ?? ".supervisor/wire.sock" }
 
     /// Whether `control.sock` is a link as daemons make them.
     var hasLink: Bool {
+        if noted != nil { return true }
         guard let name = linkTarget?.split(separator: "/").last else { return false }
         return name.hasPrefix("supervisor-") && name.hasSuffix(".sock")
     }
 
-    /// Deletes the sockets of a dead daemon, and makes the link if it is needed. The caller must hold the lock.
-    ///
-    /// - Returns: the paths to listen at, absolute or relative to the cluster's directory.
-    /// - Throws: EEXIST if a file or folder is in the way.
-    package func prepare() throws(SystemCallError) -> [String] {
-        // Workers of b6388ec that still run know only the path that the link had.
-        let earlier = ownTarget.map { String($0.dropLast(outsideName.count + 1)) }
-        try remove()
-        let inside = ".supervisor/\(name)"
-        if name == Layout.socketName { return [inside] }
-        let outside = outsidePath(preferring: earlier)
-        if let outside { try Self.removeSocket(outside) }
-        try Directory.createLink(layout.socketPath, to: outside ?? name)
-        return [inside, outside].compactMap(\.self)
+    private var directPath: String { "\(layout.stateFolder)/\(Self.directName)" }
+
+    private var linkTarget: String? { try? Directory.linkTarget(layout.socketPath) }
+
+    private var noted: String? {
+        let bytes = try? File.read(layout.socketNotePath, limitInBytes: SocketAddress.longestUnixPath)
+        return bytes.map { String(decoding: $0, as: UTF8.self) }
     }
 
-    /// Deletes the sockets and the link.
+    /// Whether the daemon that holds the lock works here, although its socket is named after another directory.
+    private var hasMovedHere: Bool {
+        layout.lockHolder.flatMap { try? Directory.linkTarget("/proc/\($0)/cwd") } == layout.directory
+    }
+
+    private func isOwn(_ path: String) -> Bool { path.hasSuffix("/\(outsideName)") }
+
+    private var ownOutsidePath: String? { (noted ?? linkTarget).flatMap { isOwn($0) ? $0 : nil } }
+
+    private var outsideName: String {
+        "supervisor-\(SHA256.hash(Array(layout.directory.utf8)).description.prefix(16)).sock"
+    }
+
+    // MARK: Making and deleting them
+
+    /// Deletes the sockets of a dead daemon, and says in `.supervisor` where the new ones are. The caller must hold the
+    /// lock, and work in the cluster's directory.
+    ///
+    /// - Returns: the paths to listen at.
+    /// - Throws: EEXIST if a file or folder is in the way.
+    package func prepare() throws(SystemCallError) -> [String] {
+        // Nodes and a wire process that still run know only the earlier path.
+        let earlier = ownOutsidePath.map { String($0.dropLast(outsideName.count + 1)) }
+        try remove()
+        let runtime = [CurrentProcess.environment()["XDG_RUNTIME_DIR"], "/run/user/\(CurrentProcess.uid)"]
+        // /tmp comes first there, since it outlasts the user's session, as the cluster does.
+        guard try takesSockets() else { return [try prepareOutside(in: [earlier, Self.temporaryFolder] + runtime)] }
+        if SocketAddress.unix(path: layout.socketPath).isRepresentable { return [".supervisor/\(Layout.socketName)"] }
+        let outside = try freePath(in: [earlier] + runtime + [Self.temporaryFolder])
+        try Directory.createLink(layout.socketPath, to: outside ?? Self.directName)
+        return [".supervisor/\(Self.directName)", outside].compactMap(\.self)
+    }
+
+    private func prepareOutside(in folders: [String?]) throws(SystemCallError) -> String {
+        guard let path = try freePath(in: folders) else {
+            let advice = "set XDG_RUNTIME_DIR to a folder of yours with mode 700"
+            throw SystemCallError(
+                "bind",
+                "\(layout.socketPath), whose file system has no sockets; \(advice)",
+                code: EPERM
+            )
+        }
+        try File.replace(layout.socketNotePath, with: Array(path.utf8), isDurable: false)
+        // The link is only a convenience for clients such as curl.
+        try? Directory.createLink(layout.socketPath, to: path)
+        return path
+    }
+
+    /// Tries it with another name, because some FUSE drivers leave an ordinary file when they fail.
+    private func takesSockets() throws(SystemCallError) -> Bool {
+        let path = ".supervisor/.socket.tmp"
+        try File.remove(path)
+        var isPossible = true
+        do throws(SystemCallError) {
+            _ = try StreamSocket.listenPrivately(at: path)
+        } catch let error where error.isUnsupported || [EIO, EINVAL, EACCES].contains(error.code) {
+            isPossible = false
+        }
+        try File.remove(path)
+        return isPossible
+    }
+
+    /// Deletes the control sockets, and what leads to them.
     package func remove() throws(SystemCallError) {
-        for path in [ownTarget, directPath, layout.socketPath].compactMap(\.self) { try Self.removeSocket(path) }
+        for path in [ownOutsidePath, directPath, layout.socketPath].compactMap(\.self) { try Self.removeSocket(path) }
+        try File.remove(layout.socketNotePath)
     }
 
     private static func removeSocket(_ path: String) throws(SystemCallError) {
@@ -66,30 +127,19 @@ package struct SocketPlace {
         }
     }
 
-    private var directPath: String { "\(layout.stateFolder)/\(Self.directName)" }
+    private static var temporaryFolder: String { "/tmp/supervisor-\(CurrentProcess.uid)" }
 
-    private var linkTarget: String? { try? Directory.linkTarget(layout.socketPath) }
-
-    /// The target of the link, if it is the socket of this directory.
-    private var ownTarget: String? { linkTarget.flatMap { $0.hasSuffix("/\(outsideName)") ? $0 : nil } }
-
-    private var outsideName: String {
-        "supervisor-\(SHA256.hash(Array(layout.directory.utf8)).description.prefix(16)).sock"
-    }
-
-    /// Returns a short path in a folder that belongs to this user alone; nil if the machine has none.
-    private func outsidePath(preferring earlier: String?) -> String? {
-        let uid = CurrentProcess.uid
-        let fallback = "/tmp/supervisor-\(uid)"
-        let folders = [earlier, CurrentProcess.environment()["XDG_RUNTIME_DIR"], "/run/user/\(uid)", fallback]
+    /// Returns a short path in the first folder that belongs to this user alone; nil if there is none.
+    private func freePath(in folders: [String?]) throws(SystemCallError) -> String? {
         for folder in folders.compactMap(\.self) where folder.hasPrefix("/") {
             // If it exists already or cannot be made, the check below decides.
-            if folder == fallback { try? Directory.create(folder, mode: 0o700) }
-            guard let info = try? FileInfo(at: folder), info.kind == .folder, info.uid == uid,
-                info.mode & 0o777 == 0o700
-            else { continue }
+            if folder == Self.temporaryFolder { try? Directory.create(folder, mode: 0o700) }
             let path = "\(folder)/\(outsideName)"
-            if SocketAddress.unix(path: path).isRepresentable { return path }
+            guard let info = try? FileInfo(at: folder), info.kind == .folder, info.uid == CurrentProcess.uid,
+                info.mode & 0o777 == 0o700, SocketAddress.unix(path: path).isRepresentable
+            else { continue }
+            try Self.removeSocket(path)
+            return path
         }
         return nil
     }

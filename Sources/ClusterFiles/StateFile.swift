@@ -78,6 +78,7 @@ package enum StateFolder {
         guard folder.kind == .folder else { return "\(layout.stateFolder) is not a folder; move it away" }
         let files = [
             layout.lockPath, layout.statePath, layout.eventsPath, layout.daemonLogPath, layout.pageLinkPath,
+            layout.socketNotePath,
         ]
         for name in try Directory.list(layout.stateFolder) {
             let path = "\(layout.stateFolder)/\(name)"

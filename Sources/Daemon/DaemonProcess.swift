@@ -81,6 +81,7 @@ private struct RunningDaemon {
             var limits = TransportLimits()
             limits.acceptedConnections = setup.plan.nodeNumbers.count + ClientConnections.most
             let transport = Transport(loop: loop, limits: limits)
+            for path in socketPaths { try transport.listen(privatelyAt: path) }
             let cluster = try Cluster(layout, setup, loop: loop)
             cluster.stoppedBefore = stopped
             let server = ControlServer(cluster, transport)
@@ -88,7 +89,6 @@ private struct RunningDaemon {
                 DaemonLog.write("\(signal): stopping all nodes, keeping their data")
                 server.goDown(keepingData: true) { _ in }
             }
-            for path in socketPaths { try transport.listen(privatelyAt: path) }
             if setup.canStart { server.page.open(setup.plan, last: record?.page, on: transport) }
             cluster.page = server.page.address ?? record?.page
             // Before any node is started or adopted: their connections may have to be intercepted.

@@ -146,7 +146,7 @@ enum NodeHTTP {
     /// - Returns: nil if there is no response with status 200 in time: not every program speaks HTTP.
     static func get(_ path: String, port: Int, until deadline: Instant) -> [UInt8]? {
         guard let port = UInt16(exactly: port) else { return nil }
-        for address in [SocketAddress.loopbackIPv4(port: port), .loopbackIPv6(port: port)] {
+        for address in SocketAddress.loopbacks(port: port) {
             guard let socket = try? StreamSocket.connectBlocking(to: address) else { continue }
             return answer(to: path, at: port, over: socket, until: deadline)
         }

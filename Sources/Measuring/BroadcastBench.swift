@@ -122,8 +122,8 @@ package final class BroadcastBench {
     }
 
     private func measure() throws(BroadcastError) -> [Int?] {
-        let port = try reporting(transport.listen(on: .loopbackIPv4(port: 0))).port ?? 0
-        ownAddress = "ws://127.0.0.1:\(port)"
+        let address = try reporting(transport.listen(on: SocketAddress.loopbacks(port: 0)[0]))
+        ownAddress = "ws://\(address)"
         try join()
         let before = copiesSent()
         try send()

@@ -148,7 +148,11 @@ extension File {
     ) throws(SystemCallError) {
         let file = try open(path, .creating, mode: 0o600)
         let number = file.rawValue
-        _ = try systemCall("fchmod", path) { fchmod(number, mode) }
+        do throws(SystemCallError) {
+            _ = try systemCall("fchmod", path) { fchmod(number, mode) }
+        } catch let error where error.isUnsupported {
+            // On FAT and on shared folders, all files have the mode that the mount gives them.
+        }
         try file.writeAll(bytes)
         if isDurable { try file.synchronise() }
     }

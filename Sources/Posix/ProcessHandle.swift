@@ -33,6 +33,13 @@ package struct ProcessHandle: ~Copyable {
         return handle
     }
 
+    /// Tries on this process the three calls that a handle needs. The last of them came with Linux 5.4.
+    package static func checkSupport() throws(SystemCallError) {
+        let own = try ProcessHandle(opening: CurrentProcess.pid)
+        try own.send(Signal(rawValue: 0))
+        _ = try own.reap()
+    }
+
     /// - Parameter descriptor: the pidfd.
     init(pid: Int32, descriptor: consuming FileDescriptor) {
         self.pid = pid

@@ -1,3 +1,4 @@
+import CLinux
 import Glibc
 
 /// The fields of `/proc/<pid>/stat` that are used here.
@@ -79,7 +80,15 @@ package struct ProcessPlace: Equatable, Sendable {
         guard let stat = (try? ProcessStat.read(pid: pid)) ?? nil, !stat.hasEnded else { return nil }
         let bytes = (try? File.read("/proc/\(pid)/wchan", limitInBytes: 256)) ?? []
         let function = String(decoding: bytes, as: UTF8.self)
-        return ProcessPlace(state: stat.state, waitsIn: function.isEmpty || function == "0" ? nil : function)
+        let isHidden = function.isEmpty || function == "0"
+        return ProcessPlace(state: stat.state, waitsIn: isHidden ? functionOfSystemCall(of: pid) : function)
+    }
+
+    /// Many kernels before 5.16 have only 0 in `wchan`. The number of the current system call tells nearly as much.
+    private static func functionOfSystemCall(of pid: Int32) -> String? {
+        let bytes = (try? File.read("/proc/\(pid)/syscall", limitInBytes: 256)) ?? []
+        let number = Int(String(decoding: bytes.prefix { $0 != UInt8(ascii: " ") }, as: UTF8.self))
+        return number.flatMap(linux_waiting_function).map { String(cString: $0) }
     }
 }
 

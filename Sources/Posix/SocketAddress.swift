@@ -20,6 +20,19 @@ package enum SocketAddress: Hashable, Sendable {
         .ipv6(high: 0, low: 1, port: port)
     }
 
+    /// Returns those of 127.0.0.1 and ::1 that exist here; many containers lack one. If neither does, returns the first,
+    /// so that using it gives the error.
+    package static func loopbacks(port: UInt16) -> [SocketAddress] {
+        families.map { $0 == .ipv4 ? loopbackIPv4(port: port) : loopbackIPv6(port: port) }
+    }
+
+    private static let families: [IPFamily] = {
+        let present = [IPFamily.ipv4, .ipv6].filter {
+            ![EADDRNOTAVAIL, EAFNOSUPPORT].contains($0.loopback.tryBinding())
+        }
+        return present.isEmpty ? [.ipv4] : present
+    }()
+
     /// The longest path of a Unix socket in bytes, without its final zero.
     package static let longestUnixPath = 107
 
@@ -212,18 +225,18 @@ extension SocketAddress {
 
     /// Whether connections to the address stay on this machine.
     package var isOfThisMachine: Bool {
-        switch self {
-        case _ where isLoopback || isAny: return true
-        case .ipv4, .ipv6, .unix: break
-        }
-        // Only addresses of this machine can be bound.
+        isLoopback || isAny || tryBinding() == 0
+    }
+
+    /// Returns 0 if a socket can have this address, as only those of this machine can; otherwise the error number.
+    private func tryBinding() -> Int32 {
         let socket = socket(family, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-        guard socket >= 0 else { return false }
+        guard socket >= 0 else { return errno }
         let owned = FileDescriptor(owning: socket)
-        let isBound = try? withAnyPort.withSystemAddress { pointer, length throws(SystemCallError) in
-            bind(owned.rawValue, pointer, length) == 0
+        let code = try? withAnyPort.withSystemAddress { pointer, length throws(SystemCallError) in
+            bind(owned.rawValue, pointer, length) == 0 ? 0 : errno
         }
-        return isBound == true
+        return code ?? EINVAL
     }
 
     private var withAnyPort: SocketAddress {

@@ -95,4 +95,10 @@ extension SystemCallError {
 
     /// Whether nobody listens at the address.
     package var isConnectionRefused: Bool { code == ECONNREFUSED }
+
+    /// Whether this machine lacks the IP address, or its whole family.
+    package var isMissingAddress: Bool { code == EADDRNOTAVAIL || code == EAFNOSUPPORT }
+
+    /// Whether the file system, the kernel or a sandbox does not offer the operation.
+    package var isUnsupported: Bool { [EOPNOTSUPP, ENOSYS, EPERM].contains(code) }
 }

@@ -181,7 +181,8 @@ package enum AcceptQueue {
 
     /// Without the kernel's part for TCP, no socket is ever found.
     private static let isSupported: Bool = {
-        guard let own = try? StreamSocket.listen(on: .loopbackIPv4(port: 0)), let address = try? own.localAddress()
+        guard let own = try? StreamSocket.listen(on: SocketAddress.loopbacks(port: 0)[0]),
+            let address = try? own.localAddress()
         else { return false }
         return ((try? find(address, nil)) ?? nil) != nil
     }()

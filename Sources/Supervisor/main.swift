@@ -1,4 +1,16 @@
+import BuiltInNode
+import ClusterConfig
 import Posix
 
+// This executable contains the node, so that it works wherever it is copied alone: as `supervisor node-worker`, and
+// through a link of that name.
+let words = CommandLine.arguments
+if let index = words.prefix(2).firstIndex(where: { "/\($0)".hasSuffix("/\(NodeProgram.builtInName)") }),
+    index == 0 || words[index] == NodeProgram.builtInName
+{
+    // The name is only for `ps` and `pkill`.
+    try? CurrentProcess.rename(NodeProgram.builtInName)
+    CurrentProcess.exit(WorkerProcess.run(Array(words[(index + 1)...])))
+}
 CurrentProcess.reserveStandardStreams()
-CurrentProcess.exit(Program.run(Array(CommandLine.arguments.dropFirst())))
+CurrentProcess.exit(Program.run(Array(words.dropFirst())))

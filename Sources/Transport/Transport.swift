@@ -78,6 +78,22 @@ package final class Transport {
         return bound
     }
 
+    /// Listens on the same port of all loopback addresses, so that `localhost` leads here however it is resolved.
+    ///
+    /// - Parameter port: 0 lets the system pick one, which may turn out to be taken on the second address.
+    /// - Returns: the port.
+    @discardableResult
+    package func listen(onLoopbacks port: UInt16, at door: Door) throws(SystemCallError) -> UInt16 {
+        do {
+            let port = try listen(on: SocketAddress.loopbacks(port: port)[0], at: door).port ?? port
+            for address in SocketAddress.loopbacks(port: port).dropFirst() { try listen(on: address, at: door) }
+            return port
+        } catch {
+            stopListening(at: door)
+            throw error
+        }
+    }
+
     /// Listens on a Unix socket that only this user can connect to.
     package func listen(privatelyAt path: String) throws(SystemCallError) {
         let socket = try StreamSocket.listenPrivately(at: path)

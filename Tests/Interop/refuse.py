@@ -1,15 +1,19 @@
-"""Runs a command in which one system call fails with EPERM, as under a container's seccomp profile.
+"""Runs a command in which one system call fails, as under a container's seccomp profile or on an old kernel.
 
-python3 refuse.py pidfd_getfd|seccomp COMMAND…
+python3 refuse.py CALL[=ERROR] COMMAND…; the default error is EPERM.
 """
 
 import ctypes
+import errno
 import os
 import platform
 import struct
 import sys
 
-NUMBERS = {"pidfd_getfd": 438, "seccomp": {"x86_64": 317, "aarch64": 277}.get(platform.machine())}
+NUMBERS = {"pidfd_open": 434, "close_range": 436, "pidfd_getfd": 438} | {
+    "x86_64": {"seccomp": 317, "unshare": 272, "fallocate": 285, "inotify_init1": 294, "inotify_add_watch": 254},
+    "aarch64": {"seccomp": 277, "unshare": 97, "fallocate": 47, "inotify_init1": 26, "inotify_add_watch": 27},
+}[platform.machine()]
 PR_SET_SECCOMP, PR_SET_NO_NEW_PRIVS, SECCOMP_MODE_FILTER = 22, 38, 2
 
 
@@ -19,14 +23,14 @@ class Program(ctypes.Structure):
     _fields_ = [("length", ctypes.c_ushort), ("instructions", ctypes.c_char_p)]
 
 
-def refuse(number: int) -> None:
+def refuse(number: int, code: int) -> None:
     """Installs a filter with prctl, because seccomp(2) itself may be what comes to be refused."""
     instructions = b"".join(
         struct.pack("=HBBI", *instruction)
         for instruction in [
             (0x20, 0, 0, 0),  # load the number of the system call
             (0x15, 0, 1, number),  # skip the next instruction unless it is this one
-            (0x06, 0, 0, 0x00050000 | 1),  # SECCOMP_RET_ERRNO with EPERM
+            (0x06, 0, 0, 0x00050000 | code),  # SECCOMP_RET_ERRNO
             (0x06, 0, 0, 0x7FFF0000),  # SECCOMP_RET_ALLOW
         ]
     )
@@ -40,5 +44,6 @@ def refuse(number: int) -> None:
             raise OSError(ctypes.get_errno(), f"prctl {option}: {os.strerror(ctypes.get_errno())}")
 
 
-refuse(NUMBERS[sys.argv[1]])
+call, _, error = sys.argv[1].partition("=")
+refuse(NUMBERS[call], getattr(errno, error or "EPERM"))
 os.execvp(sys.argv[2], sys.argv[2:])

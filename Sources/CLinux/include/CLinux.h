@@ -11,6 +11,7 @@
 #include <sys/pidfd.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
+#include <sys/timerfd.h>
 #include <sys/types.h>
 #include <sys/xattr.h>
 
@@ -57,6 +58,9 @@ ssize_t linux_copy_range(int source, off_t offset, int target, size_t bytes);
 
 /// statx(2) for the time when a file was made, in milliseconds since 1970; -1 if that is unknown.
 int64_t linux_birth_milliseconds(const char *path);
+
+/// The kernel function in which a system call waits, as /proc/PID/wchan would name it; NULL if it depends on more.
+const char *linux_waiting_function(long call);
 
 // Starting a process.
 

@@ -47,7 +47,8 @@ package struct NamedPort: Equatable, Sendable {
 /// The program of a node, as cluster.yaml names it.
 package struct NodeProgram: Hashable, Sendable {
     /// The command of the worker that comes with the supervisor.
-    static let builtIn = ["node-worker"]
+    static let builtIn = [builtInName]
+    package static let builtInName = "node-worker"
 
     /// The program and its arguments; never empty.
     package var command = NodeProgram.builtIn

@@ -9,6 +9,8 @@ package final class LogFollower {
     private let wanted: Set<String>?
     private var files: [String: LogFile] = [:]
     private var watch: FileWatch?
+    /// False until the logs were read once: no event tells of the lines that are older than the watch.
+    private var hasLooked = false
 
     package init(_ layout: Layout, nodes wanted: Set<String>?) throws(SystemCallError) {
         self.layout = layout
@@ -55,6 +57,7 @@ package final class LogFollower {
 
     /// When to read again even without a notification.
     private var nextLook: Instant {
+        if !hasLooked { return .origin }
         let unread = files.values.filter(\.hasMore)
         if unread.isEmpty { return .distantFuture }
         return unread.allSatisfy(\.isUnsettled) ? MonotonicClock.now() + Self.rotationPause : .origin
@@ -74,7 +77,8 @@ package final class LogFollower {
         guard let watch else { preconditionFailure("follow() comes first") }
         let changed = try watch.changes()
         let contents = changed.intersection(files.values.map(\.path))
-        let hasNewNames = contents.count < changed.count
+        let hasNewNames = contents.count < changed.count || !hasLooked
+        hasLooked = true
         if hasNewNames { try namesAppeared() }
         return nodes.compactMap { files[$0] }.filter { hasNewNames || $0.hasMore || contents.contains($0.path) }
             .flatMap { $0.readNew() }.merged()
@@ -100,7 +104,7 @@ package final class LogFollower {
     }
 
     /// The descriptors of a follower besides those of the logs: standard streams, watches, the daemon.
-    private static let otherDescriptors = 8
+    private static let otherDescriptors = 10
 
     private func findNodes() throws(SystemCallError) {
         for name in try Directory.list(layout.directory) where files[name] == nil {

@@ -6,7 +6,8 @@ import Posix
 /// Programs hold an open descriptor of their log, so the file itself has to stay. Its older bytes are copied into
 /// another file and then removed from its beginning (FALLOC_FL_COLLAPSE_RANGE). Programs append, so whatever they write
 /// meanwhile lands at the new end: nothing is lost, and no program has to reopen its log. If the file system cannot
-/// remove bytes, their space is released, and the file keeps its apparent size with zeros at the beginning.
+/// remove bytes, their space is released, and the file keeps its apparent size with zeros at the beginning. If it cannot
+/// do that either, the log is copied and truncated, which loses what is written between the last look and the cut.
 ///
 /// If the rotation is killed, some bytes may exist in two files. Readers detect that from the files' notes and show
 /// nothing twice.
@@ -43,12 +44,47 @@ package struct LogRotation {
         let first = try file.firstData() ?? size
         let start = LogStart(of: file)?.settled(dataFrom: first) ?? 0
         guard size - first >= maxSizeBytes else { return }
+        guard try canReleaseSpace(of: file, size: size) else {
+            for piece in pieces(first..<size) { try save(piece, of: file, at: start + piece.lowerBound) }
+            return try truncate(file, savedUpTo: size, at: start)
+        }
         // Only whole blocks can be removed, and never all of the file.
         let end = (size - 1) / Self.blockBytes * Self.blockBytes
         guard end > first else { return }
         for piece in pieces(first..<end) { try save(piece, of: file, at: start + piece.lowerBound) }
         try takeAway(first..<end, of: file, at: start)
     }
+
+    /// Tries it far behind the end, where nothing is lost.
+    private func canReleaseSpace(of file: borrowing FileDescriptor, size: Int64) throws(SystemCallError) -> Bool {
+        let offset = size + 1 << 30
+        do {
+            try file.releaseSpace(offset..<offset + Self.blockBytes)
+            return true
+        } catch let error where error.isUnsupported {
+            return false
+        }
+    }
+
+    /// Empties the log. What was written while it was being saved goes to the end of the newest rotated file.
+    private func truncate(_ file: borrowing FileDescriptor, savedUpTo saved: Int64, at start: Int64)
+        throws(SystemCallError)
+    {
+        var rest: [UInt8] = []
+        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 64 << 10, alignment: 1)
+        defer { buffer.deallocate() }
+        while rest.count < Self.mostCaughtUpBytes {
+            let count = try file.read(into: buffer, at: saved + Int64(rest.count))
+            if count == 0 { break }
+            rest += buffer[..<count]
+        }
+        try file.truncate(toBytes: 0)
+        if keep > 0 { try File.open("\(path).1", .appending).writeAll(rest) }
+        try note(LogStart(position: start + saved + Int64(rest.count)), on: file)
+    }
+
+    /// A program may write faster than the rotation reads.
+    private static let mostCaughtUpBytes = 64 << 20
 
     /// A multiple of the block size of all file systems that can remove blocks.
     private static let blockBytes: Int64 = 4 << 10

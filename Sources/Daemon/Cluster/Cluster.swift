@@ -95,7 +95,7 @@ final class Cluster {
         environment = NodeEnvironment(
             inherited: CurrentProcess.environment(),
             plan: setup.plan,
-            socketPath: "../.supervisor/\(SocketPlace(layout).name)"
+            socketPath: SocketPlace(layout).controlPath(from: "../.supervisor") ?? layout.socketPath
         )
         logKeeper.rotationsEnded = { [unowned self] in meshChanged() }
     }
@@ -304,7 +304,7 @@ final class Cluster {
         let settings = try settings(of: node)
         return SpawnRequest(
             command: node.program.command,
-            arguments: Array(settings.program.command.dropFirst()),
+            arguments: node.program.arguments + settings.program.command.dropFirst(),
             environment: environment.variables(
                 of: settings,
                 dotEnv: node.isBuiltIn ? [:] : dotEnv(of: node),

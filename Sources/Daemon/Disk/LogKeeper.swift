@@ -144,7 +144,7 @@ final class LogKeeper: EventSource {
             }
         } catch {
             DaemonLog.write("cannot rotate a log: \(error)")
-            // Usually watches or descriptors have run out, which may change.
+            // Usually descriptors have run out, which may change.
             look(at: path, after: Self.pauseAfterFailure)
         }
     }

@@ -109,7 +109,7 @@ final class PortProbe: EventSource, Probe {
         } else if !isConnected {
             // The attempt has timed out, because the program's queue is full.
             closeSocket()
-            untried = [.loopbackIPv4(port: port), .loopbackIPv6(port: port)]
+            untried = SocketAddress.loopbacks(port: port)[...]
             tryNext()
         } else if isAccepted {
             finish(isServing: isListening)
@@ -151,7 +151,7 @@ final class PortProbe: EventSource, Probe {
     /// Returns whether the program has accepted all connections and waits for events. Returns nil if nothing listens on the
     /// port, or if the kernel cannot tell.
     private func look() -> Bool? {
-        for address in [SocketAddress.loopbackIPv4(port: port), .loopbackIPv6(port: port)] {
+        for address in SocketAddress.loopbacks(port: port) {
             if let waiting = (try? AcceptQueue.count(at: address)) ?? nil { return waiting == 0 && isIdle() }
         }
         return nil

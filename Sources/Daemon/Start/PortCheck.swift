@@ -54,16 +54,12 @@ struct PortCheck {
     }
 
     private func isTaken(_ port: UInt16, from node: NodeSettings) throws(APIError) -> Bool {
-        for address in [SocketAddress.loopbackIPv4(port: port), .loopbackIPv6(port: port)] {
+        for address in SocketAddress.loopbacks(port: port) {
             do {
                 _ = try StreamSocket.listen(on: address, backlog: 1)
             } catch {
-                switch error.code {
-                case EADDRINUSE: return true
-                // The machine lacks IPv4 or IPv6.
-                case EADDRNOTAVAIL, EAFNOSUPPORT: continue
-                default: throw APIError(.portInUse, "\(node.name) cannot listen: \(error)")
-                }
+                if error.code == EADDRINUSE { return true }
+                throw APIError(.portInUse, "\(node.name) cannot listen: \(error)")
             }
         }
         return false

@@ -7,11 +7,14 @@ import Posix
 struct WorkerProgram: Equatable, Sendable {
     /// The path or name to execute.
     let command: String
+    /// What comes before the configured arguments.
+    var arguments: [String] = []
 
     /// Locates the programs of nodes and returns them by node number.
     ///
-    /// The built-in worker is searched beside the supervisor, then in the PATH. Another program is given by an absolute
-    /// path, by a path in the node's folder, which must come from the template, or by a name in the PATH.
+    /// The built-in worker is searched beside the supervisor, then in the PATH; otherwise the supervisor runs the one
+    /// that it contains, which takes a little more memory. Another program is given by an absolute path, by a path in
+    /// the node's folder, which must come from the template, or by a name in the PATH.
     /// - Throws: if a program does not exist or is not executable. The error names its key in cluster.yaml.
     static func find(_ nodes: [NodeSettings], in template: TemplateFolder) throws(APIError) -> [Int: WorkerProgram] {
         // Most nodes share a program, which is then searched once.
@@ -55,7 +58,9 @@ private struct ProgramSearch: Hashable {
     }
 
     func find(in template: TemplateFolder) throws(APIError) -> WorkerProgram {
-        if configured.isBuiltIn, let beside = besideSupervisor { return program(at: beside) }
+        if configured.isBuiltIn, let own = try? CurrentProcess.executablePath() {
+            return (beside(own) ?? inSearchPath).map(program) ?? WorkerProgram(command: own, arguments: [name])
+        }
         if name.hasPrefix("/") {
             guard Self.isExecutable(name) else { throw missing("no such executable file") }
             return program(at: name)
@@ -64,21 +69,18 @@ private struct ProgramSearch: Hashable {
             try check(template)
             return program(at: name)
         }
-        return program(at: try inSearchPath())
+        guard let path = inSearchPath else { throw missing("not in the PATH (\(searchPath))") }
+        return program(at: path)
     }
 
-    private var besideSupervisor: String? {
-        guard let own = try? CurrentProcess.executablePath(), let slash = own.lastIndex(of: "/") else { return nil }
+    private func beside(_ own: String) -> String? {
+        guard let slash = own.lastIndex(of: "/") else { return nil }
         let path = "\(own[..<slash])/\(name)"
         return Self.isExecutable(path) ? path : nil
     }
 
-    private func inSearchPath() throws(APIError) -> String {
-        for folder in searchPath.split(separator: ":") where Self.isExecutable("\(folder)/\(name)") {
-            return "\(folder)/\(name)"
-        }
-        let place = configured.isBuiltIn ? "neither beside the supervisor nor in the PATH" : "not in the PATH"
-        throw missing("\(place) (\(searchPath))")
+    private var inSearchPath: String? {
+        searchPath.split(separator: ":").map { "\($0)/\(name)" }.first(where: Self.isExecutable)
     }
 
     private func check(_ template: TemplateFolder) throws(APIError) {

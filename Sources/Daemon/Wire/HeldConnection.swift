@@ -18,7 +18,10 @@ final class HeldConnection: EventSource {
     let to: String
     /// This process's end of the connection to the program that has dialled.
     private var program: FileDescriptor?
-    private let address: SocketAddress
+    /// Where the program has dialled, then the other loopback. A program that dials `localhost` would try both, but holding
+    /// its first attempt has taken that chance away.
+    private let addresses: [SocketAddress]
+    private var untried: ArraySlice<SocketAddress> = []
     private let loop: EventLoop
     /// Called once, with both ends of the connection, or with none if the target could not be reached.
     private let done: (HeldConnection, consuming ConnectionEnds?) -> Void
@@ -46,7 +49,7 @@ final class HeldConnection: EventSource {
         self.program = consume program
         self.from = from
         self.to = to
-        self.address = address
+        addresses = [address] + address.otherLoopbacks
         self.loop = loop
         self.done = done
         super.init()
@@ -68,6 +71,8 @@ final class HeldConnection: EventSource {
 
     private func dial() {
         guard !isOver, attempt == nil else { return }
+        if untried.isEmpty { untried = addresses[...] }
+        let address = untried.removeFirst()
         do throws(SystemCallError) {
             let socket = try StreamSocket.make(for: address)
             switch try socket.connect(to: address) {
@@ -85,12 +90,13 @@ final class HeldConnection: EventSource {
     override func ready(_ readiness: Readiness) {
         loop.deregister(self)
         guard let socket = attempt.take() else { return }
-        let error = try? socket.pendingError(about: "\(address)")
+        let error = try? socket.pendingError(about: to)
         if error == .some(nil) { finish(socket) } else { refused() }
     }
 
     private func refused() {
         attempt = nil
+        if !untried.isEmpty { return dial() }
         if pause < Self.longestPause { tryAgain() }
     }
 
@@ -105,5 +111,13 @@ final class HeldConnection: EventSource {
         attempt = nil
         guard let program = program.take(), let socket else { return done(self, nil) }
         done(self, ConnectionEnds(dialler: program, accepter: socket))
+    }
+}
+
+extension SocketAddress {
+    /// The further addresses of `localhost`, if this is one of them.
+    var otherLoopbacks: [SocketAddress] {
+        let all = Self.loopbacks(port: port ?? 0)
+        return all.contains { $0.mapped(like: self) == self } ? all.filter { $0.ipFamily != ipFamily } : []
     }
 }

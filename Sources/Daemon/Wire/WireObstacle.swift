@@ -9,11 +9,12 @@ struct WireObstacle: Error, Equatable, CustomStringConvertible {
         let advice =
             switch (error.call, error.code) {
             case ("seccomp", EBUSY):
-                "another program, such as a container's supervisor, intercepts system calls already"
+                "another program intercepts system calls already; in WSL 2 that is networkingMode=mirrored, so set "
+                    + "networkingMode=nat in .wslconfig and run `wsl --shutdown`"
             case ("seccomp", ENOSYS), ("seccomp", EINVAL):
                 "the kernel cannot intercept connections, which takes Linux 5.9 or later, and not gVisor"
-            case ("seccomp", _), ("prctl", _):
-                "a sandbox forbids filters on system calls; in Docker, use --security-opt seccomp=unconfined"
+            case ("seccomp", _), ("prctl", _), ("close_range", _):
+                "a sandbox forbids \(error.call); in Docker, use --security-opt seccomp=unconfined"
             case ("pidfd_getfd", _):
                 "a sandbox forbids pidfd_getfd; in Docker, use --cap-add SYS_PTRACE"
             case ("process_vm_readv", _):

@@ -25,7 +25,7 @@ final class WireProcess {
         self.loop = loop
     }
 
-    private var socketPath: String { ".supervisor/\(Layout.wireSocketName)" }
+    private lazy var socketPath = SocketPlace(layout).wirePath
 
     func send(_ order: WireOrder, owning descriptors: [Int32] = []) {
         channel?.send(order.bytes, owning: descriptors)

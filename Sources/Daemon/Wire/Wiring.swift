@@ -282,7 +282,8 @@ final class Wiring {
         do {
             target = try Self.dial(address)
         } catch let error where error.isConnectionRefused {
-            guard isExpected(to, by: from) else { return answer(.refused) }
+            // A node that listens on the other loopback will not listen here, and the program may try there next.
+            guard isExpected(to, by: from), !Self.isListening(besides: address) else { return answer(.refused) }
             target = nil
         }
         guard let target else {
@@ -304,6 +305,10 @@ final class Wiring {
         if let error = try socket.pendingError(about: "\(address)") { throw error }
         guard (try? socket.peerAddress()) != nil else { return nil }
         return socket
+    }
+
+    private static func isListening(besides address: SocketAddress) -> Bool {
+        address.otherLoopbacks.contains { (try? AcceptQueue.count(at: $0)) != nil }
     }
 
     /// Whether a program may wait for a node that does not listen yet: the node is starting, and the program knew it

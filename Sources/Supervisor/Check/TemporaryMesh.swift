@@ -84,12 +84,11 @@ struct TemporaryMesh {
     }
 
     private static func isFree(_ port: UInt16) -> Bool {
-        [SocketAddress.loopbackIPv4(port: port), .loopbackIPv6(port: port)].allSatisfy { address in
+        SocketAddress.loopbacks(port: port).allSatisfy { address in
             do throws(SystemCallError) {
                 _ = try StreamSocket.listen(on: address, backlog: 1)
                 return true
             } catch {
-                // The machine may lack IPv4 or IPv6.
                 return error.code != EADDRINUSE
             }
         }

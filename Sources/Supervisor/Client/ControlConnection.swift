@@ -51,9 +51,10 @@ final class ControlConnection {
             throw failure(error, layout)
         }
         if let problem { throw Failure(.failed, problem) }
-        guard let name = SocketPlace(layout).nameToConnect else { throw .noDaemon(layout) }
-        // The socket's own path may be longer than the system takes.
-        let path = "/proc/self/fd/\(folder.rawValue)/\(name)"
+        // The folder's own path may be longer than the system takes.
+        guard let path = SocketPlace(layout).controlPath(from: "/proc/self/fd/\(folder.rawValue)") else {
+            throw .noDaemon(layout)
+        }
         let start = MonotonicClock.now()
         while true {
             do throws(SystemCallError) {

@@ -54,6 +54,7 @@ struct DaemonStart {
     ///
     /// - Parameter isForStopping: whether the daemon should only stop the nodes that an earlier one has left.
     func start(isForStopping: Bool = false, replacing old: Predecessor? = nil) throws(Failure) -> ControlClient {
+        try Self.checkKernel()
         do {
             try StateFolder.make(layout)
         } catch {
@@ -61,8 +62,6 @@ struct DaemonStart {
         }
         let start = MonotonicClock.now()
         var pause = Self.pauses.first
-        let watch = try reporting(FileWatch())
-        try reporting(watch.addFolder(layout.stateFolder))
         while try !launch(isForStopping: isForStopping, replacing: old) {
             if let daemon = try answeringDaemon() {
                 console.note("another command has just started the daemon of \(layout.directory); using that one")
@@ -70,11 +69,24 @@ struct DaemonStart {
             }
             try patience.bear(silenceOf: layout.lockHolder, since: start)
             // No event tells that a lock was released or that a socket is listening, so look again soon.
-            _ = try patience.which(of: [watch.rawValue], until: MonotonicClock.now() + pause)
-            _ = try reporting(watch.changes())
+            _ = try patience.which(of: [], until: MonotonicClock.now() + pause)
             pause = min(pause * 2, Self.pauses.longest)
         }
         return try ControlClient(layout, patience)
+    }
+
+    /// Refuses a machine on which nodes could be started, but not stopped.
+    private static func checkKernel() throws(Failure) {
+        do {
+            try ProcessHandle.checkSupport()
+        } catch {
+            if error.isOutOfDescriptors { throw Failure(error) }
+            throw Failure(
+                .failed,
+                "this system cannot supervise processes: \(error)",
+                advice: "Use Linux 5.4 or later, outside gVisor and WSL 1; in a container, update its engine"
+            )
+        }
     }
 
     /// Starts a daemon; returns false if it has exited because another one holds the lock.

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import NodeWorker
+@testable import BuiltInNode
 
 @Suite struct PoolLinesTests {
     /// What is found in a file: the texts, and how it ends.

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import NodeWorker
+@testable import BuiltInNode
 
 @Suite struct HTTPOutboxTests {
     private func outbox(highMark: Int = 1000, lowMark: Int = 100) -> HTTPOutbox {

@@ -176,7 +176,7 @@ struct SettingValues {
 
     func listenAddresses(port: UInt16) throws(WorkerFailure) -> [SocketAddress] {
         let texts = list("BIND")
-        guard !texts.isEmpty else { return [.loopbackIPv4(port: port), .loopbackIPv6(port: port)] }
+        guard !texts.isEmpty else { return SocketAddress.loopbacks(port: port) }
         var result: [SocketAddress] = []
         for text in texts {
             guard let address = SocketAddress(literal: text, port: port) else {

@@ -2,7 +2,7 @@ import HTTP1
 import Hashing
 import Testing
 
-@testable import NodeWorker
+@testable import BuiltInNode
 
 @Suite struct WorkerSettingsTests {
     private let folder: TemporaryFolder

@@ -3,7 +3,7 @@ import Testing
 import Time
 
 @testable import Gossip
-@testable import NodeWorker
+@testable import BuiltInNode
 
 /// What is wrong with links, without links: a node that has dialled a peer, and messages to it.
 @Suite struct LinkFaultsTests {

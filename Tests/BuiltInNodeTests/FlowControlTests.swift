@@ -2,7 +2,7 @@ import Gossip
 import Testing
 import Time
 
-@testable import NodeWorker
+@testable import BuiltInNode
 
 @Suite struct FlowControlTests {
     private let slow = LinkID(number: 1)

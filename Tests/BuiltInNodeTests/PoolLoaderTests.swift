@@ -3,7 +3,7 @@ import Gossip
 import Posix
 import Testing
 
-@testable import NodeWorker
+@testable import BuiltInNode
 
 @Suite struct PoolLoaderTests {
     private let folder: TemporaryFolder

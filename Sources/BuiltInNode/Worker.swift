@@ -115,7 +115,11 @@ final class Worker {
             do {
                 try transport.listen(on: address)
             } catch {
-                throw .port("cannot listen on \(address): \(error)\(Self.holder(of: settings.port))")
+                let cause =
+                    error.isMissingAddress
+                    ? "; this machine has no such address, so set BIND to one that it has"
+                    : Self.holder(of: settings.port)
+                throw .port("cannot listen on \(address): \(error)\(cause)")
             }
         }
         try listenForChecks()

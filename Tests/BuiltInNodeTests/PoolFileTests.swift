@@ -4,7 +4,7 @@ import Posix
 import Testing
 import Time
 
-@testable import NodeWorker
+@testable import BuiltInNode
 
 @Suite struct PoolFileTests {
     private let folder: TemporaryFolder

@@ -8,7 +8,7 @@ import Time
 import Transport
 import WebSocket
 
-@testable import NodeWorker
+@testable import BuiltInNode
 
 /// A worker in this process, and a peer that speaks HTTP with it.
 @Suite(.serialized, .timeLimit(.minutes(1))) struct WorkerTests {

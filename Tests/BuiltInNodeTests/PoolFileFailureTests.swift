@@ -5,7 +5,7 @@ import Posix
 import Testing
 import Time
 
-@testable import NodeWorker
+@testable import BuiltInNode
 
 /// What a pool file does when the system refuses to write.
 @Suite struct PoolFileFailureTests {

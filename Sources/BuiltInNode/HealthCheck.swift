@@ -57,6 +57,8 @@ extension Worker {
             // A node that was killed leaves its socket.
             if (try? StreamSocket.connectBlocking(toPath: path)) == nil { _ = try File.remove(path) }
             try transport.listen(privatelyAt: path)
+        } catch let error where error.isUnsupported {
+            log.write(.warn, "node-worker --check cannot work: this file system has no sockets", ["error": "\(error)"])
         } catch {
             throw .folder("cannot listen at \(path), where node-worker --check asks: \(error)")
         }

@@ -1,7 +1,7 @@
 # A key-value store. A write succeeds once a majority of the nodes has it.
 #
 # Debian packages: etcd-server etcd-client
-# Try: etcdctl --endpoints=127.0.0.1:5001 put greeting hello
+# Try: ETCDCTL_API=3 etcdctl --endpoints=127.0.0.1:5001 put greeting hello
 
 name: etcd
 nodes: 3
@@ -19,6 +19,7 @@ worker:
     ETCD_ADVERTISE_CLIENT_URLS: http://127.0.0.1:{{port.client}}
     ETCD_INITIAL_CLUSTER: "{{list.members}}"
     ETCD_STRICT_RECONFIG_CHECK: "false"   # otherwise members cannot be added in the first seconds
+    ETCDCTL_API: "3"   # for the commands below; the default from etcd 3.4 on
 
 lists:
   members: {each: "{{name}}=http://127.0.0.1:{{port}}", join: ","}

@@ -1,7 +1,7 @@
 # A gossip network of your own, in Go without libraries.
 #
 # Debian packages: golang-go
-# Build: go build
+# Build: go build   # needs Go 1.18 or newer
 # Try: supervisor send '{"hello":"world"}'
 
 name: go

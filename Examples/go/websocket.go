@@ -142,9 +142,11 @@ func (s *socket) send(kind byte, payload []byte) error {
 	case length < 126:
 		frame = append(frame, mask|byte(length))
 	case length < 1<<16:
-		frame = binary.BigEndian.AppendUint16(append(frame, mask|126), uint16(length))
+		frame = append(frame, mask|126, 0, 0)
+		binary.BigEndian.PutUint16(frame[2:], uint16(length))
 	default:
-		frame = binary.BigEndian.AppendUint64(append(frame, mask|127), uint64(length))
+		frame = append(frame, mask|127, 0, 0, 0, 0, 0, 0, 0, 0)
+		binary.BigEndian.PutUint64(frame[2:], uint64(length))
 	}
 	if s.isClient {
 		frame = append(frame, 0, 0, 0, 0) // a mask of zeros changes nothing

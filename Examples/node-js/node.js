@@ -2,8 +2,8 @@
 // A node of a gossip network: it links itself with every other node and passes each new transaction on.
 // Messages are JSON over WebSocket: {"type":"HANDSHAKE","data":[addresses]} and {"type":"TRANSACTION","data":{…}}.
 
-const fs = require('node:fs');
-const { WebSocket, WebSocketServer } = require('ws');
+const fs = require('fs');
+const WebSocket = require('ws');
 
 const REDIAL_AFTER_MS = 500;
 
@@ -26,7 +26,7 @@ function dial(address) {
     send(link, 'HANDSHAKE', [...openLinks().keys(), ownAddress]);
     pool.forEach((data) => send(link, 'TRANSACTION', data)); // the other may have missed some
   });
-  link.on('error', (error) => console.log(`no link with ${address}: ${error.code ?? error.message}`));
+  link.on('error', (error) => console.log(`no link with ${address}: ${error.code || error.message}`));
   link.on('close', () => {
     setTimeout(() => {
       links.delete(address);
@@ -59,7 +59,7 @@ function store(data) {
   openLinks().forEach((link) => send(link, 'TRANSACTION', data));
 }
 
-const server = new WebSocketServer({ host: 'localhost', port });
+const server = new WebSocket.Server({ host: 'localhost', port });
 server.on('listening', () => read('known-peers.json').forEach(dial));
 server.on('connection', (connection) => {
   connection.on('error', (error) => console.log('lost a connection:', error.message));

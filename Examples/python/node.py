@@ -7,9 +7,14 @@ import asyncio
 import json
 import logging
 import os
+import sys
 from pathlib import Path
 
 import websockets
+from websockets.version import version
+
+if sys.version_info >= (3, 10) and int(version.split(".")[0]) < 10:
+    sys.exit(f"this Python needs websockets 10 or newer, not {version}: pip install --upgrade websockets")
 
 REDIAL_AFTER_SECONDS = 0.5
 
@@ -17,49 +22,58 @@ port = int(os.environ["PORT"])
 own_address = f"ws://localhost:{port}"
 links = {}  # address → the connection that we dialled; None while there is none
 pool = {json.dumps(data, sort_keys=True): data for data in json.loads(Path("transactions.json").read_text())}
-dialling = set()  # asyncio keeps only weak references to its tasks
+tasks = set()  # asyncio keeps only weak references to its tasks
+
+
+def in_background(coroutine):
+    task = asyncio.create_task(coroutine)
+    tasks.add(task)
+    task.add_done_callback(tasks.discard)
 
 
 def dial(address):
     """Links us with the node at `address`, unless it is us or we dial it already."""
     if address != own_address and address not in links:
         links[address] = None
-        dialling.add(asyncio.create_task(keep_linked(address)))
+        in_background(keep_linked(address))
 
 
 async def keep_linked(address):
     """Keeps a link to a node. We send on the links that we dial, and read from those that we accept."""
     while True:
         try:
-            async with websockets.connect(address, open_timeout=2) as link:
-                print("linked with", address, flush=True)
-                others = [other for other, open_link in links.items() if open_link]
-                await link.send(message("HANDSHAKE", [*others, own_address]))
-                links[address] = link
-                for data in list(pool.values()):  # the other may have missed some
-                    await link.send(message("TRANSACTION", data))
-                await link.wait_closed()
+            link = await asyncio.wait_for(websockets.connect(address), timeout=2)
+            print("linked with", address, flush=True)
+            others = [other for other, open_link in links.items() if open_link]
+            await send(link, "HANDSHAKE", [*others, own_address])
+            links[address] = link
+            for data in list(pool.values()):  # the other may have missed some
+                await send(link, "TRANSACTION", data)
+            await link.wait_closed()
         except (OSError, asyncio.TimeoutError, websockets.WebSocketException) as error:
             print(f"no link with {address}: {error}", flush=True)
         links[address] = None
         await asyncio.sleep(REDIAL_AFTER_SECONDS)
 
 
-def message(kind, data):
-    return json.dumps({"type": kind, "data": data})
+async def send(link, kind, data):
+    try:
+        await link.send(json.dumps({"type": kind, "data": data}))
+    except websockets.ConnectionClosed:
+        pass  # keep_linked dials again
 
 
-async def accept(connection):
+async def accept(connection, _path=None):  # older versions of websockets pass a path
     """Reads what the node or client at the other end sends."""
     async for text in connection:
         try:
-            match json.loads(text):
-                case {"type": "HANDSHAKE", "data": addresses}:
-                    for address in addresses:
-                        dial(address)
-                case {"type": "TRANSACTION", "data": data}:
-                    store(data)
-        except ValueError as error:
+            message = json.loads(text)
+            if message["type"] == "HANDSHAKE":
+                for address in message["data"]:
+                    dial(address)
+            elif message["type"] == "TRANSACTION":
+                store(message["data"])
+        except (ValueError, KeyError, TypeError) as error:
             print(f"ignored {text}: {error}", flush=True)
 
 
@@ -72,7 +86,8 @@ def store(data):
     # Renaming replaces the file in one step, so that nobody reads half of it.
     Path("transactions.new").write_text(json.dumps(list(pool.values())))
     Path("transactions.new").rename("transactions.json")
-    websockets.broadcast([link for link in links.values() if link], message("TRANSACTION", data))
+    for link in filter(None, links.values()):
+        in_background(send(link, "TRANSACTION", data))  # a slow link must not hold up the others
 
 
 async def main():

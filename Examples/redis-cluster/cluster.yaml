@@ -1,6 +1,7 @@
 # A key-value store. Three nodes share the keys, and three more take over from those that fail.
 #
 # Debian packages: redis-server redis-tools
+# Or: Redis 7 or newer from elsewhere, if those are older
 # Try: redis-cli -c -p 4001 set greeting hello
 
 name: redis-cluster
@@ -10,7 +11,13 @@ template: none   # the servers need no files
 worker:
   ports: [bus]   # for what the nodes say to each other: 5001 for node-1
   command:
-    - redis-server
+    # Only to explain why an older Redis fails: it lacks --cluster-port.
+    - sh
+    - -c
+    - |
+      case $(redis-server --version) in *" v="[1-6].*) echo "this example needs Redis 7 or newer"; exit 1; esac
+      exec redis-server "$@"
+    - sh
     - --bind 127.0.0.1
     - --port {{port}}
     - --cluster-port {{port.bus}}

@@ -26,7 +26,7 @@ PARALLEL = 4
 
 ON_CLOSE = "  link.on('close', () => {\n"
 LIST = "[...openLinks().keys(), ownAddress]"
-ON_ERROR = "  link.on('error', (error) => console.log(`no link with ${address}: ${error.code ?? error.message}`));\n"
+ON_ERROR = "  link.on('error', (error) => console.log(`no link with ${address}: ${error.code || error.message}`));\n"
 ON_CONNECTION_ERROR = "  connection.on('error', (error) => console.log('lost a connection:', error.message));\n"
 
 #: For each rule, a mistake that a learner makes: what to replace in the right program, and by what.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -112,4 +113,8 @@ with socket.create_server(("127.0.0.1", int(os.environ["PORT"]))) as listener:
 def test_a_waiting_program_is_left_alone_where_wchan_is_0(own_program):
     cluster = own_program(f"worker: {{command: ['{sys.executable}', node.py]}}", {"node.py": HIDES_WCHAN})
     subprocess.run(["unshare", "--mount", *cluster.command("up", 1)], check=True)
-    assert "a client" not in cluster.do("logs")
+    # The first daemon may have dialled just as the program began to listen. The next one finds it waiting.
+    [node], before = cluster.pids(), cluster.do("logs")
+    os.kill(cluster.status()["supervisor"]["pid"], signal.SIGKILL)
+    subprocess.run(["nsenter", "--mount", f"--target={node}", *cluster.command("up", 1)], check=True)
+    assert cluster.do("logs") == before

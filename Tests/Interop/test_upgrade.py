@@ -64,7 +64,7 @@ def test_options_that_an_old_daemon_would_ignore_are_refused(mesh, old_daemon):
 
 
 def test_programs_that_were_started_unobserved_say_so_instead_of_ignoring_faults(new_cluster):
-    program = "health: {check: none}\nworker: {command: [sleep, '600']}"
+    program = "health: {check: none}\nmesh: {links: none}\nworker: {command: [sleep, '600']}"
     cluster = new_cluster(f"wire: off\n{program}")
     cluster.do("up", 2)
     os.kill(cluster.status()["supervisor"]["pid"], signal.SIGKILL)

@@ -179,7 +179,8 @@ def test_redis_cluster(take: Callable[[str], Shelf]) -> None:
         raise AssertionError(f"nobody has slot {slot}")
 
     cluster.do("up")
-    eventually_works(1)
+    for master in (1, 2, 3):
+        eventually_works(master)
     assert shelf.try_it() == "OK\n"
     assert redis(3, "get", "greeting") == "hello"
 

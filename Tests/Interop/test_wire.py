@@ -319,7 +319,7 @@ def test_a_rate_makes_large_messages_slow(tmp_path: Path, built: Path) -> None:
 )
 def test_bad_input_is_answered_with_help(three: Observed, arguments: list[str], words: str) -> None:
     result = three.cluster.run(*arguments)
-    assert result.returncode == (FAILED if "node-9" in result.stderr else WRONG_USAGE), result.stderr
+    assert result.returncode == (FAILED if words == "node-9" and arguments[0] != "messages" else WRONG_USAGE), result.stderr
     assert words in result.stderr
     assert three.cluster.status()["mesh"]["links"] == 3
 

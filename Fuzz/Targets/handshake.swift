@@ -123,7 +123,7 @@ private func checkAnswer(_ response: HTTPResponseHead, to handshake: ClientHands
     }
 }
 
-/// A key is the canonical base64 of 16 bytes.
+/// A key is the base64 of 16 bytes.
 private func checkKey(_ text: String) {
     guard HandshakeKey.isValid(text) else { return }
     require(text.utf8.count == 24 && text.hasSuffix("=="), "\(text) is taken as a key")

@@ -42,8 +42,9 @@ private func checkResponses(_ input: [UInt8], limits: HTTPLimits) {
     }
 }
 
-/// Larger, because a written head can be longer than the parsed one: `name:value` becomes `name: value`.
-private let lenient = HTTPLimits(headBytes: 64 << 10)
+/// Larger, because a written head can be longer than the parsed one: `name:value` becomes `name: value`, and a target in
+/// absolute form may add a Host field.
+private let lenient = HTTPLimits(headBytes: 64 << 10, fields: HTTPLimits().fields + 1)
 
 /// A written head is parsed as one head, and written again as the same bytes.
 private func checkRewriting<Head>(_ written: [UInt8], _ heads: [Head], write: (Head, inout [UInt8]) -> Void) {

@@ -118,6 +118,8 @@ struct ChunkDecoder {
         /// Before the first digit of the size.
         case sizeStart
         case size
+        /// In spaces and tabs behind the size.
+        case padding
         case `extension`
         case sizeLineFeed
         case data
@@ -162,7 +164,7 @@ struct ChunkDecoder {
 
     private mutating func stateAfter(_ byte: UInt8) throws(HTTPError) -> State {
         switch state {
-        case .sizeStart, .size, .extension, .sizeLineFeed:
+        case .sizeStart, .size, .padding, .extension, .sizeLineFeed:
             return try stateAfterChunkLine(byte)
         case .dataCarriageReturn:
             guard byte == .carriageReturn else { throw .missingChunkEnd(byte: byte) }
@@ -194,8 +196,9 @@ extension ChunkDecoder {
             guard byte.isFieldContent else { throw .invalidChunkLine(byte: byte) }
             return .extension
         }
-        if byte == UInt8(ascii: ";"), state == .size { return .extension }
-        guard let digit = byte.hexadecimalValue else { throw .invalidChunkLine(byte: byte) }
+        if byte == UInt8(ascii: ";"), state != .sizeStart { return .extension }
+        if byte.isOptionalWhitespace, state != .sizeStart { return .padding }
+        guard state != .padding, let digit = byte.hexadecimalValue else { throw .invalidChunkLine(byte: byte) }
         remaining = remaining > Int.max >> 4 ? .max : remaining << 4 | Int(digit)
         return .size
     }
@@ -231,7 +234,7 @@ extension ChunkDecoder {
         case .trailerStart, .trailerName:
             guard byte.isTokenCharacter else { throw .invalidTrailer(byte: byte) }
             return .trailerName
-        case .sizeStart, .size, .extension, .sizeLineFeed, .data, .dataCarriageReturn, .dataLineFeed, .end:
+        case .sizeStart, .size, .padding, .extension, .sizeLineFeed, .data, .dataCarriageReturn, .dataLineFeed, .end:
             preconditionFailure("trailers stand behind the last chunk")
         }
     }

@@ -14,8 +14,8 @@ package enum HTTPEvent<Head> {
 ///
 /// Pass the received bytes, in pieces of any size, and call ``next(_:)`` until it returns nil. The parser stops at the
 /// end of each request, so that the request can be answered before the next is read. It owns no memory between
-/// requests. Where RFC 9112 leaves the choice, it refuses ambiguous messages, and also targets in absolute form, which
-/// only proxies need. After an error the connection has to be closed.
+/// requests. Where RFC 9112 leaves the choice, it refuses ambiguous messages. After an error the connection has to be
+/// closed.
 package struct HTTPRequestParser {
     private var reader = HTTPMessageReader<HTTPRequestHead>()
     private let limits: HTTPLimits

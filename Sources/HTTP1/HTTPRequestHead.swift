@@ -3,7 +3,8 @@ package struct HTTPRequestHead: Equatable, Sendable {
     /// The method, case-sensitive: `GET`.
     package var method: String
 
-    /// The target as in the request line: `/v1/logs?node=1`, or `*` for OPTIONS.
+    /// The path and query, such as `/v1/logs?node=1`, or `*` for OPTIONS. If the request line has a whole URL, its host
+    /// is in the Host field.
     package var target: String
 
     /// The digit behind `HTTP/1.`: 0 or 1.
@@ -46,6 +47,7 @@ extension HTTPRequestHead {
             fields: try HTTPFields(&lines, limit: limits.fields)
         )
         try checkHost()
+        if target.first != UInt8(ascii: "/"), self.target != "*" { try adoptAbsoluteForm(target) }
         try checkExpectation()
     }
 
@@ -60,11 +62,24 @@ extension HTTPRequestHead {
         return (method, UnsafeRawBufferPointer(rebasing: line[(first + 1)..<last]), minorVersion)
     }
 
-    /// Whether the target is a path, or the asterisk of OPTIONS. Other forms are for proxies, and could contradict the
-    /// Host field.
+    /// Whether the target has only characters of a URL without a fragment, or is the asterisk of OPTIONS.
     private static func isTarget(_ target: UnsafeRawBufferPointer, of method: UnsafeRawBufferPointer) -> Bool {
         if target.elementsEqual("*".utf8) { return method.elementsEqual("OPTIONS".utf8) }
-        return target.first == UInt8(ascii: "/") && target.allSatisfy { $0.isVisible && $0 != UInt8(ascii: "#") }
+        return target.allSatisfy { $0.isVisible && $0 != UInt8(ascii: "#") }
+    }
+
+    /// Splits a URL into the target and the Host field, which it overrides (RFC 9112, section 3.2.2). Whoever checks the
+    /// host then has only one to look at.
+    private mutating func adoptAbsoluteForm(_ url: UnsafeRawBufferPointer) throws(HTTPError) {
+        let scheme = ["http://".utf8, "https://".utf8].first { url.prefix($0.count).equalsIgnoringASCIICase($0) }
+        guard let scheme else { throw .invalidTarget(url.excerpt) }
+        let host = url.dropFirst(scheme.count).prefix { $0 != UInt8(ascii: "/") && $0 != UInt8(ascii: "?") }
+        guard !host.isEmpty, host.first != .colon, host.allSatisfy(\.isHostCharacter) else {
+            throw .invalidTarget(url.excerpt)
+        }
+        fields.set("Host", String(decoding: host, as: UTF8.self))
+        let rest = String(decoding: url[host.endIndex...], as: UTF8.self)
+        target = rest.hasPrefix("/") ? rest : "/" + rest
     }
 
     /// RFC 9112, section 3.2: exactly one in HTTP/1.1, at most one in HTTP/1.0.

@@ -27,12 +27,10 @@ package enum Base64 {
 
     /// Decodes a text; nil unless ``encode(_:)-([UInt8])`` would write exactly the same. Missing padding, white space,
     /// other characters and stray bits in the last character are refused, so that no two texts have the same bytes.
-    package static func decode(_ text: String) -> [UInt8]? {
-        decode(text.utf8)
-    }
-
-    /// Decodes ASCII text by the same rules.
-    package static func decode(_ text: some BidirectionalCollection<UInt8>) -> [UInt8]? {
+    ///
+    /// - Parameter ignoresStrayBits: accepts any value in the unused bits of the last character (section 3.5).
+    package static func decode(_ text: String, ignoresStrayBits: Bool = false) -> [UInt8]? {
+        let text = text.utf8
         guard text.count % 4 == 0 else { return nil }
         let digits = text.dropLast(text.suffix(2).count { $0 == padding })
         var bytes: [UInt8] = []
@@ -49,7 +47,7 @@ package enum Base64 {
             }
         }
         let strayBits = bits & (1 << UInt32(bitCount) - 1)
-        return strayBits == 0 ? bytes : nil
+        return strayBits == 0 || ignoresStrayBits ? bytes : nil
     }
 
     private static func character(_ value: UInt8) -> UInt8 {

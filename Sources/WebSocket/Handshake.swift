@@ -130,9 +130,9 @@ enum HandshakeKey {
         withUnsafeBytes(of: (generator.next() as UInt64, generator.next() as UInt64)) { Base64.encode($0) }
     }
 
-    /// Whether `key` is the base64 form of 16 bytes.
+    /// Whether `key` is the base64 form of 16 bytes. The example in RFC 6455, section 4.1 has stray bits.
     static func isValid(_ key: String) -> Bool {
-        Base64.decode(key)?.count == byteCount
+        Base64.decode(key, ignoresStrayBits: true)?.count == byteCount
     }
 
     /// Returns the value of `Sec-WebSocket-Accept` for `key`.

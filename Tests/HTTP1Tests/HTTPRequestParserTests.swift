@@ -36,6 +36,19 @@ import Testing
         #expect(transcript.heads.first?.fields["Trailer"] == nil)
     }
 
+    @Test(arguments: ["2 ", "2\t ", "2 ; a = b"]) func blanksBehindTheSizeOfAChunk(line: String) {
+        let transcript = readRequests(
+            "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n\(line)\r\nhi\r\n0 \r\n\r\n"
+        )
+        #expect(transcript.bodies == [Array("hi".utf8)] && transcript.items.last == .end)
+    }
+
+    @Test(arguments: [("http://b:1/c?d", "b:1", "/c?d"), ("HTTPS://[::1]", "[::1]", "/"), ("http://b?/", "b", "/?/")])
+    func aTargetInAbsoluteFormOverridesTheHost(url: String, host: String, target: String) {
+        let head = HTTPRequestHead(method: "GET", target: target, fields: HTTPFields([("Host", host)]))
+        #expect(readRequests("GET \(url) HTTP/1.1\r\nHost: a\r\n\r\n").heads == [head])
+    }
+
     @Test func requestsBehindOneAnother() {
         let transcript = readRequests(
             "GET /1 HTTP/1.1\r\nHost: a\r\n\r\nPOST /2 HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\nhi"

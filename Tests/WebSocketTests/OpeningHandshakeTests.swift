@@ -35,6 +35,12 @@ struct OpeningHandshakeTests {
         #expect(response.fields["Sec-WebSocket-Accept"] == "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=")
     }
 
+    /// The key from section 4.1. The answer depends on its text, not on its bytes.
+    @Test func acceptsAKeyWithStrayBits() throws {
+        let response = try ServerHandshake.accept(request("Sec-WebSocket-Key", "AQIDBAUGBwgJCgsMDQ4PEC=="))
+        #expect(response.fields["Sec-WebSocket-Accept"] == "OfS0wDaT5NoxF2gqm7Zj2YtetzM=")
+    }
+
     @Test func neverAcceptsSubprotocolsAndExtensions() throws {
         for name in ["Sec-WebSocket-Protocol", "Sec-WebSocket-Extensions"] {
             let response = try ServerHandshake.accept(request(name, "permessage-deflate"))

@@ -31,8 +31,8 @@ package struct HTTPResponse: Equatable, Sendable {
     }
 
     /// Appends the response to `output`. The answer to HEAD omits the body but keeps its length.
-    package func serialize(into output: inout [UInt8], omittingBody: Bool = false) {
-        head.serialize(into: &output)
+    package func serialize(into output: inout [UInt8], dateLine: [UInt8] = [], omittingBody: Bool = false) {
+        head.serialize(into: &output, dateLine: dateLine)
         if !omittingBody { output.append(contentsOf: body) }
     }
 }
@@ -155,7 +155,9 @@ extension HTTPResponseHead {
     /// Appends the head, the empty line included, to `output`.
     ///
     /// Traps if a part has characters that would change the message, such as a line break in a field value.
-    package func serialize(into output: inout [UInt8]) {
+    ///
+    /// - Parameter dateLine: the Date field with its line end, which a server formats once for many responses.
+    package func serialize(into output: inout [UInt8], dateLine: [UInt8] = []) {
         precondition((100...599).contains(status), "a status is 100 to 599")
         precondition(reason.utf8.allSatisfy(\.isFieldContent), "a reason has no line break or control character")
         output.append(contentsOf: minorVersion == 0 ? "HTTP/1.0 ".utf8 : "HTTP/1.1 ".utf8)
@@ -163,6 +165,7 @@ extension HTTPResponseHead {
         output.append(.space)
         output.append(contentsOf: reason.utf8)
         output.append(contentsOf: "\r\n".utf8)
+        output.append(contentsOf: dateLine)
         fields.serialize(into: &output)
     }
 }

@@ -74,7 +74,7 @@ extension Connection {
 
     private func receivedHead(_ head: HTTPRequestHead) {
         if let refusal = transport.delegate?.refusal(of: head, on: self) {
-            queue { refusal.serialize(into: &$0, omittingBody: head.method == "HEAD") }
+            queue { refusal.serialize(into: &$0, dateLine: dateLine, omittingBody: head.method == "HEAD") }
             linger(after: .closed)
             return
         }
@@ -115,10 +115,12 @@ extension Connection {
     /// Whether more connections are open than the limit allows. Only reserved places are left for this one.
     package var isSurplus: Bool { door.map { $0.connections > $0.mostConnections } ?? false }
 
+    private var dateLine: [UInt8] { transport.date.line(at: transport.loop.now) }
+
     /// Answers the current request.
     package func respond(_ response: HTTPResponse) {
         guard phase == .answering, let head = exchange?.request?.head else { return }
-        queue { response.serialize(into: &$0, omittingBody: head.method == "HEAD") }
+        queue { response.serialize(into: &$0, dateLine: dateLine, omittingBody: head.method == "HEAD") }
         exchange?.hasAnswered = true
         if response.head.keepsAlive && head.keepsAlive {
             resumeRequests()
@@ -174,7 +176,7 @@ extension Connection {
         phase = .streaming
         // The connection closes after the answer, so further requests are ignored.
         exchange?.heldInput = []
-        queue { HTTPResponseHead(status: 200, fields: fields).serialize(into: &$0) }
+        queue { HTTPResponseHead(status: 200, fields: fields).serialize(into: &$0, dateLine: dateLine) }
     }
 
     /// Sends a piece of the answer.
@@ -203,7 +205,7 @@ extension Connection {
             body: Array("\(message)\n".utf8),
             keepsAlive: false
         )
-        queue { response.serialize(into: &$0) }
+        queue { response.serialize(into: &$0, dateLine: dateLine) }
         linger(after: end)
     }
 }

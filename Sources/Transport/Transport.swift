@@ -24,6 +24,7 @@ package final class Transport {
     let receiveBuffer: UnsafeMutableRawBufferPointer
     let spareChunks = SpareChunks()
     var maskingKeys = BufferedRandomGenerator()
+    var date = DateField()
     var dirty: [Connection] = []
     private lazy var resolver = NameResolver(loop: loop)
     private var connections: [UInt64: Connection] = [:]

@@ -20,6 +20,14 @@ import Transport
         try bench.turn(until: bench.transport.connectionCount == 0)
     }
 
+    @Test(arguments: ["GET / HTTP/1.0", "nonsense"]) func answersAndRefusalsHaveADate(line: String) throws {
+        let bench = try Bench()
+        let client = try bench.rawClient(to: bench.listen())
+        try client.send("\(line)\r\n\r\n")
+        try bench.turn(until: client.hasEnded)
+        #expect(client.text.contains("\r\nDate: "))
+    }
+
     @Test func answersPipelinedRequestsInOrderEvenLater() throws {
         let bench = try Bench()
         var asked: [(String, Connection)] = []

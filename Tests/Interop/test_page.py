@@ -172,7 +172,7 @@ def test_a_page_that_is_loaded_again_still_knows_the_past(page: Tab) -> None:
 
 
 def test_a_page_in_the_background_misses_nothing(page: Tab, five: Cluster) -> None:
-    """A page that nobody sees closes its streams; nodes go on reporting for a minute."""
+    """A page that nobody sees closes its stream; nodes go on reporting for a minute."""
     def turn(hidden: str) -> None:
         page.value(f"Object.defineProperty(document, 'hidden', {{ value: {hidden}, configurable: true }});"
                    " document.dispatchEvent(new Event('visibilitychange'))")
@@ -182,6 +182,13 @@ def test_a_page_in_the_background_misses_nothing(page: Tab, five: Cluster) -> No
     assert page.count(".items li") == 0
     turn("false")
     page.wait("document.querySelector('.items span')?.textContent === 'sent unseen'")
+
+
+def test_five_windows_leave_a_connection_for_the_buttons(page: Tab) -> None:
+    page.value("window.others = [1, 2, 3, 4].map(() => new Stream()); others.forEach((other) => other.subscribe(() => {}))")
+    page.wait("others.every(({ stream }) => stream?.readyState === EventSource.OPEN)")
+    page.click("#send")
+    page.wait("document.querySelector('.items small')?.textContent === '5/5'")
 
 
 def test_the_page_outlives_the_daemon(page: Tab, five: Cluster) -> None:
@@ -195,9 +202,6 @@ def test_the_page_outlives_the_daemon(page: Tab, five: Cluster) -> None:
 
 
 def test_the_page_says_that_the_cluster_was_taken_down(page: Tab, five: Cluster) -> None:
-    # The browser may notice the end of the messages before it has read the last event.
-    page.value("source.streams[1].dispatchEvent(new Event('error'))")
-    assert page.value("source.trouble") is None
     five.do("down", "--keep")
     page.wait("document.getElementById('trouble').textContent === 'The cluster was taken down'")
     five.do("up")

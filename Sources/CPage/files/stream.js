@@ -9,6 +9,8 @@ const STATUS_EVERY_MS = 2_000;    // at least; a large mesh has a long status an
 const STATUS_AFTER_MS = 60;       // after an event, so that many events cause one request
 const STATUS_MS_PER_NODE = 5;     // added to it
 const RETRY_MS = 1_000;
+const PATIENCE_MS = 10_000;       // with the status and a session, which the daemon answers at once
+const NO_ANSWER = 'The supervisor does not answer';
 const LOG_LINES = 60;
 const MOST_PER_TURN = 4_000;      // messages that are read one by one in `TURN_MS`; the others are counted
 const TURN_MS = 1_000;
@@ -19,7 +21,7 @@ class Stream {
   constructor() {
     this.isLive = true;
     this.held = [];               // what was told and is not shown yet
-    this.streams = [];
+    this.stream = null;
     this.cursors = { events: 0, messages: 0 };
     this.supervisor = null;       // the daemon's process; another one counts messages anew
     this.clock = 0;               // how far the daemon's clock is ahead
@@ -85,7 +87,7 @@ class Stream {
   // Connection
 
   async #open() {
-    if (this.opening || this.streams.length) return;
+    if (this.opening || this.stream) return;
     this.opening = true;
     try {
       await this.#enter();
@@ -101,7 +103,7 @@ class Stream {
       this.isDown = false;
       if (!document.hidden) this.#follow();
     } catch (error) {
-      this.#retry(error);
+      this.#retry(error.message);
     }
     this.opening = false;
   }
@@ -143,40 +145,38 @@ class Stream {
     this.cursors = { events: last < this.cursors.events ? 0 : this.cursors.events, messages: 0 };
   }
 
+  // Events and messages come in one stream, because all windows of a browser share six connections to the daemon.
   #follow() {
-    const open = (name, kinds, read) => {
-      const stream = new EventSource(`/v1/${name}?since=${this.cursors[name]}`);
+    const { events, messages } = this.cursors;
+    this.stream = new EventSource(`/v1/events?since=${events}${this.silence ? '' : `&messages=${messages}`}`);
+    const listen = (name, kinds, read) => {
       for (const kind of kinds) {
-        stream.addEventListener(kind, (event) => {
+        this.stream.addEventListener(kind, (event) => {
           this.cursors[name] = Number(event.lastEventId) || this.cursors[name];
           read(event.data);
         });
       }
-      // When the cluster is taken down, both streams end, and the last event says so. The message stream may end before
-      // that event has arrived. So close nothing yet: the browser opens the message stream again. Only if the daemon has
-      // refused the stream does the browser give up.
-      stream.onerror = () => {
-        if (name === 'messages' && stream.readyState !== EventSource.CLOSED) return;
-        this.#retry(new Error('The supervisor does not answer'));
-      };
-      this.streams.push(stream);
     };
-    open('events', ['node_added', 'node_removed', 'node_state', 'mesh', 'faults', 'supervisor', 'warning'],
+    listen('events', ['node_added', 'node_removed', 'node_state', 'mesh', 'faults', 'supervisor', 'warning'],
       (data) => this.#readEvent(JSON.parse(data)));
-    if (!this.silence) open('messages', ['message', 'skipped', 'unwatched'], (data) => this.#readMessage(data));
+    listen('messages', ['message', 'skipped', 'unwatched'], (data) => this.#readMessage(data));
+    // Proxies end a stream that is quiet. That is no trouble, unless the next attempt fails.
+    let trouble = NO_ANSWER;
+    this.stream.onopen = () => { trouble = null; };
+    this.stream.onerror = () => this.#retry(trouble);
   }
 
   // A page that nobody sees asks for nothing, and so costs the mesh nothing.
   #close() {
-    for (const stream of this.streams) stream.close();
-    this.streams = [];
+    this.stream?.close();
+    this.stream = null;
     clearTimeout(this.soon);
     this.soon = null;
   }
 
-  #retry(error) {
+  #retry(trouble) {
     this.#close();
-    this.trouble = this.isDown ? 'The cluster was taken down' : error.message;
+    this.trouble = this.isDown ? 'The cluster was taken down' : trouble;
     setTimeout(() => { if (!document.hidden) this.#open(); }, RETRY_MS);
   }
 
@@ -240,15 +240,17 @@ class Stream {
   }
 
   async #askStatus() {
-    if (!this.streams.length) return;
+    if (!this.stream) return;
     if (this.asking) { this.#askStatusSoon(); return; }
     this.asking = true;
     try {
       const asked = this.#now, { faultsSince } = this;
       this.faultsSince = undefined;
       this.#readStatus(await this.#askJSON('/v1/status'), asked, faultsSince);
-    } catch {
-      this.#askStatusIn(STATUS_EVERY_MS);       // if the daemon is gone, the streams notice it too
+    } catch (error) {
+      // If the daemon is gone, the stream notices it too. If the browser has no connection left, closing the stream frees one.
+      if (error.cause?.name === 'TimeoutError') this.#retry(`${NO_ANSWER}. If six windows show this page, close one`);
+      else this.#askStatusIn(STATUS_EVERY_MS);
     }
     this.asking = false;
   }
@@ -259,12 +261,14 @@ class Stream {
     let answer = await request(method, path, body);
     const key = sessionStorage.getItem('key');
     if (answer.status === 401 && key) {
-      await request('POST', '/session', key);
-      answer = await request(method, path, body);
+      answer = await request('POST', '/session', key);
+      if (answer.ok) answer = await request(method, path, body);
+      if (answer.status === 401) throw new Error('Allow cookies for this page');
     }
     if (answer.status === 401) throw new Error('Open the address that “supervisor ui” prints');
     const text = await answer.text();
-    if (!answer.ok) throw new Refusal(answer.status, text || 'The supervisor does not answer');
+    if (answer.status === 502 || answer.status === 504) throw new Error(NO_ANSWER);      // says a proxy
+    if (!answer.ok) throw new Refusal(answer.status, text || NO_ANSWER);
     return text;
   }
 
@@ -298,10 +302,11 @@ class Refusal extends Error {
 }
 
 async function request(method, path, body) {
+  const signal = ['/session', '/v1/status'].includes(path) ? AbortSignal.timeout(PATIENCE_MS) : null;
   try {
-    return await fetch(path, { method, body, cache: 'no-store' });
-  } catch {
-    throw new Error('The supervisor does not answer');
+    return await fetch(path, { method, body, signal, cache: 'no-store' });
+  } catch (cause) {
+    throw new Error(NO_ANSWER, { cause });
   }
 }
 

@@ -57,11 +57,12 @@ extension Route.Operation {
         case .events, .messages:
             let cursor: JSONValue = ["type": "integer", "minimum": 0]
             let follow: JSONValue = ["type": "boolean", "default": true]
+            let summary = "Adds the messages behind this cursor to the stream. Excludes Last-Event-ID."
             return [
                 OpenAPI.parameter("since", in: "query", "The cursor behind which to begin.", cursor),
                 OpenAPI.parameter("Last-Event-ID", in: "header", "The same, and stronger.", cursor),
                 OpenAPI.parameter("follow", in: "query", "Whether to go on with what happens.", follow),
-            ]
+            ] + (self == .events ? [OpenAPI.parameter("messages", in: "query", summary, cursor)] : [])
         case .node, .stop, .pause, .resume, .down, .setFaults, .heal, .metrics, .openAPI, .link, .page:
             return []
         }

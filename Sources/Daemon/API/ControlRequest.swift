@@ -41,7 +41,20 @@ struct ControlRequest {
 
     /// Returns the cursor after which the client wants to resume, from the header or the query.
     func cursor() throws(APIError) -> Int? {
-        guard let text = head.fields["Last-Event-ID"] ?? head.query("since") else { return nil }
+        try cursor(head.fields["Last-Event-ID"] ?? head.query("since"))
+    }
+
+    /// Returns the cursor after which the client wants messages among its events; nil if it wants none.
+    func messageCursor() throws(APIError) -> Int? {
+        guard let text = head.query("messages") else { return nil }
+        guard head.fields["Last-Event-ID"] == nil else {
+            throw APIError(.badRequest, "events and messages have separate ids; resume with since, not Last-Event-ID")
+        }
+        return try cursor(text)
+    }
+
+    private func cursor(_ text: String?) throws(APIError) -> Int? {
+        guard let text else { return nil }
         guard let cursor = Int(text), cursor >= 0 else {
             throw APIError(.badRequest, "the cursor is \"\(text)\"; expected the id of an event")
         }

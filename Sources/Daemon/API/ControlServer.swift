@@ -171,11 +171,9 @@ final class ControlServer: ConnectionDelegate {
         case .removeNode: try remove(try findNode(name), request, reply)
         case .start, .stop, .restart, .kill, .pause, .resume:
             try change(try findNode(name), operation, request, reply)
-        case .events: try eventStreams.begin(request, of: cluster.events, on: connection)
-        case .messages:
-            try cluster.wiring.require(for: "messages")
+        case .events, .messages:
             let rate = client == nil ? PageDoor.messagesPerSecond : .max
-            try eventStreams.begin(request, of: cluster.messages, on: connection, rate: rate)
+            try eventStreams.begin(request, of: try logs(for: operation, request), on: connection, rate: rate)
         case .logs: try logStreams.begin(request, on: connection)
         case .submit: submit(request.body, to: request.head.query("node")) { reply($0.map(\.json)) }
         case .submitBatch: try submitBatch(request, reply)
@@ -191,6 +189,22 @@ final class ControlServer: ConnectionDelegate {
             if let client { links.expect(connection, from: client) }
             connection.upgrade()
         }
+    }
+
+    /// Returns the logs that a request for events or messages reads. A page reads both in one stream, because all windows
+    /// of a browser share six connections.
+    private func logs(for operation: Route.Operation, _ request: ControlRequest) throws(APIError) -> [EventStreams
+        .Start]
+    {
+        let cursor = try request.cursor()
+        if operation == .messages { return [(try messageLog(), cursor)] }
+        guard let messageCursor = try request.messageCursor() else { return [(cluster.events, cursor)] }
+        return [(cluster.events, cursor), (try messageLog(), messageCursor)]
+    }
+
+    private func messageLog() throws(APIError) -> MessageLog {
+        try cluster.wiring.require(for: "messages")
+        return cluster.messages
     }
 
     /// Answers at once; with `sync`, when every worker has reported its current pool or the time is up.

@@ -31,6 +31,10 @@ final class EventStreams {
     /// The most clients that may follow at a time. Out of ``ClientConnections/most``, the rest is left for commands.
     static let mostFollowers = 768
 
+    /// A log, and the cursor that the client has named for it.
+    typealias Start = (log: any FollowedLog, cursor: Int?)
+
+    /// The place of one client in one log.
     private final class Reader {
         let connection: Connection
         let log: any FollowedLog
@@ -42,6 +46,8 @@ final class EventStreams {
         var end: Int?
         var hasBegun = false
 
+        var isAtEnd: Bool { end.map { cursor >= $0 } ?? false }
+
         init(_ connection: Connection, _ log: any FollowedLog, after cursor: Int, follows: Bool, rate: Int) {
             self.connection = connection
             self.log = log
@@ -52,7 +58,8 @@ final class EventStreams {
     }
 
     private let loop: EventLoop
-    private var readers: [UInt64: Reader] = [:]
+    /// The readers of each connection.
+    private var readers: [UInt64: [Reader]] = [:]
     private var nextTurn: TimerID?
 
     init(_ loop: EventLoop) {
@@ -64,39 +71,44 @@ final class EventStreams {
     /// - Parameter rate: how many entries a second the client can use.
     func begin(
         _ request: ControlRequest,
-        of log: any FollowedLog,
+        of logs: [Start],
         on connection: Connection,
-        rate: Int = .max
+        rate: Int
     ) throws(APIError) {
         let follows = try request.flag("follow", default: true)
-        let cursor = try request.cursor() ?? (follows ? .max : 0)
         guard !follows || readers.count < Self.mostFollowers else {
             throw APIError(
                 .unavailable,
                 "\(readers.count) clients follow events or messages, the most allowed; end some of them"
             )
         }
-        let reader = Reader(connection, log, after: min(cursor, log.lastCursor), follows: follows, rate: rate)
-        readers[connection.id] = reader
-        // The stream begins to flow at the end of the turn in which the log is ready.
-        log.readerJoined(rate: rate) { [weak self, weak reader] in
-            guard let self, let reader, readers[reader.connection.id] === reader else { return }
-            begin(reader)
+        for (log, cursor) in logs {
+            let cursor = min(cursor ?? (follows ? .max : 0), log.lastCursor)
+            let reader = Reader(connection, log, after: cursor, follows: follows, rate: rate)
+            readers[connection.id, default: []].append(reader)
+            // The stream begins to flow at the end of the turn in which the log is ready.
+            log.readerJoined(rate: rate) { [weak self, weak reader] in
+                if let reader { self?.begin(reader) }
+            }
         }
     }
 
     private func begin(_ reader: Reader) {
-        let fields = HTTPFields([("Content-Type", "text/event-stream")] + Reply.fields)
-        reader.connection.beginStream(fields)
+        guard let stream = readers[reader.connection.id] else { return }
+        if !stream.contains(where: \.hasBegun) {
+            reader.connection.beginStream(Reply.fieldsOfStream(type: "text/event-stream"))
+        }
         reader.hasBegun = true
         if !reader.follows { reader.end = reader.log.lastCursor }
     }
 
     /// Sends each client what is new. Call this at the end of each turn.
     func turnEnded() {
-        for reader in readers.values where reader.hasBegun {
-            if !reader.connection.isCongested, reader.cursor < reader.log.lastCursor { sendPortion(to: reader) }
-            if let end = reader.end, reader.cursor >= end { reader.connection.endStream() }
+        for stream in readers.values {
+            for reader in stream where reader.hasBegun {
+                if !reader.connection.isCongested, reader.cursor < reader.log.lastCursor { sendPortion(to: reader) }
+            }
+            if stream.allSatisfy(\.isAtEnd) { stream.first?.connection.endStream() }
         }
     }
 
@@ -118,19 +130,18 @@ final class EventStreams {
     }
 
     func ended(_ connection: Connection) {
-        guard let reader = readers.removeValue(forKey: connection.id) else { return }
-        reader.log.readerLeft(rate: reader.rate)
+        for reader in readers.removeValue(forKey: connection.id) ?? [] { reader.log.readerLeft(rate: reader.rate) }
     }
 
     /// Sends all clients the rest and ends their streams.
     func endAll() {
-        for reader in readers.values {
+        for reader in readers.values.joined() {
             while reader.hasBegun, reader.cursor < reader.log.lastCursor {
                 let (text, last) = reader.log.portion(after: reader.cursor)
                 reader.connection.stream(text)
                 reader.cursor = last
             }
-            reader.connection.endStream()
         }
+        for stream in readers.values { stream.first?.connection.endStream() }
     }
 }

@@ -150,7 +150,7 @@ final class LogStreams {
             throw APIError(.internalError, "cannot read the logs: \(error)")
         }
         streams[connection.id] = stream
-        connection.beginStream(HTTPFields([("Content-Type", "application/x-ndjson")] + Reply.fields))
+        connection.beginStream(Reply.fieldsOfStream(type: "application/x-ndjson"))
         stream.begin(last: count)
     }
 

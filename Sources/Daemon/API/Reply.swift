@@ -45,6 +45,11 @@ struct Reply {
         ("Cross-Origin-Resource-Policy", "same-origin"),
     ]
 
+    /// Returns the header fields of a stream. Unless told otherwise, nginx holds it back until a buffer is full.
+    static func fieldsOfStream(type: String) -> HTTPFields {
+        HTTPFields([("Content-Type", type), ("X-Accel-Buffering", "no")] + fields)
+    }
+
     func respond(_ status: Int, _ fields: [(String, String)], _ body: [UInt8], endingConnection: Bool = false) {
         guard let connection = transport.connection(connection) else { return }
         connection.respond(

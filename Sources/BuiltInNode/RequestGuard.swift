@@ -30,9 +30,12 @@ struct RequestGuard {
         }
         guard let host = head.fields["Host"] else { return nil }
         let name = Self.withoutPort(host).lowercased()
+        // A full name may end with the dot of the DNS root.
+        let isKnown = names.contains(name) || name.hasSuffix(".") && names.contains(String(name.dropLast()))
         // DNS rebinding needs a name, so any IP address is allowed.
-        guard names.contains(name) || SocketAddress(literal: name, port: 0) != nil else {
-            return "this node is not \(host); ask for \(names.joined(separator: ", ")) or its IP address"
+        guard isKnown || SocketAddress(literal: name, port: 0) != nil else {
+            return "this node is not \(host); ask for \(names.joined(separator: ", ")) or its IP address, "
+                + "or add the name to ALLOWED_HOSTS"
         }
         return nil
     }

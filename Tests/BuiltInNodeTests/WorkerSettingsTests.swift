@@ -170,7 +170,9 @@ import Testing
         )
     }
 
-    @Test(arguments: ["localhost:4001", "LOCALHOST", "127.0.0.1:4001", "[::1]:4001", "127.0.0.1", "[::2]:4001"])
+    @Test(arguments: [
+        "localhost:4001", "LOCALHOST", "localhost.:4001", "127.0.0.1:4001", "[::1]:4001", "127.0.0.1", "[::2]:4001",
+    ])
     func ownHosts(_ host: String) throws {
         #expect(try refusal([("Host", host)]) == nil)
     }
@@ -182,7 +184,8 @@ import Testing
 
     @Test func whoAsksForAForeignHostIsToldEachOwnOneOnce() throws {
         let answer = try refusal([("Host", "evil.example")])
-        #expect(answer == "this node is not evil.example; ask for localhost or its IP address")
+        let advice = "ask for localhost or its IP address, or add the name to ALLOWED_HOSTS"
+        #expect(answer == "this node is not evil.example; \(advice)")
     }
 
     /// Another process could listen at any other address of the machine, and pass on what peers say to it.

@@ -104,6 +104,16 @@ class TestContent:
             ("node-b", 1, 5),
         ]
 
+    def test_clients_in_kubernetes_may_use_full_names(self, cluster: Cluster) -> None:
+        *_, nodes = yaml.safe_load_all(cluster.do("export", "kubernetes"))
+        variables = {item["name"]: item.get("value") for item in nodes["spec"]["template"]["spec"]["containers"][0]["env"]}
+        for name in ("mesh-client", "mesh", "node-$(POD_INDEX).mesh"):
+            assert f"{name}.$(POD_NAMESPACE).svc.cluster.local" in variables["ALLOWED_HOSTS"].split(",")
+
+    def test_units_find_their_secrets_with_systemd_247(self, cluster: Cluster) -> None:
+        units = cluster.do("export", "systemd", "--hosts", "a,b,c")
+        assert "MESH_SECRET_FILE=/run/credentials/%n/mesh-secret" in units and "%d" not in units
+
     def test_placeholders_of_a_program_lead_to_the_other_hosts(self, new_cluster: Callable[..., Cluster]) -> None:
         node = environments(new_cluster(CLUSTERS["etcd"], base_port=4000))["node-2"]
         assert node["ETCD_INITIAL_CLUSTER"] == ",".join(f"node-{n}=http://node-{n}:400{n}" for n in (1, 2, 3))

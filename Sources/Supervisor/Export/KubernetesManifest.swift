@@ -35,9 +35,10 @@ struct KubernetesManifest {
             bind: "\(Variable.address),127.0.0.1",
             secrets: "/run/secrets/\(service)"
         )
-        place.clientHosts = ["", ".\(Variable.namespace)", ".\(Variable.namespace).svc"].map {
-            "\(service)-client\($0)"
-        }
+        // A pod's resolver completes a name from any of these lengths.
+        let domains = [""] + ["", ".svc", ".svc.cluster.local"].map { ".\(Variable.namespace)\($0)" }
+        place.clientHosts = ["\(service)-client", service, Variable.host].flatMap { host in domains.map { host + $0 } }
+            .filter { $0 != Variable.host }
         // The pods' names depend on which nodes have the same settings.
         let names = NodeSet.all(of: try Deployment(plan, template, at: place).nodes)
             .reduce(into: [Int: String]()) { names, set in

@@ -1,7 +1,7 @@
 import ClusterConfig
 import Supervision
 
-/// The unit files for systemd 250 or later. Each node has a service, and each host a target that starts its services.
+/// The unit files for systemd 247 or later. Each node has a service, and each host a target that starts its services.
 struct SystemdUnits {
     private let deployment: Deployment
     /// The host of each node; nil if all nodes run on this machine.
@@ -9,6 +9,8 @@ struct SystemdUnits {
 
     /// Stands for the folder of the service's credentials. No text of the user contains this character.
     private static let credentials = "\u{E000}"
+    /// That folder for a system service. Its specifier `%d` is unknown to the systemd of Debian 11 and Ubuntu 22.04.
+    private static let credentialsFolder = "/run/credentials/%n"
 
     /// - Parameter hosts: a host for each node, or nil.
     init(_ plan: ClusterPlan, _ template: NodeTemplate, hosts: [String]?) throws(Failure) {
@@ -149,7 +151,7 @@ struct SystemdUnits {
     /// Returns a word of a unit file, in quotes where it needs them.
     private func quoted(_ word: String) -> String {
         let escaped = word.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"").replacing("\n", with: "\\n")
-            .replacing("%", with: "%%").replacing(Self.credentials, with: "%d")
+            .replacing("%", with: "%%").replacing(Self.credentials, with: Self.credentialsFolder)
         let needsQuotes = word.isEmpty || escaped.contains { $0.isWhitespace || "\\\"';".contains($0) }
         return needsQuotes ? "\"\(escaped)\"" : escaped
     }

@@ -10,8 +10,8 @@ package final class Door {
     var connections = 0
     /// Whether another connection has to be refused at once.
     var isFull: Bool { connections >= mostConnections + reservedConnections }
-    /// Returns whether to accept a connection; others are closed without an answer.
-    package var admits: (borrowing FileDescriptor) -> Bool = { _ in true }
+    /// Returns why a client gets 403 before its request is read; nil to accept it.
+    package var refusal: (borrowing FileDescriptor) -> String? = { _ in nil }
 
     package init(mostConnections: Int, reservedConnections: Int = 0) {
         self.mostConnections = mostConnections

@@ -31,6 +31,8 @@ package final class Transport {
     private var listeners: [Listener] = []
     /// The door of all listeners without one of their own.
     private let mainDoor: Door
+    /// Counts the clients that a door has refused, so that they take none of its places.
+    private lazy var refusedDoor = Door(mostConnections: 0)
     private var nextID: UInt64 = 1
 
     private static let receiveBytes = 64 * 1024
@@ -109,7 +111,8 @@ package final class Transport {
     }
 
     func adopt(_ socket: consuming FileDescriptor, isTCP: Bool, at door: Door) {
-        guard door.admits(socket) else { return }
+        let refusal = door.refusal(socket)
+        let door = refusal == nil ? door : refusedDoor
         if door.connections >= door.mostConnections, door.reservedConnections > 0 { dropIdleConnection(at: door) }
         let isTooMany = door.isFull
         guard door.connections < door.mostConnections + door.reservedConnections + limits.refusedConnections else {
@@ -134,7 +137,9 @@ package final class Transport {
         connections[connection.id] = connection
         door.connections += 1
         if isTCP { connection.setNoDelay() }
-        if isTooMany {
+        if let refusal {
+            connection.refuse(status: 403, message: refusal, end: .dropped)
+        } else if isTooMany {
             let message = "\(door.mostConnections) connections are open, the most allowed; try again later"
             connection.refuse(status: 503, message: message, end: .dropped)
         } else {

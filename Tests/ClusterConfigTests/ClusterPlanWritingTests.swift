@@ -68,6 +68,8 @@ struct ClusterPlanWritingTests {
             "é€😀", "a\nb", "\t", "\u{1B}[0m", "\u{7F}", "\u{85}", "\u{FEFF}", "*a", "&a", "!a", "|", ">",
         ]
         var plan = ClusterPlan()
+        plan.pageAccess.listen = .all
+        plan.pageAccess.origins = ["https://a.example", "http://[fd00::1]:80"]
         plan.worker.command = ["program"] + texts
         plan.worker.environment = Dictionary(uniqueKeysWithValues: texts.enumerated().map { ("V\($0)", $1) })
         return plan
@@ -103,6 +105,8 @@ struct ClusterPlanWritingTests {
                 wire: on
                 ui:
                   port: 4000
+                  listen: loopback
+                  origins: []
                 restart:
                   policy: always
                   backoff:

@@ -1,3 +1,4 @@
+import ClusterConfig
 import ControlAPI
 import HTTP1
 import Testing
@@ -5,7 +6,7 @@ import Testing
 @testable import Daemon
 
 @Suite struct PageRulesTests {
-    private static let rules = PageRules(key: "k3y")
+    private var rules = PageRules(key: "k3y")
     private static let session = ("Cookie", "mesh-4000=k3y")
 
     private func judge(
@@ -16,7 +17,7 @@ import Testing
         body: String = ""
     ) throws(RequestRefusal) -> PageRules.Verdict {
         let head = HTTPRequestHead(method: method, target: target, fields: HTTPFields([("Host", host)] + fields))
-        return try Self.rules.judge(head, body: Array(body.utf8))
+        return try rules.judge(head, body: Array(body.utf8))
     }
 
     private func refusal(
@@ -95,7 +96,7 @@ import Testing
 
     /// Cookies go to all ports of localhost, and requests between them count as same-site.
     @Test(arguments: [
-        ("Origin", "http://localhost:4001"), ("Origin", "http://127.0.0.1:4000"), ("Origin", "https://localhost:4000"),
+        ("Origin", "http://localhost:4001"), ("Origin", "http://127.0.0.1:4000"), ("Origin", "https://localhost:4001"),
         ("Origin", "https://evil.example"), ("Origin", "null"), ("Origin", ""), ("Sec-Fetch-Site", "same-site"),
         ("Sec-Fetch-Site", "cross-site"),
     ])
@@ -103,6 +104,32 @@ import Testing
         #expect(refusal("/v1/nodes/1/kill", "POST", fields: [Self.session, field]) == .forbidden)
         #expect(refusal("/v1/status", fields: [Self.session, field]) == .forbidden)
         #expect(refusal("/session", "POST", fields: [field], body: "k3y") == .forbidden)
+    }
+
+    @Test func httpsIsTheSamePageAndKeepsItsCookieToItself() throws {
+        let verdict = try judge("/session", "POST", fields: [("Origin", "https://localhost:4000")], body: "k3y")
+        #expect(verdict == .session(cookie: "mesh-4000=k3y; Path=/v1; HttpOnly; SameSite=Strict; Secure"))
+    }
+
+    @Test func theBrowserVouchesForThePageWhenAProxyRewritesTheHost() {
+        let fields = [Self.session, ("Origin", "https://lab.example"), ("Sec-Fetch-Site", "same-origin")]
+        #expect(refusal("/v1/status", fields: fields) == nil)
+        #expect(refusal("/v1/status", host: "lab.example:4000", fields: fields) == .forbidden)
+    }
+
+    @Test mutating func aConfiguredOriginIsThePageAndNeedsTheKey() {
+        rules.access.origins = ["http://lab.example:8080"]
+        #expect(refusal("/", host: "LAB.example") == nil)
+        #expect(refusal("/", host: "lab.example.org") == .forbidden)
+        #expect(refusal("/v1/status", host: "lab.example:8080") == .noSession)
+        #expect(refusal("/v1/status", fields: [Self.session, ("Origin", "http://lab.example:8080")]) == nil)
+        #expect(refusal("/v1/status", fields: [Self.session, ("Origin", "http://lab.example:8081")]) == .forbidden)
+    }
+
+    @Test mutating func aPageOnAllAddressesHasNoFurtherName() {
+        rules.access.listen = .all
+        #expect(refusal("/", host: "172.17.0.2:4000") == nil && refusal("/", host: "[fd00::2]") == nil)
+        #expect(refusal("/", host: "lab.example") == .forbidden)
     }
 
     @Test func thePageItselfIsNotRefused() throws {

@@ -21,6 +21,7 @@ from cluster import Cluster
 from control import Control
 from eventually import eventually
 from processes import kill_and_wait, open_descriptors
+from proxy import tls_proxy
 from raw import RawConnection
 from tab import tab
 
@@ -104,6 +105,16 @@ class TestThePage:
         events = visitor.ask("GET", "/v1/events?since=0&follow=false")
         assert events.headers["Content-Type"] == "text/event-stream" and "node-2" in events.text
 
+    def test_one_stream_has_events_and_messages(self, mesh: Cluster, visitor: Visitor) -> None:
+        both = "/v1/events?since=0&messages=0&follow=false"
+        visitor.enter().ask("GET", both)  # Nodes report from here on.
+        mesh.do("send", '{"in":"one"}')
+        mesh.wait_until_converged()
+        stream = visitor.ask("GET", both)
+        assert "event: node_state" in stream.text and "event: message" in stream.text
+        assert stream.headers["X-Accel-Buffering"] == "no" and stream.headers["Date"].endswith(" GMT")
+        assert visitor.ask("GET", both, Last_Event_ID="1").status == 400
+
     def test_some_things_are_for_the_control_socket_only(self, mesh: Cluster, visitor: Visitor) -> None:
         visitor.enter()
         for method, path in [("POST", "/v1/down"), ("GET", "/v1/link"), ("GET", "/v1/ui")]:
@@ -150,12 +161,12 @@ class TestStrangers:
         connect = f"exec 3<>/dev/tcp/127.0.0.1/{port} && printf '{kill}' >&3"
         before = mesh.node(1)["pid"]
         # The second client has gone before the daemon can see whose it is.
-        for command in (f"{connect}; cat <&3", connect):
+        for command, is_read in [(f"{connect}; cat <&3", True), (connect, False)]:
             asked = subprocess.run(
                 ["bash", "-c", command], user=65534, group=65534, extra_groups=[], cwd="/",
                 capture_output=True, text=True, timeout=30, check=False,
             )
-            assert asked.stdout == ""
+            assert (asked.stdout.startswith("HTTP/1.1 403 ") and "ui: {origins:" in asked.stdout) == is_read
         assert mesh.node(1)["pid"] == before
 
     def test_the_key_is_nowhere_where_others_could_read_it(self, mesh: Cluster, visitor: Visitor) -> None:
@@ -195,6 +206,60 @@ class TestStrangers:
                 report = server.report()
         assert (report.pop("form"), report.pop("beacon")) == ("load", "queued")
         assert set(report.values()) <= {403, "refused", "error", 501}, report
+
+
+class TestFromOutside:
+    def test_by_default_the_page_is_local_and_says_what_to_set(self, visitor: Visitor) -> None:
+        with pytest.raises(ConnectionRefusedError):
+            socket.create_connection(("127.0.0.2", visitor.page_port))
+        answer = visitor.ask("GET", "/", Host="lab.example", X_Forwarded_Proto="https", Accept="text/html,*/*;q=0.8")
+        assert (answer.status, answer.headers["Content-Type"]) == (403, "text/plain; charset=utf-8")
+        assert 'ui: {origins: ["https://lab.example"]}' in answer.text
+
+    def test_on_all_addresses_the_key_decides(self, new_cluster: Callable[..., Cluster]) -> None:
+        cluster = new_cluster("ui: {listen: all}\n")
+        cluster.do("up", 1)
+        with closing(Visitor(cluster, "127.0.0.2")) as visitor:
+            assert visitor.ask("GET", "/v1/status").status == 401
+            assert visitor.enter().ask("GET", "/v1/status").status == 200
+        if os.geteuid() == 0:
+            curl = ["curl", "--fail", "--noproxy", "*", "--data", visitor.key, f"localhost:{visitor.page_port}/session"]
+            subprocess.run(curl, user=65534, cwd="/", timeout=30, check=True)
+
+    def test_a_codespace_needs_no_setting(self, cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setenv("CODESPACE_NAME", "ada")
+        monkeypatch.setenv("GITHUB_CODESPACES_PORT_FORWARDING_DOMAIN", "ports.example")
+        cluster.do("up", 1)
+        host = f"ada-{cluster.base_port}.ports.example"
+        assert cluster.do("ui").startswith(f"https://{host}/#")
+        with RawConnection(cluster.base_port) as client:
+            client.send(f"GET / HTTP/1.1\r\nHost: {host}\r\n\r\n".encode())
+            assert client.response()[0] == 200
+
+    def test_an_origin_that_leads_to_another_program_gets_no_key(self, new_cluster: Callable[..., Cluster]) -> None:
+        cluster = new_cluster("ui: {origins: [https://lab.example]}\n")
+        with socket.create_server(("127.0.0.1", cluster.base_port)):
+            cluster.do("up", 1)
+        assert address(cluster)[0] == cluster.base_port - 1
+
+    @in_a_browser
+    def test_it_works_behind_a_proxy_that_ends_tls(self, cluster: Cluster, tmp_path: Path) -> None:
+        options = "--host-resolver-rules=MAP lab.example 127.0.0.1", "--ignore-certificate-errors"
+        with tls_proxy(cluster.base_port, tmp_path) as port, tab(tmp_path / "profile", *options) as page:
+            origin = f"https://lab.example:{port}"
+            with (cluster.directory / "cluster.yaml").open("a") as file:
+                file.write(f"ui: {{origins: [{origin}]}}\n")
+            cluster.do("up", 2)
+            page.open(f"{origin}/#wrong")
+            page.wait("document.getElementById('trouble')?.textContent.includes(`not the page's key`)")
+            page.open(cluster.do("ui").strip())
+            page.wait("document.querySelectorAll('[data-node][data-state=ready]').length === 2")
+            assert page.value("location.origin") == origin
+            # This is what the page sees when a proxy ends a quiet stream.
+            page.wait("source.stream?.readyState === EventSource.OPEN")
+            assert page.value("source.stream.dispatchEvent(new Event('error')), source.trouble") is None
+            cluster.do("send", '{"through":"proxy"}')
+            page.wait("document.querySelector('.items small')?.textContent === '2/2'")
 
 
 class TestFloods:

@@ -16,6 +16,7 @@ package struct ClusterPlan: Equatable, Sendable {
     package var wire = WirePolicy.on
     /// The port of the page that shows the mesh in a browser; nil for no page. No node has this port.
     package var pagePort: Int? = 4000
+    package var pageAccess = PageAccess()
     /// The sections `restart`, `stop` and `health`.
     package var lifecycle = LifecyclePolicy()
     /// The command that succeeds once a node is ready; nil to look at its port instead.
@@ -48,6 +49,22 @@ package struct ClusterPlan: Equatable, Sendable {
         let parts = template.split(separator: "/").filter { $0 != "." }
         return parts == ["node-1"] && !template.hasPrefix("/") ? 1 : nil
     }
+}
+
+/// How browsers outside this machine or container reach the page. By default they do not.
+package struct PageAccess: Equatable, Sendable {
+    package enum Addresses: String, CaseIterable, Sendable {
+        case loopback, all
+    }
+
+    package var listen = Addresses.loopback
+    /// Where browsers find the page besides localhost, such as `https://mesh.example.org` behind a proxy.
+    package var origins: [String] = []
+
+    package init() {}
+
+    /// Whether the page is for browsers on this machine only.
+    package var isLocal: Bool { listen == .loopback && origins.isEmpty }
 }
 
 /// What every node runs, unless its ``NodeOverride`` says otherwise.

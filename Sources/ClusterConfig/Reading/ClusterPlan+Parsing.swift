@@ -56,7 +56,7 @@ extension ClusterPlan {
         worker = WorkerPlan(in: file, defaults: worker)
         lists = NodeList.all(in: file)
         wire = file.value("wire", as: .oneOf, default: wire)
-        pagePort = file.pagePort(basePort: basePort, named: worker.ports.count)
+        (pagePort, pageAccess) = file.page(basePort: basePort, named: worker.ports.count)
         let health = file.section("health", keys: ["check", "interval", "timeout", "startup", "ready"])
         lifecycle = LifecyclePolicy(in: file, health: health)
         readiness = health.command("ready", example: "[etcdctl, endpoint, health]")
@@ -164,23 +164,30 @@ extension YAMLNode {
 }
 
 extension ConfigSection {
-    /// Returns the port of the page, which the key `ui` sets: `on`, `off` or a mapping with the port.
+    /// Returns what the key `ui` sets: `on`, `off` or a mapping.
     ///
     /// - Parameters:
     ///   - basePort: the default, since nodes have the ports above it.
     ///   - named: the number of named ports per node.
-    fileprivate func pagePort(basePort: Int, named: Int) -> Int? {
-        guard let node = node("ui") else { return basePort }
+    fileprivate func page(basePort: Int, named: Int) -> (port: Int?, access: PageAccess) {
+        var access = PageAccess()
+        guard let node = node("ui") else { return (basePort, access) }
         if case .scalar(let scalar) = node.content, scalar.resolved != .null {
-            if scalar.text == "off" { return nil }
+            if scalar.text == "off" { return (nil, access) }
             if scalar.text != "on" {
                 let expected = "expected on, off or a port such as {port: 8080}"
                 problems.report("ui is '\(scalar.text.abridged)'; \(expected)", at: node.position)
             }
-            return basePort
+            return (basePort, access)
         }
-        let section = section("ui", keys: ["port"])
-        let port = section.value("port", as: .integer(1...ConfigLimits.port), default: basePort)
+        let section = section("ui", keys: ["port", "listen", "origins"])
+        access.listen = section.value("listen", as: .oneOf, default: access.listen)
+        access.origins = section.list("origins", of: .origin, example: "[https://example.org]", default: [])
+        return (section.pagePort(basePort: basePort, named: named), access)
+    }
+
+    private func pagePort(basePort: Int, named: Int) -> Int {
+        let port = value("port", as: .integer(1...ConfigLimits.port), default: basePort)
         let nodes = NodeName.numbers(basePort: basePort, named: named)
         let (first, last) = (basePort + 1, basePort + named * NamedPort.distance + nodes.upperBound)
         if (first...last).contains(port) {
@@ -188,7 +195,7 @@ extension ConfigSection {
             problems.report(
                 "ui.port is \(port), the port of \(NodeName.name(of: number)); "
                     + "expected one that no node can have, so not \(first) to \(last)",
-                at: section.position(of: "port")
+                at: position(of: "port")
             )
         }
         return port

@@ -19,7 +19,7 @@ extension ClusterPlan {
             ],
             "lists": .members(lists.sorted { $0.key < $1.key }.map { ($0, $1.json) }),
             "wire": .string(wire.rawValue),
-            "ui": pagePort.map { ["port": .number(JSONNumber($0))] } ?? "off",
+            "ui": page,
             "restart": lifecycle.restartJSON,
             "stop": ["signal": .string(lifecycle.stop.signal.name), "timeout": .duration(lifecycle.stop.timeout)],
             "health": health, "hooks": hooks.json,
@@ -33,6 +33,14 @@ extension ClusterPlan {
 }
 
 extension ClusterPlan {
+    private var page: JSONValue {
+        guard let pagePort else { return "off" }
+        return [
+            "port": .number(JSONNumber(pagePort)), "listen": .string(pageAccess.listen.rawValue),
+            "origins": .strings(pageAccess.origins),
+        ]
+    }
+
     private var health: JSONValue {
         var members: JSONObject = lifecycle.health.map(\.json) ?? ["check": "none"]
         members["ready"] = readiness.map(JSONValue.strings)

@@ -16,7 +16,8 @@ extension OpenAPI {
                 ["stopped": list(text), "left": list(text), "failed": list(text)],
                 optional: ["failed"]
             ),
-            "PageAddress": object(["url": optional("string"), "note": optional("string")]),
+            "PageAddress": object(["url": optional("string"), "note": optional("string"), "advice": optional("string")]
+            ),
             "Transaction": ["type": "object", "description": "A transaction's data, or a whole TRANSACTION message."],
             "Submitted": object(["id": text, "node": text]),
             "SubmittedBatch": object(["results": list(["anyOf": [reference("Submitted"), reference("Error")]])]),

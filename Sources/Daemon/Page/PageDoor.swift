@@ -7,7 +7,7 @@ import Page
 import Posix
 import Transport
 
-/// The door for browsers: listens on the loopback, and serves the page that shows the mesh.
+/// The door for browsers: serves the page that shows the mesh, by default on the loopback only.
 ///
 /// The page uses the same control API as the commands, by the rules of ``PageRules``. Whatever goes wrong here, the mesh
 /// works without the page.
@@ -29,6 +29,8 @@ final class PageDoor {
     /// Called with the new address and the reason when the page has left its port to a node.
     var moved: (PageRecord?, String) -> Void = { _, _ in }
     private var borrowed: BorrowedPort?
+    /// The configured access, with the origins that lead to the current port.
+    private var access = PageAccess()
 
     /// Listens on the configured port, or on another one that is free and no node's.
     ///
@@ -40,15 +42,20 @@ final class PageDoor {
         }
         note = nil
         let ports = Self.ports(wanted, last: last.map { Int($0.port) }, nodes: plan.nodePorts)
-        open(onOneOf: ports, key: last?.key ?? Self.makeKey(), transport)
+        open(onOneOf: ports, key: last?.key ?? Self.makeKey(), plan, transport)
         // A port that the user has chosen for the page stays the page's.
-        if let port = address?.port, wanted == plan.basePort || port != wanted { borrow(port, transport) }
+        if let port = address?.port, wanted == plan.basePort || port != wanted { borrow(port, plan, transport) }
     }
 
-    private func open(onOneOf ports: [UInt16], key: String, _ transport: Transport) {
+    private func open(onOneOf ports: [UInt16], key: String, _ plan: ClusterPlan, _ transport: Transport) {
         for port in ports {
             do throws(SystemCallError) {
-                address = PageRecord(port: try listen(on: port, transport), key: key)
+                let port = try listen(on: port, plan.pageAccess.listen, transport)
+                address = PageRecord(port: port, key: key)
+                access = plan.pageAccess
+                // The origins lead to the configured port. Whoever has taken that port must not get the key.
+                if Int(port) != plan.pagePort { access.origins = [] }
+                if let origin = Surroundings.codespaceOrigin(port: port) { access.origins.append(origin) }
                 return
             } catch {
                 transport.stopListening(at: door)
@@ -58,7 +65,7 @@ final class PageDoor {
         DaemonLog.write("no port is free for the page: \(note ?? "")")
     }
 
-    private func borrow(_ port: UInt16, _ transport: Transport) {
+    private func borrow(_ port: UInt16, _ plan: ClusterPlan, _ transport: Transport) {
         DaemonLog.noting { () throws(SystemCallError) in
             borrowed = try BorrowedPort(port, loop: transport.loop) { [unowned self, unowned transport] in
                 transport.stopListening(at: door)
@@ -66,7 +73,7 @@ final class PageDoor {
                 (address, note) = (nil, reason)
                 // The ports below are that cluster's, too, so the system picks one. An open page sends its key to
                 // whoever has the old port next, so the key changes.
-                open(onOneOf: Array(repeating: 0, count: Self.mostPorts), key: Self.makeKey(), transport)
+                open(onOneOf: Array(repeating: 0, count: Self.mostPorts), key: Self.makeKey(), plan, transport)
                 moved(address, reason)
             }
         }
@@ -79,20 +86,22 @@ final class PageDoor {
         return ([wanted, last].compactMap(\.self) + below).filter { !nodes.contains($0) }.map { UInt16($0) }
     }
 
-    /// Listens on both loopback addresses: on the one that is left out, another user could pass off a page as this one.
+    /// Listens with IPv4 and IPv6: on the one that is left out, another user could pass off a page as this one.
     ///
     /// - Returns: the port, which the system picks if it is 0.
-    private func listen(on port: UInt16, _ transport: Transport) throws(SystemCallError) -> UInt16 {
+    private func listen(on port: UInt16, _ addresses: PageAccess.Addresses, _ transport: Transport)
+        throws(SystemCallError) -> UInt16
+    {
         var port = port
         var missing: SystemCallError?
         var count = 0
-        for loopback in [SocketAddress.loopbackIPv4, SocketAddress.loopbackIPv6] {
+        for host in addresses.hosts {
             do throws(SystemCallError) {
-                let address = try transport.listen(on: loopback(port), at: door)
+                let address = try transport.listen(on: host(port), at: door)
                 port = address.port ?? port
                 // Some sandboxes hide whose a socket is. There the key alone protects the page.
                 let user = try? FileDescriptor.user(listeningOn: address)
-                if user == CurrentProcess.uid { door.admits = Self.isOurs }
+                if user == CurrentProcess.uid { door.refusal = { [unowned self] in refusal(of: $0) } }
                 count += 1
             } catch let error where [EADDRNOTAVAIL, EAFNOSUPPORT].contains(error.code) {
                 // The machine lacks IPv4 or IPv6.
@@ -101,6 +110,13 @@ final class PageDoor {
         }
         if count == 0, let missing { throw missing }
         return port
+    }
+
+    /// Keeps other users out of a local page. A proxy or another machine hides the user, so there the key alone counts.
+    private func refusal(of client: borrowing FileDescriptor) -> String? {
+        guard access.isLocal, !Self.isOurs(client) else { return nil }
+        return "this connection comes from another user than the cluster's, perhaps from a proxy. "
+            + PageRules.advice("SCHEME://HOST:PORT")
     }
 
     /// Whether the client is a process of this user or of root, as at the control socket.
@@ -116,15 +132,31 @@ final class PageDoor {
 
     /// The answer to `GET /v1/ui`.
     var document: PageAddress {
-        PageAddress(url: address.map { "http://localhost:\($0.port)/#\($0.key)" }, note: note)
+        guard let address else { return PageAddress(url: nil, note: note) }
+        let origin = access.origins.first ?? "http://localhost:\(address.port)"
+        let advice = "behind `docker run -p`, the page needs `ui: {listen: all}` in cluster.yaml"
+        let isEnclosed = access.isLocal && Surroundings.isContainer
+        return PageAddress(url: "\(origin)/#\(address.key)", note: note, advice: isEnclosed ? advice : nil)
     }
 
     // MARK: Requests
 
     /// Answers requests for files and sessions. Returns whether the request is one for the control API, and allowed.
     func passes(_ request: IncomingRequest, _ reply: Reply) throws(RequestRefusal) -> Bool {
+        do {
+            return try serve(request, reply)
+        } catch {
+            // A browser that navigates here shows the answer to a person.
+            guard request.head.fields.containsToken("text/html", in: "Accept") else { throw error }
+            let fields = [("Content-Type", "text/plain; charset=utf-8")] + error.fields
+            reply.respond(error.error.code.status, fields, Array("\(error.error)\n".utf8))
+            return false
+        }
+    }
+
+    private func serve(_ request: IncomingRequest, _ reply: Reply) throws(RequestRefusal) -> Bool {
         guard let address else { throw RequestRefusal(.notFound, "there is no page") }
-        switch try PageRules(key: address.key).judge(request.head, body: request.body) {
+        switch try PageRules(key: address.key, access: access).judge(request.head, body: request.body) {
         case .api:
             return true
         case .session(let cookie):
@@ -137,6 +169,16 @@ final class PageDoor {
             reply.respond(200, [("Content-Type", file.contentType)] + PageRules.fieldsOfFiles, Array(file.text.utf8))
         }
         return false
+    }
+}
+
+extension PageAccess.Addresses {
+    /// The address with a given port, for IPv4 and for IPv6.
+    fileprivate var hosts: [(UInt16) -> SocketAddress] {
+        switch self {
+        case .loopback: [SocketAddress.loopbackIPv4, SocketAddress.loopbackIPv6]
+        case .all: [{ .ipv4(0, port: $0) }, { .ipv6(high: 0, low: 0, port: $0) }]
+        }
     }
 }
 

@@ -1,14 +1,17 @@
+import ClusterConfig
 import ControlAPI
 import HTTP1
+import Posix
 
 /// Decides what a browser may do: the page everything that it needs, and other sites' pages nothing.
 ///
 /// - Anybody may read the files. They are the same for everybody.
 /// - The page exchanges the key in its address for a cookie, with which it may use the control API.
-/// - A request for another host name comes from a page that has rebound its name to this machine; one with a foreign
+/// - A request for an unknown host name comes from a page that has rebound its name to this machine; one with a foreign
 ///   `Origin` or `Sec-Fetch-Site` from a page that this machine serves at another port, to which cookies go as well.
 struct PageRules {
     let key: String
+    var access = PageAccess()
 
     enum Verdict: Equatable {
         case file(String)
@@ -28,10 +31,19 @@ struct PageRules {
         ("Referrer-Policy", "no-referrer"),
     ]
 
+    private static let adviceOnKey = "open the address that this prints: supervisor ui"
+
+    /// Returns the sentence that says how to serve the page at an origin.
+    static func advice(_ origin: String) -> String {
+        "If this address is yours, write `ui: {origins: [\"\(origin)\"]}` into cluster.yaml, "
+            + "then: supervisor down --keep && supervisor up"
+    }
+
     func judge(_ request: HTTPRequestHead, body: [UInt8]) throws(RequestRefusal) -> Verdict {
         let host = request.fields["Host"] ?? ""
-        guard let port = Self.port(ofThisMachine: host) else {
-            throw RequestRefusal(.forbidden, "the page is at localhost, not at \"\(host)\"")
+        guard let (name, port) = Self.parts(of: host.lowercased()), isOwn(name) else {
+            let scheme = request.fields["X-Forwarded-Proto"] == "https" ? "https" : "http"
+            throw RequestRefusal(.forbidden, "the page is not served at \(host). " + Self.advice("\(scheme)://\(host)"))
         }
         let path = request.path ?? ""
         let isForAPI = path.hasPrefix("/v1/")
@@ -39,38 +51,49 @@ struct PageRules {
             try Self.require(["GET", "HEAD"], request, path)
             return .file(path == "/" ? "mesh.html" : String(path.dropFirst()))
         }
-        try Self.requireOwnPage(request.fields, host: host)
+        try requireOwnPage(request.fields, host: host)
         // Browsers send the cookies of localhost to all its ports, so the name tells the ports apart.
         let cookie = "mesh-\(port)"
         if isForAPI {
             let values = Self.cookies(cookie, in: request.fields)
             guard values.contains(where: { isKey($0.utf8) }) else {
-                let advice = "open the address that this prints: supervisor ui"
-                throw RequestRefusal(.noSession, advice, fields: [("WWW-Authenticate", "Cookie")])
+                throw RequestRefusal(.noSession, Self.adviceOnKey, fields: [("WWW-Authenticate", "Cookie")])
             }
             return .api
         }
         try Self.require(["POST"], request, path)
-        guard isKey(body) else { throw RequestRefusal(.forbidden, "this is not the key of the page") }
-        return .session(cookie: "\(cookie)=\(key); Path=/v1; HttpOnly; SameSite=Strict")
+        guard isKey(body) else { throw RequestRefusal(.forbidden, "this is not the page's key; \(Self.adviceOnKey)") }
+        let secure = request.fields["Origin"]?.hasPrefix("https:") == true ? "; Secure" : ""
+        return .session(cookie: "\(cookie)=\(key); Path=/v1; HttpOnly; SameSite=Strict\(secure)")
     }
 
-    /// Returns the port in a `Host` field, as text; nil if the host is not this machine.
-    ///
-    /// The port may differ from the daemon's, for example behind `ssh -L`.
-    private static func port(ofThisMachine host: String) -> Substring? {
-        let host = host.lowercased()
-        guard let name = ["localhost", "127.0.0.1", "[::1]"].first(where: host.hasPrefix) else { return nil }
-        let rest = host.dropFirst(name.count)
-        if rest.isEmpty { return "80" }
-        let port = rest.dropFirst()
-        return rest.first == ":" && UInt16(port) != nil && port.first != "+" ? port : nil
+    /// Splits `name:port` or `name`; nil if the port is invalid.
+    private static func parts(of host: some StringProtocol) -> (name: String, port: UInt16)? {
+        guard !host.hasSuffix("]"), let colon = host.lastIndex(of: ":") else { return (String(host), 80) }
+        let digits = host[colon...].dropFirst()
+        guard digits.allSatisfy(\.isNumber), let port = UInt16(digits) else { return nil }
+        return (String(host[..<colon]), port)
     }
 
-    private static func requireOwnPage(_ fields: HTTPFields, host: String) throws(RequestRefusal) {
-        let origins = fields.values("Origin"), sites = fields.values("Sec-Fetch-Site")
-        guard origins.allSatisfy({ $0 == "http://\(host)" }), sites.allSatisfy(["same-origin", "none"].contains) else {
+    /// Whether the page is served under a host name. The port does not count, because `ssh -L` and proxies change it.
+    private func isOwn(_ name: String) -> Bool {
+        if ["localhost", "127.0.0.1", "[::1]"].contains(name) { return true }
+        // Only a name can be rebound.
+        if access.listen == .all, SocketAddress(literal: name, port: 0) != nil { return true }
+        return access.origins.contains { $0.split(separator: "/").last.flatMap(Self.parts)?.name == name }
+    }
+
+    /// Proxies rewrite `Host` or `Origin`, so the browser's own verdict in `Sec-Fetch-Site` comes first. No page can set
+    /// that field, but browsers send it only over https and to localhost.
+    private func requireOwnPage(_ fields: HTTPFields, host: String) throws(RequestRefusal) {
+        let sites = fields.values("Sec-Fetch-Site")
+        if sites == ["same-origin"] { return }
+        guard sites.allSatisfy({ $0 == "none" }) else {
             throw RequestRefusal(.forbidden, "requests of other pages are not allowed")
+        }
+        let own = ["http://\(host)", "https://\(host)"] + access.origins
+        if let origin = fields.values("Origin").first(where: { !own.contains($0) }) {
+            throw RequestRefusal(.forbidden, "requests from \(origin) are not allowed. " + Self.advice(origin))
         }
     }
 

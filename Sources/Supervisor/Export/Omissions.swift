@@ -54,7 +54,8 @@ extension NodeExporter {
         let (defaults, lifecycle) = (ClusterPlan(), plan.lifecycle)
         let changes = [
             ("worker.tty", plan.worker.usesTerminal), ("wire", plan.wire != defaults.wire),
-            ("ui", plan.pagePort != nil && plan.pagePort != plan.basePort), ("logs", plan.logs != defaults.logs),
+            ("ui", plan.pagePort != nil && plan.pagePort != plan.basePort || plan.pageAccess != defaults.pageAccess),
+            ("logs", plan.logs != defaults.logs),
             ("restart.policy", lifecycle.restart != defaults.lifecycle.restart),
             ("restart.backoff", lifecycle.backoff != defaults.lifecycle.backoff),
             ("restart.limit", lifecycle.limit != defaults.lifecycle.limit),

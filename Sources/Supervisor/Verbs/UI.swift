@@ -38,6 +38,7 @@ enum UI {
         if !invocation.wantsJSON {
             try invocation.console.print(url)
             if let note = address.note { invocation.console.note(note) }
+            if let advice = address.advice, invocation.console.isPrivate { invocation.console.note(advice) }
         }
         if invocation.arguments.has(open) { try show(url, client.layout) }
     }
@@ -49,6 +50,7 @@ enum UI {
         guard console.isPrivate, !console.isQuiet, !invocation.wantsJSON, let address = try? client.pageAddress() else {
             return
         }
+        if let advice = address.advice { console.note(advice) }
         let note = address.note.map { " (\($0))" } ?? ""
         if let url = address.url { console.note("watch it: \(url)\(note)") }
     }

@@ -16,7 +16,11 @@ extension ClusterPlan {
         }
         let file = layout.file ?? "cluster.yaml"
         let plan = try parse(bytes, file, ClusterPlan())
-        guard plan.original != nil, let node = OriginalNode(layout) else { return plan }
+        guard let node = OriginalNode(layout) else { return plan }
+        // A file that only sets something else, such as `ui`, does not turn the user's node off.
+        let namesNoOther =
+            plan.template == ClusterPlan().template && (try? FileInfo(at: layout.path(of: plan.template))) == nil
+        guard plan.original != nil || namesNoOther && node.command != nil else { return plan }
         // The keys that the file omits follow from the node.
         let own = try parse(bytes, file, node.plan)
         try node.check(own, file: file)

@@ -6,7 +6,7 @@ package enum FolderIdentity: Equatable, Sendable {
     /// A random id in the state file and in the folder's ``fileName``. It survives renames, copies to other disks and
     /// backups.
     case id(String)
-    /// A folder of the user's own that runs in its place, and is never deleted; see ``OriginalNode``.
+    /// A folder of the user's own that runs in its place, and is never deleted: an ``OriginalNode``, or a copy.
     case original
     /// The folder's place on its disk, as state schema 1 has it. A daemon replaces it before it uses the record.
     case inode(FileInfo.Identity)

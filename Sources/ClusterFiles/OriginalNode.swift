@@ -55,7 +55,7 @@ package struct OriginalNode {
             && command(in: layout.directory) != nil
     }
 
-    private static func command(in folder: String) -> [String]? {
+    static func command(in folder: String) -> [String]? {
         for command in [["node", "index.js"], ["node", "index.mjs"], ["python3", "main.py"]]
         where kind(of: "\(folder)/\(command[1])") == .regular { return command }
         if let program = info(of: "\(folder)/node"), program.kind == .regular, program.mode & 0o111 != 0 {

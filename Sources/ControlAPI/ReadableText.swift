@@ -107,3 +107,11 @@ package enum ReadableText {
         return "\(scaled / scale)." + String(repeating: "0", count: places - fraction.count) + fraction
     }
 }
+
+extension ReadableText {
+    /// Returns an argument as a POSIX shell needs it.
+    package static func forShell(_ word: String) -> String {
+        let isPlain = !word.isEmpty && word.allSatisfy { $0.isLetter || $0.isNumber || "-_./:=@,+".contains($0) }
+        return isPlain ? word : "'" + word.map { $0 == "'" ? "'\\''" : String($0) }.joined() + "'"
+    }
+}

@@ -14,6 +14,8 @@ package enum File {
         case appending
         /// Creates a file and writes to it; throws EEXIST if the name is taken.
         case creating
+        /// Reads and writes a pipe, which may be named by a link in /proc.
+        case pipe
         /// Opens a folder.
         case folder
 
@@ -23,6 +25,7 @@ package enum File {
             case .updating: O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC
             case .appending: O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC
             case .creating: O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC
+            case .pipe: O_RDWR | O_CLOEXEC
             case .folder: O_RDONLY | O_DIRECTORY | O_CLOEXEC
             }
         }

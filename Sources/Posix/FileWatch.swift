@@ -46,6 +46,11 @@ package final class FileWatch {
         try add(path, UInt32(IN_CLOSE_WRITE) | UInt32(IN_CREATE) | UInt32(IN_MOVED_TO))
     }
 
+    /// Watches a folder for deleted names.
+    package func addDeletions(in path: String) throws(SystemCallError) {
+        try add(path, UInt32(IN_DELETE))
+    }
+
     /// Watches a file for writes. Does nothing if the file does not exist.
     package func addFile(_ path: String) throws(SystemCallError) {
         try add(path, UInt32(IN_MODIFY))

@@ -16,6 +16,9 @@ package struct SpawnRequest: Sendable {
     /// The folder to run in, relative to the parent's.
     package var workingDirectory: String
 
+    /// Whether standard input is a pipe that never ends, to which others write at `/proc/PID/fd/0`; else /dev/null.
+    package var takesInput: Bool
+
     package var output: Output
 
     package var standing: Standing
@@ -23,7 +26,7 @@ package struct SpawnRequest: Sendable {
     /// Descriptors that the child gets as 3, 4, 5 …. They must stay open until it is started.
     package var inherited: [Int32]
 
-    /// Where standard output and standard error go. Standard input is always /dev/null.
+    /// Where standard output and standard error go.
     package enum Output: Hashable, Sendable {
         case discard
         /// Appends both to a file, which is created with mode 0644 if missing. The path is relative to the parent's
@@ -48,6 +51,7 @@ package struct SpawnRequest: Sendable {
         arguments: [String] = [],
         environment: [String: String] = [:],
         workingDirectory: String = ".",
+        takesInput: Bool = false,
         output: Output = .discard,
         standing: Standing = .groupLeader,
         inherited: [Int32] = []
@@ -56,6 +60,7 @@ package struct SpawnRequest: Sendable {
         self.arguments = arguments
         self.environment = environment
         self.workingDirectory = workingDirectory
+        self.takesInput = takesInput
         self.output = output
         self.standing = standing
         self.inherited = inherited
@@ -129,13 +134,13 @@ extension SpawnRequest {
         in folder: String,
         intercepting: Bool
     ) throws(SystemCallError) -> StartedProcess {
-        let null = try File.open("/dev/null", .updating)
+        let input = try openInput()
         let file = try openOutput()
         let outputs =
             if case .descriptors(let output, let error) = output { [output, error] } else {
                 [file.rawValue, file.rawValue]
             }
-        let descriptors = [null.rawValue] + outputs + inherited
+        let descriptors = [input.rawValue] + outputs + inherited
         let variables = environment.map { "\($0.key)=\($0.value)" }.sorted()
         var spawned = linux_spawned()
         var step: UnsafePointer<CChar>?
@@ -161,13 +166,22 @@ extension SpawnRequest {
                 }
             }
         }
-        _ = consume null
+        _ = consume input
         _ = consume file
         if code != 0 { throw SystemCallError(step.map { String(cString: $0) } ?? "clone", executable, code: code) }
         return StartedProcess(
             process: ProcessHandle(pid: spawned.pid, descriptor: FileDescriptor(owning: spawned.process)),
             calls: spawned.intercepted < 0 ? nil : InterceptedCalls(FileDescriptor(owning: spawned.intercepted))
         )
+    }
+
+    private func openInput() throws(SystemCallError) -> FileDescriptor {
+        guard takesInput else { return try File.open("/dev/null", .updating) }
+        var ends: [Int32] = [-1, -1]
+        _ = try systemCall("pipe", command) { pipe(&ends) }
+        defer { for end in ends { close(end) } }
+        // The child is a writer, too, so it never reads the end of the file, whatever becomes of this process.
+        return try File.open("/proc/self/fd/\(ends[0])", .pipe)
     }
 
     /// Opens the file for the child's output, or /dev/null.

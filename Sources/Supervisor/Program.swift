@@ -1,3 +1,4 @@
+import ClusterConfig
 import ClusterFiles
 import Posix
 import Time
@@ -66,8 +67,25 @@ struct Invocation: Sendable {
     /// Whether standard output gets JSON instead of text.
     var wantsJSON: Bool { arguments.has(.json) }
 
-    /// Returns the paths of the cluster that `--directory` and `--file` select.
+    /// Returns the paths of the cluster that the user means: in the directory, or next to it.
     func layout() throws(Failure) -> Layout {
+        ClusterSearch(from: try exactLayout()).layout
+    }
+
+    /// Returns the same, and names the cluster if it is not in the directory.
+    func announcedLayout() throws(Failure) -> Layout {
+        let found = try layout()
+        if found != (try exactLayout()) { console.note("using the cluster in \(found.directory)") }
+        return found
+    }
+
+    /// Names the programs and configurations that lie in the cluster's directory, and that the plan does not use.
+    func noteUnused(by plan: ClusterPlan, in layout: Layout) {
+        for note in ClusterSearch(from: layout).unused(by: plan) { console.note(note) }
+    }
+
+    /// Returns the paths in the very directory that `--directory` and `--file` select.
+    func exactLayout() throws(Failure) -> Layout {
         let typed = arguments[.directory] ?? "."
         if typed.isEmpty { throw .usage("--directory takes the path of a directory, not \"\"", of: verb) }
         let directory: String

@@ -19,6 +19,7 @@ struct ClusterPlanWritingTests {
         plan.worker.environment = ["NODE_ENV": "test", "YES": "yes"]
         plan.worker.ports = ["client", "admin_2"]
         plan.worker.usesTerminal = true
+        plan.worker.takesInput = true
         var list = NodeList()
         list.each = "{{name}}"
         plan.lists = ["json": list]
@@ -101,6 +102,7 @@ struct ClusterPlanWritingTests {
                   env: {}
                   ports: []
                   tty: false
+                  stdin: false
                 lists: {}
                 wire: on
                 ui:

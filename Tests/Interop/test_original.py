@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import REPOSITORY, SUPERVISOR, Cluster
+from cluster import REPOSITORY, Cluster
 from eventually import eventually
 from examples import ENVIRONMENT, require
 
@@ -116,7 +116,7 @@ def test_a_program_with_a_fixed_port_is_told_so(course: Cluster) -> None:
     remark = f"listens on {wrong}, not on its PORT {course.port(1)}"
     result = course.run("up", 1, "--timeout", "6s")
     assert result.returncode == 5
-    assert result.stderr.startswith(f"node-1: {remark}\n"), "it is said while the command waits"
+    assert result.stderr.splitlines()[1] == f"node-1: {remark}", "it is said while the command waits"
     assert f"node-1 is starting: {remark}\n" in result.stderr and "the variable PORT" in result.stderr
     assert (course.node(1)["reason"], remark in course.do("status")) == (remark, True)
     assert f"node-1: {remark}" in course.run("restart", 1, "--timeout", "6s").stderr
@@ -138,15 +138,6 @@ def test_a_changed_configuration_is_told_instead_of_the_old_crash(course: Cluste
     assert "Cannot find module" not in result.stderr and "start all" not in result.stderr
     course.do("down", "--keep")
     course.do("up", 2)
-
-
-def test_up_in_the_folder_of_a_node_is_refused(course: Cluster) -> None:
-    result = subprocess.run(
-        [SUPERVISOR, "up", "3"], cwd=course.folder(1), capture_output=True, text=True, timeout=60, check=False
-    )
-    assert result.returncode == 1
-    assert "looks like the folder of a single node" in result.stderr and f"cd {course.directory} &&" in result.stderr
-    assert not (course.folder(1) / ".supervisor").exists()
 
 
 @contextmanager

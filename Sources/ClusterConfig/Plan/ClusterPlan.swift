@@ -77,6 +77,8 @@ package struct WorkerPlan: Equatable, Sendable {
     package var ports: [String] = []
     /// Whether programs write to a terminal. Many then write each line at once, not a block of lines.
     package var usesTerminal = false
+    /// Whether programs have a standard input that `supervisor attach` writes to.
+    package var takesInput = false
 
     package init() {}
 }

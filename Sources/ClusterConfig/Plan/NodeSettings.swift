@@ -158,3 +158,8 @@ extension ClusterPlan {
         return known
     }
 }
+
+extension NodeSettings {
+    /// The `NODE_ID` that cluster.yaml gives to a program of the user's own, in place of the node's name.
+    package var ownID: String? { program.isBuiltIn ? nil : environment["NODE_ID"] }
+}

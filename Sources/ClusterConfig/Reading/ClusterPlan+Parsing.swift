@@ -66,6 +66,7 @@ extension ClusterPlan {
         overrides = NodeOverride.all(in: file, basePort: basePort)
         checkPorts(file)
         checkKnownPeers(file)
+        checkNodeID(file)
         var placeholders = PlaceholderCheck(self, file.problems)
         placeholders.check(file)
         warnings = problems.warnings
@@ -88,6 +89,18 @@ extension ClusterPlan {
                 + "base_port + nodes must not exceed \(ConfigLimits.port)",
             at: file.position(of: file.node("base_port") == nil ? "nodes" : "base_port")
         )
+    }
+
+    /// Reports a `NODE_ID` that no node would get: the daemon knows the built-in ones by it.
+    private func checkNodeID(_ file: ConfigSection) {
+        guard !runsOwnPrograms else { return }
+        let sections = [file.node("worker")] + (file.node("overrides")?.entries ?? []).map(\.value)
+        for value in sections.compactMap({ $0?["env"]?["NODE_ID"] }) {
+            file.problems.report(
+                "NODE_ID cannot be set for the built-in node: it is always its name",
+                at: value.position
+            )
+        }
     }
 
     /// Reports known peers that are private and so cannot be dialled. Those of the default list are skipped silently.
@@ -205,11 +218,12 @@ extension ConfigSection {
 extension WorkerPlan {
     fileprivate init(in file: ConfigSection, defaults: WorkerPlan) {
         self = defaults
-        let section = file.section("worker", keys: ["command", "env", "ports", "tty"])
+        let section = file.section("worker", keys: ["command", "env", "ports", "tty", "stdin"])
         command = section.command() ?? command
         environment = section.environment(default: environment)
         ports = section.list("ports", of: .portName, example: "[client, admin]", default: ports)
         usesTerminal = section.value("tty", as: .boolean, default: usesTerminal)
+        takesInput = section.value("stdin", as: .boolean, default: takesInput)
         if Set(ports).count < ports.count {
             section.problems.report("worker.ports has a name twice", at: section.position(of: "ports"))
         }
@@ -343,7 +357,7 @@ extension NodeOverride {
 extension ConfigSection {
     /// Variables that the supervisor sets itself, and what to write instead.
     private static let reserved = [
-        "PORT": "it is always base_port + N", "NODE_ID": "it is always the name of the node",
+        "PORT": "it is always base_port + N",
         "PUBLIC": "write overrides: {node-N: {public: false}}",
         "WEBSOCKET": "write overrides: {node-N: {websocket: false}}",
     ]

@@ -37,6 +37,7 @@ struct Variables {
     /// Returns the contents of the file with their variables replaced. Keys stay as they are.
     static func replace(in root: YAMLNode, by values: [String: String], _ problems: ConfigProblems) -> YAMLNode {
         var ofNode = ["PORT": "{{port}}", "NODE_ID": "{{name}}"]
+        if let own = root["worker"]?["env"]?["NODE_ID"]?.text, !own.contains("${") { ofNode["NODE_ID"] = own }
         for name in root["worker"]?["ports"]?.items?.compactMap(\.text) ?? [] {
             ofNode[NamedPort(name: name, port: 0).variable] = "{{port.\(name)}}"
         }

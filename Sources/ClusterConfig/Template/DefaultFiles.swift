@@ -13,6 +13,7 @@ package enum DefaultConfiguration {
           env: {}                   # for every node, such as {LOG_LEVEL: debug}; stronger than its .env
           ports: []                 # names of further ports, such as [client]: {{port.client}} and PORT_CLIENT
           tty: false                # true: programs see a terminal, and write each line at once
+          stdin: false              # true: programs read what you type in `supervisor attach`
 
         lists: {}                   # a text with a part for each node, for {{list.NAME}}
 

@@ -15,7 +15,7 @@ extension ClusterPlan {
             "template": .string(template),
             "worker": [
                 "command": .strings(worker.command), "env": .variables(worker.environment),
-                "ports": .strings(worker.ports), "tty": .bool(worker.usesTerminal),
+                "ports": .strings(worker.ports), "tty": .bool(worker.usesTerminal), "stdin": .bool(worker.takesInput),
             ],
             "lists": .members(lists.sorted { $0.key < $1.key }.map { ($0, $1.json) }),
             "wire": .string(wire.rawValue),

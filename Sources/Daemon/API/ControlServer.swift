@@ -167,7 +167,7 @@ final class ControlServer: ConnectionDelegate {
             let node = try findNode(name)
             node.lookAtMemory(now: cluster.loop.now)
             reply(.success(node.status(now: cluster.loop.now).json))
-        case .addNodes: try add(try request.addNodes(), updates: try request.flag("update"), reply)
+        case .addNodes: add(try request.addNodes(), updates: try request.flag("update"), reply)
         case .removeNode: try remove(try findNode(name), request, reply)
         case .start, .stop, .restart, .kill, .pause, .resume:
             try change(try findNode(name), operation, request, reply)

@@ -23,12 +23,15 @@ extension Cluster {
             request,
             known: record.nodes,
             running: running,
+            deleted: folderWatch.deleted,
             isInUse: hasRunNodes
         )
         let new = try make(outcome, fresh, isPublic: request.isPublic)
+        folderWatch.deleted.subtract(outcome.selection.new)
         for node in nodes { node.program = outcome.programs[node.number] ?? node.program }
         let waiting = (idle + leaving).filter { outcome.selection.existing.contains($0.number) }
-        try compareWithTemplate(waiting, fresh.template, updates: updates)
+        for node in waiting { (node.updated, node.outdated) = ([], []) }
+        try compareWithTemplate(waiting + new.filter { $0.folder == .original }, fresh.template, updates: updates)
         let starting = waiting + new
         for node in starting { node.handle { $0.startRequested(at: loop.now) } }
         hooks.retry()
@@ -89,11 +92,13 @@ extension Cluster {
             var new: [Node] = []
             for number in outcome.selection.new {
                 let settings = setup.settings(number, isPrivateByRequest: !isPublic)
-                // Only the original has no files to be made.
+                // The user's own folders have no files to be made.
                 let files = outcome.files[number]
                 let folder = if let files { try folders.prepare(settings.name, files) } else { FolderIdentity.original }
                 let lifecycle = NodeLifecycle(policy: setup.plan.lifecycle)
-                new.append(Node(self, settings, isPrivateByRequest: !isPublic, folder: folder, lifecycle))
+                let node = Node(self, settings, isPrivateByRequest: !isPublic, folder: folder, lifecycle)
+                node.updated = try outcome.clones[number]?.complete() ?? []
+                new.append(node)
             }
             try take(new)
             return new

@@ -10,10 +10,9 @@ extension Cluster {
     /// - Parameter updates: whether the user has asked for the copies. Clones of the user's node-1 always get them: the
     ///   original runs its new code, and they are there to run the same.
     func compareWithTemplate(_ nodes: [Node], _ template: TemplateFolder? = nil, updates: Bool) throws(APIError) {
-        let nodes = nodes.filter { $0.folder != .original }
+        let nodes = nodes.filter { $0.number != setup.plan.original }
         if nodes.isEmpty { return }
         let updates = updates || setup.plan.original != nil
-        for node in nodes { (node.updated, node.outdated) = ([], []) }
         do throws(APIError) {
             let template = if let template { template } else { try currentTemplate() }
             let all = self.nodes.map(\.settings)
@@ -35,14 +34,14 @@ extension Cluster {
             guard try folders.isOurs(node.name, node.folder) else { return }
             let changes = try folders.changes(of: node.name, to: files) { file in
                 // A new file in the folder of a running node may be its data.
-                setup.plan.original == nil || NodeTemplate.isCode(file.path) || file.mode & 0o111 != 0
+                setup.plan.original == nil || file.isCode
             }
             guard updates, !changes.isEmpty else {
                 node.outdated = changes.map(\.path)
                 return
             }
             try folders.install(changes, in: node.name)
-            node.updated = changes.map(\.path)
+            node.updated += changes.map(\.path)
         } catch {
             throw APIError(.internalError, "cannot copy the template's changes to \(node.name): \(error)")
         }
@@ -60,7 +59,8 @@ extension Cluster {
     /// Gives folders of b6388ec the record of their files, without which none of them could ever be updated.
     func recordInstalledFiles() {
         let all = nodes.map(\.settings)
-        for node in nodes where node.folder != .original && !InstalledFiles.exist(in: layout.nodePath(node.name)) {
+        for node in nodes where node.number != setup.plan.original {
+            if InstalledFiles.exist(in: layout.nodePath(node.name)) { continue }
             DaemonLog.noting {
                 let files = try setup.template.render(setup.plan.values(of: node.settings, among: all))
                 try folders.record(files, in: node.name)

@@ -59,6 +59,7 @@ final class Cluster {
     let programPools: ProgramPools?
     private(set) lazy var startGate = StartGate(self)
     private(set) lazy var hooks = Hooks(self)
+    private(set) lazy var folderWatch = FolderWatch(self)
     private lazy var shape = MeshShape(self)
     let folderSync: FolderSync
     let terminalLog: TerminalLog
@@ -66,7 +67,7 @@ final class Cluster {
         layout,
         loop: loop,
         record: { [unowned self] in record },
-        report: { [unowned self] in warn(deletion ?? $0) }
+        report: { [unowned self] in warn($0) }
     )
     let bootID: String
     private let environment: NodeEnvironment
@@ -171,12 +172,7 @@ final class Cluster {
     func began() {
         events.record(.supervisor, message: "the supervisor is running")
         logKeeper.keep(layout.daemonLogPath)
-    }
-
-    /// The error to report if the cluster's directory was deleted, after which nothing can be started or saved.
-    var deletion: String? {
-        if (try? CurrentProcess.workingDirectory()) != nil { return nil }
-        return "the cluster's directory was deleted; stop its nodes with: kill \(CurrentProcess.pid)"
+        if setup.canStart { DaemonLog.noting(folderWatch.begin) }
     }
 
     /// Reports a problem of the whole cluster, as an event and in the daemon's log.
@@ -291,6 +287,7 @@ final class Cluster {
             let filled = try setup.plan.values(of: node.settings, among: nodes(visibleTo: node)).fill(command)
             var request = try spawnRequest(for: node)
             request.environment[ProcessMarker.variable] = layout.commandMarker(of: node.name)
+            request.takesInput = false
             return NodeCommand(filled, like: request, timeout: timeout, loop: loop, done: done)
         } catch {
             return NodeCommand(problem: error.message, loop: loop, done: done)
@@ -312,6 +309,7 @@ final class Cluster {
                 awaitsWelcome: messages.isWatched || !faults(of: node).peers.isEmpty
             ),
             workingDirectory: layout.nodePath(node.name),
+            takesInput: setup.plan.worker.takesInput,
             output: .append(toFile: layout.logPath(of: node.name)),
             // A paused node has to survive the daemon: when the last process of a session that looks after a stopped
             // group ends, the kernel sends that group SIGHUP (POSIX.1-2017, _Exit).

@@ -31,8 +31,7 @@ struct NodeFolders {
             try Directory.create(path)
             let identity = try FolderIdentity.mark(path)
             for file in files {
-                if file.path.contains("/") { try Directory.createParents(of: "\(path)/\(file.path)") }
-                try File.create("\(path)/\(file.path)", with: file.contents, mode: file.mode)
+                try file.create(in: path)
                 installed.files[file.path] = file.record
             }
             try installed.write(in: path)
@@ -172,6 +171,11 @@ struct NodeFolders {
     func install(_ files: [NodeFile], in name: String) throws(SystemCallError) {
         for file in files {
             let path = "\(layout.nodePath(name))/\(file.path)"
+            guard file.kind == .regular else {
+                try File.remove(path)
+                try file.create(in: layout.nodePath(name))
+                continue
+            }
             try Directory.createParents(of: path)
             try File.replace(path, with: file.contents, mode: file.mode, isDurable: false)
         }

@@ -32,7 +32,7 @@ extension Node {
             }
             try start(id, request)
         } catch {
-            return cannotSpawn(id, cluster.deletion.map(SpawnFailure.permanent) ?? error.failure)
+            return cannotSpawn(id, error.failure)
         }
         handle { $0.spawned(id, at: loop.now) }
         beginProbing()

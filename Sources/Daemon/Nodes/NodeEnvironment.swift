@@ -39,7 +39,7 @@ struct NodeEnvironment {
         for port in settings.namedPorts { variables[port.variable] = String(port.port) }
         variables.merge(dotEnv) { _, own in own }
         variables.merge(settings.environment) { _, own in own }
-        variables["NODE_ID"] = settings.name
+        variables["NODE_ID"] = settings.ownID ?? settings.name
         variables["PUBLIC"] = String(settings.isPublic)
         variables["WEBSOCKET"] = String(settings.usesWebSocket)
         variables["TOPOLOGY"] = plan.mesh.topology.rawValue

@@ -11,9 +11,10 @@ struct PortCheck {
     /// Tries each port on both loopback addresses. A port held by a running process of its own node is fine.
     ///
     /// - Throws: ``ControlAPI/APIError/Code/portInUse``, naming the process that holds the port.
-    func check(_ nodes: [NodeSettings]) throws(APIError) {
+    /// - Parameter new: nodes that have had no process. One with their marker is left over from a deleted cluster.
+    func check(_ nodes: [NodeSettings], new: [NodeSettings] = []) throws(APIError) {
         var taken: [(node: NodeSettings, port: UInt16)] = []
-        for node in nodes {
+        for node in nodes + new {
             for number in node.listeningPorts {
                 guard let port = UInt16(exactly: number), port > 0 else {
                     throw APIError(.configuration, "\(node.name) has the port \(number); expected 1 to 65535")
@@ -24,7 +25,7 @@ struct PortCheck {
         }
         if taken.isEmpty { return }
         // Check markers first: the kernel's table of sockets has a line for every connection of the machine.
-        let running = try runningNodes(among: taken.map(\.node))
+        let running = try runningNodes(among: nodes)
         taken.removeAll { running.contains($0.node.name) }
         guard let first = taken.first else { return }
         let holders: [UInt16: PortHolder.Answer]
@@ -36,7 +37,14 @@ struct PortCheck {
                 "port \(first.port) of \(first.node.name) is taken; cannot find out by which process: \(error)"
             )
         }
-        for (node, port) in taken { try judge(holders[port] ?? .nobody, of: port, node) }
+        for (node, port) in taken {
+            if case .process(let process) = holders[port], nodes.contains(node),
+                ProcessMarker.isPresent(layout.marker(of: node.name), in: process.pid)
+            {
+                continue
+            }
+            try judge(holders[port] ?? .nobody, of: port, node)
+        }
     }
 
     /// Returns the nodes that have a running process, recorded or not.
@@ -67,19 +75,30 @@ struct PortCheck {
 
     private func judge(_ holder: PortHolder.Answer, of port: UInt16, _ node: NodeSettings) throws(APIError) {
         switch holder {
-        case .process(let process) where ProcessMarker.isPresent(layout.marker(of: node.name), in: process.pid): return
         case .process(let process):
-            let cluster = ProcessMarker.cluster(of: process.pid)
             throw taken(
                 port,
                 node,
                 "is taken by pid \(process.pid) (\(process.command))",
-                remedy: cluster.map { "stop the cluster in \($0) with `supervisor -C \($0) down`" }
+                remedy: remedy(for: process.pid)
             )
         case .hidden: throw taken(port, node, "is taken by another user's process")
         // The port has just been released, or a connection uses it: if it stays taken, the node will report that.
         case .nobody: return
         }
+    }
+
+    /// Returns how to stop the cluster to which a process belongs; nil if it belongs to none.
+    private func remedy(for pid: Int32) -> String? {
+        guard let origin = ProcessMarker.cluster(of: pid) else { return nil }
+        // The cluster may have moved since it started the process.
+        let places = [try? Directory.canonicalPath("/proc/\(pid)/cwd/.."), origin].compactMap(\.self)
+        if let place = places.first(where: { Layout(directory: $0).hasRecord }) {
+            return "stop the cluster in \(place) with `supervisor -C \(ReadableText.forShell(place)) down`"
+        }
+        let all = (try? ProcessMarker.processes(of: Layout(directory: origin)))?.values.joined().map(\.pid) ?? [pid]
+        let pids = all.sorted().map(String.init).joined(separator: " ")
+        return "end what is left of the deleted cluster in \(origin) with `kill \(pids)`"
     }
 
     private func taken(_ port: UInt16, _ node: NodeSettings, _ how: String, remedy: String? = nil) -> APIError {

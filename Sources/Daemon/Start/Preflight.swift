@@ -11,6 +11,8 @@ struct Preflight {
         var selection: NodesToAdd
         /// The rendered files of the new nodes, by node number.
         var files: [Int: [NodeFile]]
+        /// The new nodes whose folders the user has made already, by node number.
+        var clones: [Int: HandMadeClone]
         /// The programs of all selected nodes, by node number.
         var programs: [Int: WorkerProgram]
     }
@@ -27,36 +29,61 @@ struct Preflight {
     ///
     /// - Parameters:
     ///   - running: the numbers of running nodes, which hold their own ports.
+    ///   - deleted: the numbers of nodes whose folders were deleted, and that a bare `up` makes again.
     ///   - isInUse: whether this daemon has run nodes before the request, so that it stays if the request fails.
     func check(
         _ request: AddNodes,
         known: [NodeRecord],
         running: Set<Int>,
+        deleted: Set<Int>,
         isInUse: Bool
     ) throws(APIError) -> Outcome {
         try checkDirectory()
         let numbers = Set(known.map(\.number))
+        let foreign = try foreignNumbers(known: numbers)
+        let (clones, obstacles) = try findClones(among: foreign)
+        let expected = numbers.union(deleted).union(clones.keys).union([setup.plan.original].compactMap(\.self))
         let selection = try NodesToAdd(
-            request.amount,
+            request.amount == .configured ? .upTo(max(setup.plan.nodes, expected.count)) : request.amount,
             known: numbers,
-            foreign: try foreignNumbers(known: numbers),
+            foreign: foreign.subtracting(clones.keys),
+            obstacles: obstacles,
             plan: setup.plan,
             layout: layout
         )
         if !selection.new.isEmpty {
             try DescriptorNeed(known.count + selection.new.count, of: setup.plan).check(isInUse: isInUse)
         }
-        if let original = setup.plan.original, selection.new.contains(original) { try checkLog(of: original) }
+        let inPlace = selection.new.filter { $0 == setup.plan.original || clones[$0] != nil }
+        for number in inPlace { try checkLog(of: number) }
         let new = selection.new.map { setup.settings($0, isPrivateByRequest: !request.isPublic) }
         let all = (known.map(setup.settings) + new).sorted { $0.number < $1.number }
         let numbersToStart = Set(selection.existing + selection.new)
         let selected = all.filter { numbersToStart.contains($0.number) }
         let programs = try WorkerProgram.find(filled(selected, among: all), in: setup.template)
         if let first = selected.first { try checkCommands(in: first, among: all) }
-        let files = try render(new, among: all)
+        let files = try render(new.filter { !inPlace.contains($0.number) }, among: all)
         let idle = known.filter { selection.existing.contains($0.number) && !running.contains($0.number) }
-        try PortCheck(layout: layout).check(idle.map(setup.settings) + new)
-        return Outcome(selection: selection, files: files, programs: programs)
+        try PortCheck(layout: layout).check(idle.map(setup.settings), new: new)
+        return Outcome(selection: selection, files: files, clones: clones, programs: programs)
+    }
+
+    /// Returns the foreign folders that are copies of the user's node-1, and for each other one why it is not.
+    private func findClones(among foreign: Set<Int>) throws(APIError) -> ([Int: HandMadeClone], [Int: String]) {
+        guard let original = setup.plan.original else { return ([:], [:]) }
+        let all = foreign.union([original]).sorted().map(setup.plan.node)
+        var (clones, obstacles): ([Int: HandMadeClone], [Int: String]) = ([:], [:])
+        for node in all where node.number != original {
+            let files = try setup.template.render(setup.plan.values(of: node, among: all))
+            let clone = HandMadeClone(folder: layout.nodePath(node.name), port: node.port, files: files)
+            do {
+                obstacles[node.number] = try clone.obstacle()
+            } catch {
+                obstacles[node.number] = "\(error)"
+            }
+            if obstacles[node.number] == nil { clones[node.number] = clone }
+        }
+        return (clones, obstacles)
     }
 
     /// Checks the ports of the nodes that will be started again when their record is taken over.
@@ -117,7 +144,7 @@ struct Preflight {
 
     private func render(_ new: [NodeSettings], among all: [NodeSettings]) throws(APIError) -> [Int: [NodeFile]] {
         var files: [Int: [NodeFile]] = [:]
-        for node in new where node.number != setup.plan.original {
+        for node in new {
             files[node.number] = try setup.template.render(setup.plan.values(of: node, among: all))
         }
         return files
@@ -136,11 +163,13 @@ struct NodesToAdd: Equatable, Sendable {
     /// - Parameters:
     ///   - known: the numbers of the cluster's nodes.
     ///   - foreign: the numbers of foreign files and folders with a node's name.
+    ///   - obstacles: why these cannot run as clones of the user's node-1.
     /// - Throws: if there are not enough node numbers, or if a foreign file or folder is in the way.
     init(
         _ amount: AddNodes.Amount,
         known: Set<Int>,
         foreign: Set<Int>,
+        obstacles: [Int: String] = [:],
         plan: ClusterPlan,
         layout: Layout
     ) throws(APIError) {
@@ -161,7 +190,11 @@ struct NodesToAdd: Equatable, Sendable {
             let (exist, them) = taken.count == 1 ? ("exists", "it") : ("exist", "them")
             let problem =
                 "\(ReadableText.few(taken)) \(exist), but the supervisor did not make \(them); move \(them) away"
-            throw APIError(.conflict, problem + (OriginalNode.advice(in: layout).map { ". \($0)" } ?? ""))
+            let reasons = new.compactMap { number in
+                obstacles[number].map { "\n\(NodeName.name(of: number)) cannot run as a clone: \($0)" }
+            }
+            let advice = OriginalNode.advice(in: layout).map { ". \($0)" } ?? ""
+            throw APIError(.conflict, problem + advice + reasons.joined())
         }
         try checkNumbers(plan)
     }

@@ -85,7 +85,7 @@ private struct ProgramSearch: Hashable {
 
     private func check(_ template: TemplateFolder) throws(APIError) {
         let inFolder = name.split(separator: "/").filter { $0 != "." }.joined(separator: "/")
-        if inFolder.hasPrefix("..") { return }
+        if inFolder.hasPrefix("..") || template.isLinked(inFolder) { return }
         guard template.template.outputPaths.contains(inFolder) else {
             throw missing("the template has no such file")
         }

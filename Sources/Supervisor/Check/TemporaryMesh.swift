@@ -2,6 +2,7 @@ import Checking
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import Daemon
 import Glibc
 import JSON
 import PlainText
@@ -10,8 +11,9 @@ import Supervision
 
 /// A mesh in a temporary directory, to try a program without touching the user's cluster.
 ///
-/// The directory has links to everything in the user's own, so that `command: [node, ../node.js]` finds the program, and
-/// the program its modules.
+/// Programs find their files by relative paths, and their modules by searching upwards: for node_modules, package.json,
+/// go.mod or a Cargo workspace. So the temporary directory repeats the whole path to the user's own, with links to
+/// everything else on each level, and nothing is written into the user's folders.
 struct TemporaryMesh {
     static let nodeCount = 3
     private static let ports = 20_000..<32_000
@@ -34,11 +36,14 @@ struct TemporaryMesh {
         let parent = CurrentProcess.environment()["TMPDIR"].flatMap { $0.hasPrefix("/") ? $0 : nil } ?? "/tmp"
         let name = "supervisor-check-" + String(UInt64.random(in: .min ... .max), radix: 36)
         root = "\(try reporting(Directory.canonicalPath(parent)))/\(name)"
-        self.layout = Layout(directory: "\(root)/mesh")
-        self.plan = Self.plan(for: plan, basePort: try Self.freeBasePort(), template: "\(root)/template")
+        self.layout = Layout(directory: "\(root)/mesh" + (layout.directory == "/" ? "" : layout.directory))
+        // The name decides whether links stay links.
+        let template = "\(root)/\(plan.original == nil ? "template" : "node-1")"
+        self.plan = Self.plan(for: plan, basePort: try Self.freeBasePort(), template: template)
         original = NodeControl.Original(port: plan.node(1).port, knownPeers: nil)
         try reporting(Directory.create(root, mode: 0o700))
         do {
+            try linkFolders(above: layout)
             try reporting(Directory.create(self.layout.directory))
             try linkFiles(of: layout)
             try reporting(File.create(self.layout.configFile, with: Array(self.plan.yaml.utf8)))
@@ -67,6 +72,7 @@ struct TemporaryMesh {
         own.pagePort = nil
         own.wire = .off
         own.worker = plan.worker
+        own.lists = plan.lists
         own.template = template
         own.lifecycle.backoff = Backoff(initial: .milliseconds(20), factor: 1, max: .milliseconds(100))
         own.lifecycle.limit = IntensityLimit(count: 1_000, within: .seconds(1))
@@ -96,6 +102,19 @@ struct TemporaryMesh {
 
     // MARK: The files
 
+    private func linkFolders(above user: Layout) throws(Failure) {
+        var folder = ""
+        for next in user.directory.split(separator: "/") {
+            try reporting(Directory.create("\(root)/mesh\(folder)"))
+            // Some folders, such as /home, may be entered but not read. Neither these nor huge ones are a project's.
+            let names = (try? Directory.list("\(folder)/")) ?? []
+            if names.count <= Self.mostEntries {
+                try link(names.filter { $0 != next }, from: folder, to: "\(root)/mesh\(folder)")
+            }
+            folder += "/\(next)"
+        }
+    }
+
     private func linkFiles(of user: Layout) throws(Failure) {
         let names = try reporting(Directory.list(user.directory)).filter { name in
             let isNode = name.hasPrefix("node-") && NodeName.number(in: name) != nil
@@ -116,20 +135,23 @@ struct TemporaryMesh {
         try reporting(Directory.create(self.plan.template))
         let source = user.path(of: plan.template)
         var knownPeers: [UInt8]?
-        if plan.template == ClusterPlan().template,
-            try reporting(FileInfo.ifExists(at: source, followingLinks: true)) == nil
-        {
+        let isMissing = try reporting(FileInfo.ifExists(at: source, followingLinks: true)) == nil
+        if isMissing, plan.template == ClusterPlan.noTemplate { return }
+        if isMissing, plan.template == ClusterPlan().template {
             for file in DefaultTemplate.files where file.outputPath != Self.knownPeersFile {
                 try reporting(File.create("\(self.plan.template)/\(file.path)", with: file.contents))
             }
             knownPeers = ownKnownPeers
         } else {
             let names = try reporting(Directory.list(source))
-            let copied = names.filter { name in
-                !name.hasPrefix(Self.knownPeersFile) && !NodeTemplate.isLog(name)
-                    && ![NodeTemplate.idFile, NodeTemplate.filesRecord].contains(name)
+            do {
+                try TemplateFolder.copy(of: plan, user, to: self.plan.template) { path in
+                    path.hasPrefix(Self.knownPeersFile) || NodeTemplate.isLog(path)
+                        || [NodeTemplate.idFile, NodeTemplate.filesRecord].contains(path)
+                }
+            } catch {
+                throw Failure(error)
             }
-            try link(copied, from: source, to: self.plan.template)
             if names.contains(Self.knownPeersFile) {
                 let path = "\(source)/\(Self.knownPeersFile)"
                 let text = TextDecoder.decode(try reporting(File.read(path, limitInBytes: Self.largestFileInBytes)))

@@ -115,6 +115,7 @@ struct NodeExporter {
         for (index, port) in node.namedPorts.enumerated() {
             variables[port.variable] = String(place.port(index + 1, of: node.number, plan))
         }
+        if node.ownID != nil { variables["NODE_ID"] = own["NODE_ID"] }
         guard node.program.isBuiltIn else { return variables }
         if place.host == nil { return variables }
         variables["MESH_SECRET_FILE"] = "\(place.secrets)/mesh-secret"

@@ -43,7 +43,7 @@ extension NodeExporter {
                 }
             // Only the node of this hook is known now.
             let filled = name == .ready ? try self.command(command, of: 1, isInside: false) : []
-            let text = filled.isEmpty ? "" : ", in node-1: \(filled.map(Self.shellWord).joined(separator: " "))"
+            let text = filled.isEmpty ? "" : ", in node-1: \(filled.map(ReadableText.forShell).joined(separator: " "))"
             notes.append("hooks.\(name.rawValue): run its command yourself \(time)\(text)")
         }
         return notes
@@ -53,7 +53,8 @@ extension NodeExporter {
     private func keys() -> [String] {
         let (defaults, lifecycle) = (ClusterPlan(), plan.lifecycle)
         let changes = [
-            ("worker.tty", plan.worker.usesTerminal), ("wire", plan.wire != defaults.wire),
+            ("worker.tty", plan.worker.usesTerminal), ("worker.stdin", plan.worker.takesInput),
+            ("wire", plan.wire != defaults.wire),
             ("ui", plan.pagePort != nil && plan.pagePort != plan.basePort || plan.pageAccess != defaults.pageAccess),
             ("logs", plan.logs != defaults.logs),
             ("restart.policy", lifecycle.restart != defaults.lifecycle.restart),
@@ -67,18 +68,5 @@ extension NodeExporter {
         let omitted = changes.filter { $0.1 && !place.supportedKeys.contains($0.0) }.map(\.0)
         return omitted.isEmpty
             ? [] : ["\(ReadableText.list(omitted)): not exported, because \(place.name) has no such setting"]
-    }
-
-    /// Returns an argument as a POSIX shell needs it.
-    private static func shellWord(_ word: String) -> String {
-        let isPlain =
-            !word.isEmpty
-            && word.utf8.allSatisfy { byte in
-                switch Unicode.Scalar(byte) {
-                case "a"..."z", "A"..."Z", "0"..."9", "-", "_", ".", "/", ":", "=", "@", ",", "+": true
-                default: false
-                }
-            }
-        return isPlain ? word : "'" + word.replacing("'", with: "'\\''") + "'"
     }
 }

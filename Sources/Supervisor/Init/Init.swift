@@ -39,7 +39,7 @@ enum Init {
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         if invocation.arguments.has(list) { return try printList(invocation) }
         let example = try chosenExample(invocation)
-        let written = try write(example?.files ?? defaultFiles, invocation.layout())
+        let written = try write(example?.files ?? defaultFiles, invocation.exactLayout())
         if invocation.wantsJSON {
             return try invocation.console.print(["created": .array(written.map(JSONValue.string))])
         }

@@ -18,6 +18,9 @@ struct InputLines: ~Copyable {
         self.input = input
     }
 
+    /// Readable when more text has arrived.
+    var rawValue: Int32 { input.rawValue }
+
     /// Whether ``nextLine()`` returns without waiting for input.
     var hasLine: Bool { hasEnded || buffer[start...].contains(UInt8(ascii: "\n")) }
 

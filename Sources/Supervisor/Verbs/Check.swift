@@ -68,8 +68,9 @@ enum Check {
             let verdicts = try check(nodeAt: text, rules, invocation, report)
             return CheckReport(subject: text, verdicts: verdicts, duration: MonotonicClock.now() - start)
         }
-        let layout = try invocation.layout()
+        let layout = try invocation.announcedLayout()
         let plan = try Config.load(layout)
+        invocation.noteUnused(by: plan, in: layout)
         if let advice = OriginalNode.advice(in: layout) {
             throw Failure(.configuration, "there is no program in node-1 that is recognised", advice: advice)
         }

@@ -21,8 +21,9 @@ extension Verb {
 
 enum Config {
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
-        let layout = try invocation.layout()
+        let layout = try invocation.announcedLayout()
         let plan = try load(layout)
+        invocation.noteUnused(by: plan, in: layout)
         // There may be no file; any other problem with it was reported above.
         if let text = try? File.read(layout.configFile, limitInBytes: .max - 1), TextEncoding(of: text).isUTF16 {
             invocation.console.note(

@@ -22,7 +22,7 @@ enum Down {
     static let keep = CommandOption("keep", "keep folders and data for the next `up`")
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
-        let layout = try invocation.layout()
+        let layout = try invocation.announcedLayout()
         try stop(try connect(layout, invocation), keep: invocation.arguments.has(keep), invocation)
     }
 

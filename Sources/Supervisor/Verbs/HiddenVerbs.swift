@@ -18,7 +18,7 @@ extension Verb {
             let readiness = try arguments.number(readiness, in: 3...1_023, of: invocation.verb)
             let predecessor = try arguments.number(replacing, in: 1...Int(Int32.max), of: invocation.verb)
             let options = DaemonOptions(
-                directory: try invocation.layout().directory,
+                directory: try invocation.exactLayout().directory,
                 configFile: arguments[.file],
                 isForStopping: arguments.has(stopping),
                 predecessor: predecessor.map(Int32.init),

@@ -35,7 +35,7 @@ enum Up {
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let arguments = invocation.arguments
         let count = try count(arguments, of: invocation.verb)
-        let layout = try invocation.layout()
+        let layout = try invocation.announcedLayout()
         try refuseNodeFolder(layout)
         let interruption = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
         let stays = arguments.has(foreground) || arguments.has(watch)
@@ -47,6 +47,14 @@ enum Up {
         if let found = daemon.found {
             if let count { try refuseToShrink(found.nodes, to: count) }
             try reportOldConfiguration(found, layout, invocation.console)
+        } else if let plan = try? Config.load(layout) {
+            // The new daemon has read the same file, and would have reported its errors.
+            invocation.noteUnused(by: plan, in: layout)
+            if plan.original != nil {
+                invocation.console.note(
+                    "running `\(plan.worker.command.joined(separator: " "))` in node-1 and its clones"
+                )
+            }
         }
         // --timeout limits neither following the logs nor stopping the cluster afterwards.
         let patience = Patience(layout, invocation.console, until: nil, interruption)
@@ -111,7 +119,7 @@ enum Up {
         waits: Bool
     ) throws(Failure) {
         let formation = try Formation(client, invocation.console)
-        let hadNodes = client.layout.hasRecord
+        let hadNodes = client.layout.hasRecord || OriginalNode(client.layout) != nil
         let updates = invocation.arguments.has(TemplateNews.option) || invocation.arguments.has(watch)
         let names = try client.addNodes(AddNodes(amount), updates: updates).names
         if hadNodes {
@@ -144,7 +152,7 @@ enum Up {
         throw Failure(
             .failed,
             "\(layout.directory) looks like the folder of a single node",
-            advice: "Start the cluster one folder up: cd \(layout.directory[..<slash]) && supervisor up"
+            advice: "Rename it to \(layout.directory[..<slash])/node-1; the other nodes become its clones"
         )
     }
 

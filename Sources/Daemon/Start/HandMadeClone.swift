@@ -1,0 +1,70 @@
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import Posix
+
+/// A folder with a node's name that the user has copied from their node-1, as the course's `clone-node.js` does. It runs
+/// like any clone, and is never deleted.
+struct HandMadeClone {
+    let folder: String
+    let port: Int
+    /// What a clone that the supervisor makes would contain.
+    let files: [NodeFile]
+
+    /// Returns why the folder cannot run as a clone; nil if it can.
+    func obstacle() throws(SystemCallError) -> String? {
+        guard try FileInfo(at: folder).kind == .folder, try FolderIdentity.read(in: folder) == nil else {
+            return "it is no copy of node-1"
+        }
+        let ownPort = try DotEnv.load(from: folder)["PORT"]
+        if let ownPort, ownPort != String(port) { return "its .env has PORT=\(ownPort), not \(port)" }
+        var code: [NodeFile] = []
+        for file in files where file.isCode {
+            if try exists(file) { code.append(file) }
+        }
+        guard !code.isEmpty else {
+            // `git clean` leaves the files that git ignores, such as .env.
+            let hasOtherCode = try Directory.list(folder).contains(where: NodeTemplate.isCode)
+            return ownPort == nil || hasOtherCode ? "it is no copy of node-1" : nil
+        }
+        let edited = try edited(among: code)
+        return edited.isEmpty ? nil : "it differs from node-1 in \(ReadableText.few(edited))"
+    }
+
+    /// Returns the files that are neither as in node-1, nor as node-1 had them when the folder last ran.
+    private func edited(among files: [NodeFile]) throws(SystemCallError) -> [String] {
+        let installed = InstalledFiles(in: folder)
+        var edited: [String] = []
+        for file in files where !isAsInOriginal(file) {
+            if try !installed.mayReplace(file.path, in: folder) { edited.append(file.path) }
+        }
+        return edited
+    }
+
+    /// Adds the files that the folder lacks, and records all, so that changes of node-1 reach it.
+    ///
+    /// - Returns: the paths that were added.
+    func complete() throws(SystemCallError) -> [String] {
+        var installed = InstalledFiles(in: folder)
+        var added: [String] = []
+        for file in files {
+            if try !exists(file), try installed.mayReplace(file.path, in: folder) {
+                try file.create(in: folder)
+                added.append(file.path)
+                installed.files[file.path] = file.record
+            } else if installed.files[file.path] == nil || isAsInOriginal(file) {
+                installed.files[file.path] = file.record
+            }
+        }
+        try installed.write(in: folder)
+        return added
+    }
+
+    private func isAsInOriginal(_ file: NodeFile) -> Bool {
+        (try? File.read("\(folder)/\(file.path)", limitInBytes: file.contents.count + 1)) == file.contents
+    }
+
+    private func exists(_ file: NodeFile) throws(SystemCallError) -> Bool {
+        try FileInfo.ifExists(at: "\(folder)/\(file.path)") != nil
+    }
+}

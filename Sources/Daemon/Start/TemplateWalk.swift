@@ -1,0 +1,139 @@
+import ClusterConfig
+import ControlAPI
+import Glibc
+import Posix
+
+/// Reads a template's folder recursively. Follows symbolic links, so that templates can share files; those of a node stay
+/// links, because programs such as npm's commands find their files by them.
+struct TemplateWalk {
+    private static let deepestLevel = 32
+    private static let mostFiles = 10_000
+    private static let mostBytes = 256 << 20
+    private static let ending = ".template"
+
+    /// A file of the template, before it is read.
+    struct Entry: Equatable, Sendable {
+        let path: String
+        let info: FileInfo
+    }
+
+    private let root: String
+    /// Whether a node runs in the folder. Its log is not part of the template, and its files may come and go.
+    private let isNode: Bool
+    /// The folder's name in the configuration, for error messages.
+    private let name: String
+    private(set) var entries: [Entry] = []
+    private(set) var files: [TemplateFile] = []
+    /// The folders, and the links that are not followed; each folder before its contents.
+    private(set) var structure: [NodeFile] = []
+    /// The permission bits by path in a node's folder.
+    private(set) var modes: [String: UInt32] = [:]
+    private var bytes = 0
+
+    init(_ plan: ClusterPlan, at root: String) {
+        self.root = root
+        name = plan.template
+        isNode = plan.template.split(separator: "/").last { $0 != "." } == "node-1"
+    }
+
+    func exists() throws(APIError) -> Bool {
+        try reading { () throws(SystemCallError) in try FileInfo.ifExists(at: root, followingLinks: true) != nil }
+    }
+
+    /// Finds all files.
+    mutating func list() throws(APIError) {
+        let info = try reading { () throws(SystemCallError) in try FileInfo.ifExists(at: root, followingLinks: true) }
+        guard info?.kind == .folder else {
+            let what = info == nil ? "no such folder" : "not a folder"
+            throw APIError(
+                .configuration,
+                "cannot read the template \(name): \(what) at \(root); create one with: supervisor init"
+            )
+        }
+        try list(folder: "", level: 0)
+    }
+
+    /// Reads the files that were found.
+    mutating func readAll() throws(APIError) {
+        for entry in entries { try read(file: entry.path, mode: entry.info.mode) }
+    }
+
+    private mutating func list(folder: String, level: Int) throws(APIError) {
+        guard level <= Self.deepestLevel else {
+            throw problem(folder, "folders are nested deeper than \(Self.deepestLevel) levels; does a link lead back?")
+        }
+        let names = try reading { () throws(SystemCallError) in try Directory.list("\(root)/\(folder)") }
+        for name in names {
+            let path = folder.isEmpty ? name : "\(folder)/\(name)"
+            if isNode, NodeTemplate.isLog(path) { continue }
+            if let target = keptLink(at: path) {
+                structure.append(NodeFile(path: path, contents: [], kind: .link(to: target)))
+                continue
+            }
+            let info = try reading { () throws(SystemCallError) in
+                isNode
+                    ? try FileInfo.ifExists(at: "\(root)/\(path)", followingLinks: true)
+                    : try FileInfo(at: "\(root)/\(path)", followingLinks: true)
+            }
+            switch info?.kind {
+            case .folder:
+                // The owner has to be able to fill it, and to delete it.
+                structure.append(
+                    NodeFile(path: path, contents: [], kind: .folder, mode: (info?.mode ?? 0) & 0o777 | 0o700)
+                )
+                try list(folder: path, level: level + 1)
+            case .regular: if let info { entries.append(Entry(path: path, info: info)) }
+            case nil: continue
+            case .special, .symbolicLink:
+                if isNode { continue }
+                throw problem(path, "expected a file or a folder, not a socket, pipe or device")
+            }
+            guard entries.count <= Self.mostFiles else {
+                throw problem(path, "the template has more than \(Self.mostFiles) files")
+            }
+        }
+    }
+
+    /// Returns the target that a link has in the copy; nil if the path is no link, or each node needs a file of its own.
+    private func keptLink(at path: String) -> String? {
+        guard isNode, !NodeTemplate.isWrittenByNodes(path), !path.hasSuffix(Self.ending),
+            let target = try? Directory.linkTarget("\(root)/\(path)")
+        else { return nil }
+        // An absolute path into the original would make the clones write there.
+        guard target.hasPrefix("\(root)/") else { return target }
+        return String(repeating: "../", count: path.count { $0 == "/" }) + target.dropFirst(root.count + 1)
+    }
+
+    private mutating func read(file path: String, mode: UInt32) throws(APIError) {
+        let contents: [UInt8]
+        do throws(SystemCallError) {
+            contents = try File.read("\(root)/\(path)", limitInBytes: Self.mostBytes)
+        } catch {
+            if isNode, error.code == ENOENT { return }
+            throw unreadable(error)
+        }
+        bytes += contents.count
+        files.append(TemplateFile(path: path, contents: contents))
+        guard bytes <= Self.mostBytes else {
+            throw problem(path, "the template has more than \(Self.mostBytes >> 20) MiB")
+        }
+        let output = path.hasSuffix(Self.ending) ? String(path.dropLast(Self.ending.count)) : path
+        modes[output] = mode & 0o777 | (isNode ? 0 : 0o600)
+    }
+
+    private func problem(_ path: String, _ message: String) -> APIError {
+        APIError(.configuration, "\(name)/\(path): \(message)")
+    }
+
+    private func reading<Result>(_ body: () throws(SystemCallError) -> Result) throws(APIError) -> Result {
+        do {
+            return try body()
+        } catch {
+            throw unreadable(error)
+        }
+    }
+
+    private func unreadable(_ error: SystemCallError) -> APIError {
+        APIError(.configuration, "cannot read the template \(name): \(error)")
+    }
+}

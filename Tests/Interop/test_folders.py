@@ -1,0 +1,150 @@
+"""Where users stand, and what they do to the folders of a cluster with their own tools."""
+
+from __future__ import annotations
+
+import os
+import re
+import select
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from cluster import SUPERVISOR
+from eventually import eventually
+from processes import kill_and_wait
+
+PROGRAM = "#!/bin/sh\nexec sleep 600\n"
+
+
+@pytest.fixture
+def own(new_cluster):
+    """A node-1 of the user's own, beside a cluster.yaml that names no program."""
+    cluster = new_cluster("health: {check: none}\nmesh: {links: none}")
+    cluster.folder(1).mkdir()
+    (cluster.folder(1) / "node").write_text(PROGRAM)
+    (cluster.folder(1) / "node").chmod(0o755)
+    return cluster
+
+
+def run_in(folder, *words):
+    return subprocess.run([SUPERVISOR, *words], cwd=folder, capture_output=True, text=True)
+
+
+def clone(cluster, number):
+    shutil.copytree(cluster.folder(1), cluster.folder(number))
+    (cluster.folder(number) / ".env").write_text(f"PORT={cluster.port(number)}\n")
+
+
+def test_the_cluster_is_found_from_a_node_and_from_above(own):
+    for folder in (own.folder(1), own.directory.parent):
+        up = run_in(folder, "up")
+        assert f"using the cluster in {own.directory}\n" in up.stderr and "running `./node`" in up.stderr
+        assert len(own.pids()) == 3
+        assert run_in(folder, "down").returncode == 0
+
+
+def test_of_two_clusters_below_none_is_chosen(own):
+    shutil.copytree(own.directory, own.directory.parent / "other")
+    own.do("up")
+    assert run_in(own.directory.parent, "down").returncode == 3
+    assert "not the cluster in mesh and other" in run_in(own.directory.parent, "config").stderr
+
+
+def test_what_lies_about_unused_is_named(cluster):
+    (cluster.directory / "index.js").touch()
+    assert "built-in ones, not `node index.js`" in cluster.run("up", 1).stderr
+    (cluster.directory / "cluster.yaml").rename(cluster.directory / "cluster.yml")
+    assert "mv cluster.yml cluster.yaml" in cluster.run("config").stderr
+
+
+def test_clones_keep_links_empty_folders_and_modes(own):
+    original, copy = own.folder(1), own.folder(2)
+    (original / "data").mkdir(0o700)
+    (original / "bin").mkdir()
+    links = {"bin/run": "../node", "bin/sh": "/bin/sh", "dangling": "nowhere", "loop": "."}
+    for path, target in {**links, "bin/data": original / "data"}.items():
+        (original / path).symlink_to(target)
+    for name, mode in [("key", 0o400), ("shared", 0o666)]:
+        (original / name).touch()
+        (original / name).chmod(mode)
+    own.do("up", 2)
+    assert {path: os.readlink(copy / path) for path in links} == links
+    assert (copy / "bin/data").resolve() == copy / "data"
+    assert [(copy / name).stat().st_mode & 0o777 for name in ("data", "key", "shared")] == [0o700, 0o400, 0o666]
+
+
+def test_clones_made_by_hand_run_follow_node_1_and_stay(own):
+    for number in (2, 3, 4):
+        clone(own, number)
+    own.do("up")
+    assert len(own.pids()) == 4
+    own.do("down")
+    assert sorted(own.leftovers()) == ["node-1", "node-2", "node-3", "node-4"]
+    (own.folder(1) / "node").write_text(PROGRAM + "# mended\n")
+    assert "took over the new node" in own.run("up").stderr
+    assert (own.folder(4) / "node").read_text().endswith("# mended\n")
+
+
+@pytest.mark.parametrize(("file", "reason"), [("node", "it differs from node-1 in node"), (".env", "its .env has PORT=1")])
+def test_a_folder_that_is_no_true_clone_is_refused_with_the_reason(own, file, reason):
+    clone(own, 2)
+    (own.folder(2) / file).write_text("PORT=1")
+    up = own.run("up")
+    assert up.returncode == 1 and f"node-2 cannot run as a clone: {reason}" in up.stderr
+    assert (own.folder(2) / file).read_text() == "PORT=1"
+
+
+def test_a_node_without_a_folder_stops_and_the_next_up_makes_it(mesh):
+    mesh.do("up", 5)
+    mesh.do("stop", 4)
+    shutil.rmtree(mesh.folder(2))
+    eventually(lambda: len(mesh.pids()) == 4, "node-2 is gone")
+    for number in (4, 5):
+        shutil.rmtree(mesh.folder(number))
+    assert "10 of 10 links" in mesh.do("up")
+
+
+def test_a_deleted_cluster_ends(own):
+    own.do("up")
+    processes = [os.pidfd_open(pid) for pid in [*own.pids(), own.wire_process(), own.status()["supervisor"]["pid"]]]
+    subprocess.run(["rm", "-rf", own.directory], check=True)
+    for process in processes:
+        assert select.select([process], [], [], 20)[0]
+        os.close(process)
+
+
+def test_up_makes_what_git_clean_has_deleted(own):
+    (own.directory / ".gitignore").write_text(".env\n*.log\n")
+    subprocess.run("git init -q && git add -A", shell=True, cwd=own.directory, check=True)
+    own.do("up")
+    subprocess.run(["git", "clean", "-fdq"], cwd=own.directory, check=True)
+    eventually(lambda: not own.processes(), "the cluster has ended")
+    own.do("up")
+    assert (own.folder(3) / "node").read_text() == PROGRAM
+
+
+def test_the_command_for_nodes_without_daemon_and_folder_frees_their_ports(mesh):
+    kill_and_wait(mesh.status()["supervisor"]["pid"])
+    subprocess.run("rm -rf node-* .supervisor", shell=True, cwd=mesh.directory, check=True)
+    [command] = re.findall("`(.*)`", mesh.run("up").stderr)
+    subprocess.run(command, shell=True, check=True)
+    eventually(lambda: mesh.run("up").returncode == 0, "the ports are free")
+
+
+def test_a_program_gets_its_own_node_id_and_what_is_typed(own_program):
+    program = "import os\nwhile True: print(os.environ['NODE_ID'], 'heard', input(), flush=True)"
+    worker = f"worker: {{command: ['{sys.executable}', node.py], stdin: true, env: {{NODE_ID: '{{{{number}}}}'}}}}"
+    cluster = own_program(f"health: {{check: none}}\nmesh: {{links: none}}\n{worker}", {"node.py": program})
+    cluster.do("up", 2)
+    for word in ("one", "two"):
+        with subprocess.Popen(cluster.command("attach", 2), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as attach:
+            print(word, file=attach.stdin, flush=True)
+            assert f"node-2 | 2 heard {word}\n" in attach.stdout
+    assert cluster.restarts() == 0
+
+
+def test_attach_names_the_setting_that_it_needs(mesh):
+    result = mesh.run("attach", 1)
+    assert result.returncode == 1 and "stdin: true" in result.stderr

@@ -22,7 +22,10 @@ struct NodeFile: Equatable, Sendable {
     var record: InstalledFiles.File?
 
     /// Whether it is a part of the program, and not data that the program might write.
-    var isCode: Bool { kind == .regular && (NodeTemplate.isCode(path) || mode & 0o111 != 0) }
+    var isCode: Bool {
+        // On exFAT and on drives of Windows, every file is executable.
+        record != nil && (NodeTemplate.isCode(path) || mode & 0o111 != 0 && !path.hasSuffix(".json"))
+    }
 
     /// - Throws: EEXIST if anything has its name.
     func create(in folder: String) throws(SystemCallError) {

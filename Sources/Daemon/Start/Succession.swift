@@ -22,6 +22,7 @@ struct Succession {
         let setup = try ClusterSetup.load(layout)
         try DescriptorNeed(record?.nodes.count ?? 0, of: setup.plan).check()
         do throws(SystemCallError) {
+            try checkRoom(forNodes: record?.nodes.count ?? 0)
             guard let identity = try ProcessIdentity.of(pid: pid), layout.lockHolder == pid,
                 let process = try ProcessHandle.adopt(identity)
             else { return }
@@ -30,7 +31,14 @@ struct Succession {
             try process.send(.kill)
             _ = try Readable.wait(for: exit, until: MonotonicClock.now() + Self.timeToExit)
         } catch {
-            throw APIError(.internalError, "cannot replace the daemon (process \(pid)): \(error)")
+            throw APIError(.internalError, "cannot replace the daemon (process \(pid)), which keeps running: \(error)")
         }
+    }
+
+    /// Throws if the disk has no room for a migration, which writes a small file for each node, and the state.
+    private func checkRoom(forNodes count: Int) throws(SystemCallError) {
+        let path = "\(layout.stateFolder)/.room.tmp"
+        try File.replace(path, with: [UInt8](repeating: 0, count: (count + 1) * 8_192), isDurable: false)
+        try File.remove(path)
     }
 }

@@ -23,7 +23,9 @@ struct DaemonStart {
     func findOrStart() throws(Failure) -> RunningDaemon {
         guard let daemon = try answeringDaemon() else { return (try start(), nil) }
         guard let old = daemon.found?.supervisor, old.version != Version.current else { return daemon }
-        let client = try start(replacing: try reporting(Predecessor(Int32(old.pid))))
+        // A daemon in another container names an id that means some other process here.
+        guard let process = try daemon.client.daemon(), process.pid == old.pid else { return daemon }
+        let client = try start(replacing: try reporting(Predecessor(process.pid)))
         console.note("replaced the daemon of version \(old.version) by \(Version.current); the nodes keep running")
         return (client, try client.status())
     }

@@ -1,5 +1,6 @@
 import ClusterFiles
 import ControlAPI
+import Glibc
 
 extension Verb {
     static let down = Verb(
@@ -51,6 +52,8 @@ enum Down {
         let daemon = try client.daemon()
         let result = try client.down(keep: keep)
         if let daemon { try client.patience.wait(for: [daemon.descriptor.rawValue], of: daemon.pid) }
+        // NFS and FUSE keep deleted files under other names while they are open, so the daemon could not do this.
+        if !keep { _ = rmdir(client.layout.stateFolder) }
         return result
     }
 

@@ -86,6 +86,9 @@ package final class RelayProcess {
     private var connections: [Int: RelayedConnection] = [:]
     private var links: [String: [String: LinkDirection]] = [:]
     private var faults = Faults()
+    /// The connections on which transactions are repeated, and the nodes among their ends that form a loop.
+    private var repeating: [Int: RelayedConnection] = [:]
+    private var looping: Set<String> = []
     var recorder = MessageRecorder(largestBatch: RelayLimits.unreadBytes)
     private var reportTimer: TimerID?
     private var acceptor: Acceptor?
@@ -157,6 +160,7 @@ package final class RelayProcess {
             guard let copy = try? calls.calls.descriptor.duplicate() else { continue }
             channel.send(WireReport.calls(node: calls.node, pid: calls.pid).bytes, owning: [copy.take()])
         }
+        if !looping.isEmpty { channel.send(WireReport.loop(senders: Array(looping)).bytes) }
         channel.send(WireReport.complete.bytes)
         if !recorder.isEmpty { recorded() }
     }
@@ -244,7 +248,21 @@ package final class RelayProcess {
         return link
     }
 
+    /// A program has begun to send the same transaction again and again.
+    func repeats(_ connection: RelayedConnection) {
+        repeating[connection.id] = connection
+        findLoop()
+    }
+
+    private func findLoop() {
+        let senders = LinkDirection.sendersInLoop(repeating.values.flatMap(\.repeating))
+        for connection in repeating.values { connection.slowDown(senders) }
+        if senders != looping { report(.loop(senders: Array(senders))) }
+        looping = senders
+    }
+
     func closed(_ connection: RelayedConnection) {
+        if repeating.removeValue(forKey: connection.id) != nil { findLoop() }
         guard connections.removeValue(forKey: connection.id) != nil, !connection.isCut else { return }
         report(.closed(id: connection.id))
     }

@@ -45,15 +45,27 @@ final class RelayedConnection {
 
     private func end(_ side: Conversation.Side) -> RelayEnd { side == .dialler ? dialler : accepter }
 
+    private func link(from side: Conversation.Side) -> LinkDirection { side == .dialler ? forth : back }
+
+    private func passage(from side: Conversation.Side) -> Passage {
+        Passage(on: link(from: side), now: relay.loop.now, microseconds: Timestamp.microsecondsNow())
+    }
+
+    /// The directions in which the same transaction was sent again and again.
+    var repeating: [LinkDirection] { [.dialler, .accepter].filter(conversation.repeats).map(link) }
+
+    /// Thins out the transactions that these nodes repeat.
+    func slowDown(_ senders: Set<String>) {
+        if senders.contains(forth.from) { conversation.slowDown(.dialler) }
+        if senders.contains(back.from) { conversation.slowDown(.accepter) }
+    }
+
     /// Forwards bytes from one program to the other.
     func received(_ bytes: UnsafeMutableRawBufferPointer, from side: Conversation.Side) {
         if isCut { return }
         if end(side.other).isGone { return end(side).finish(byReset: true) }
-        let passage = Passage(
-            on: side == .dialler ? forth : back,
-            now: relay.loop.now,
-            microseconds: Timestamp.microsecondsNow()
-        )
+        let passage = passage(from: side)
+        let hasRepeated = conversation.repeats(side)
         let receiver = end(side.other)
         let form = conversation.receive(bytes, from: side, passage, recorder: &relay.recorder) { piece, arrival in
             receiver.send(piece, at: arrival)
@@ -63,6 +75,7 @@ final class RelayedConnection {
             relay.report(.speaks(id: id, form))
         }
         relay.recorded()
+        if !hasRepeated, conversation.repeats(side) { relay.repeats(self) }
         if receiver.isFull(delays: passage.link.conditions != nil) { end(side).pause() }
     }
 

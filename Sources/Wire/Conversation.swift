@@ -31,6 +31,19 @@ package struct Conversation {
         accepter.form == .webSocket ? .webSocket : dialler.form
     }
 
+    /// Whether a side has sent the same transaction again and again.
+    package func repeats(_ side: Side) -> Bool {
+        side == .dialler ? !dialler.repetitions.isEmpty : !accepter.repetitions.isEmpty
+    }
+
+    /// Thins out the transactions that a side repeats, for as long as the connection lasts.
+    package mutating func slowDown(_ side: Side) {
+        switch side {
+        case .dialler: dialler.repetitions.isSlowed = true
+        case .accepter: accepter.repetitions.isSlowed = true
+        }
+    }
+
     /// Handles bytes from one side.
     ///
     /// - Parameters:

@@ -33,6 +33,7 @@ struct SpokenStream {
     /// The bytes of a WebSocket message that is held back.
     private var held: [UInt8] = []
     private var unitFate = UnitFate.passes
+    var repetitions = Repetitions()
 
     private enum UnitFate {
         case passes
@@ -269,7 +270,8 @@ struct SpokenStream {
         _ send: Send
     ) {
         let (link, now) = (passage.link, passage.now)
-        if piece.isFirst { unitFate = link.picksMessages ? .isHeld : .passes }
+        if piece.isFirst { unitFate = link.picksMessages || repetitions.isSlowed ? .isHeld : .passes }
+        let fate = piece.isLast && frames.isMessage ? countMessage(now: now) : .passes
         var arrival = now
         switch unitFate {
         case .passes:
@@ -278,11 +280,13 @@ struct SpokenStream {
         case .isHeld:
             held.append(contentsOf: piece.bytes)
             guard piece.isLast || held.count > Self.longestHeld else { return }
-            if frames.isMessage, frames.text.withBytes({ link.loses(type: Self.type(of: $0)) }) {
+            if fate == .isDropped || frames.isMessage && frames.text.withBytes({ link.loses(type: Self.type(of: $0)) })
+            {
                 held = []
                 unitFate = .isLost
             } else {
                 arrival = link.arrival(ofBytes: held.count, now: now)
+                if case .waits(let end) = fate { arrival = max(arrival, end) }
                 passing.flush(send)
                 release(send, arrival)
                 unitFate = .passes
@@ -295,6 +299,12 @@ struct SpokenStream {
             let isLost = unitFate == .isLost
             report(text, ofBytes: count, arrival: arrival, isLost: isLost, passage, &recorder)
         }
+    }
+
+    private mutating func countMessage(now: Instant) -> Repetitions.Fate {
+        let message = frames.text
+        // Long messages may differ behind the part that is kept.
+        return message.withBytes { $0.count == message.byteCount ? repetitions.sent($0, now: now) : .passes }
     }
 
     /// Sends what was held back.

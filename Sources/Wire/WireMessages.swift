@@ -90,6 +90,8 @@ package enum WireReport: Equatable, Sendable {
     case closed(id: Int)
     /// The protocol of a connection has shown.
     case speaks(id: Int, SpokenForm)
+    /// The nodes that send each other the same transactions without end; empty once their connections have closed.
+    case loop(senders: [String])
     /// Messages between nodes: the bytes of a ``ControlAPI/MessageBatch``.
     case messages([UInt8])
 
@@ -109,12 +111,13 @@ package enum WireReport: Equatable, Sendable {
         case "complete": self = .complete
         case "synced": self = .synced(request: try fields.integer("request"))
         case "closed": self = .closed(id: try Self.id(fields))
+        case "loop": self = .loop(senders: try fields.strings("senders"))
         case "speaks":
             guard let form = SpokenForm(rawValue: try fields.string("form")) else {
                 throw fields.bad("form", "websocket, http, lines or bytes")
             }
             self = .speaks(id: try Self.id(fields), form)
-        default: throw fields.bad("type", "hello, calls, relaying, complete, synced, closed or speaks")
+        default: throw fields.bad("type", "hello, calls, relaying, complete, synced, closed, loop or speaks")
         }
     }
 
@@ -134,6 +137,7 @@ package enum WireReport: Equatable, Sendable {
         case .complete: document = ["type": "complete"]
         case .synced(let request): document = ["type": "synced", "request": .integer(request)]
         case .closed(let id): document = ["type": "closed", "id": .integer(id)]
+        case .loop(let senders): document = ["type": "loop", "senders": .array(senders.map(JSONValue.string))]
         case .speaks(let id, let form):
             document = ["type": "speaks", "id": .integer(id), "form": .string(form.rawValue)]
         }
@@ -143,6 +147,7 @@ package enum WireReport: Equatable, Sendable {
 
 extension WireReport {
     /// The version in `hello`: the release that has last changed these messages. A daemon replaces only a wire process
-    /// with another one, because that closes all connections, and some programs never dial again.
+    /// with another one, because that closes all connections, and some programs never dial again. A further kind
+    /// of report needs no new version: a daemon skips those that it does not know.
     package static let version = Version.first
 }

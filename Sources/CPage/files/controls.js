@@ -47,8 +47,9 @@ class Controls {
   }
 
   showConnection() {
-    const { trouble, silence } = this.source;
+    const { trouble, silence, findings = [] } = this.source;
     if (silence !== undefined) setText(byId('notes'), silence);      // a recording has notes of its own
+    setText(byId('findings'), findings.join('\n'));
     setText(byId('trouble'), trouble ?? '');
     document.body.classList.toggle('lost', trouble !== null);
   }

@@ -28,6 +28,7 @@ class Stream {
     this.turn = { ends: 0, read: 0, missed: 0 };
     this.trouble = 'Connecting';  // why nothing comes; null if all is well
     this.silence = '';            // why there are no messages
+    this.findings = [];           // the notes of the status
     this.isDown = false;          // the cluster was taken down
   }
 
@@ -236,6 +237,7 @@ class Stream {
 
   #readStatus(status, time, faultsSince) {
     this.reports.status(status, time, faultsSince);
+    this.findings = status.notes;
     this.#askStatusIn(Math.max(STATUS_EVERY_MS, 10 * STATUS_MS_PER_NODE * status.nodes.length));
   }
 

@@ -12,6 +12,7 @@ struct DaemonFiles {
         DaemonLog.noting { () throws(SystemCallError) in try SocketPlace(layout).remove() }
         if !keepingState {
             DaemonLog.noting { () throws(SystemCallError) in try removeTemporaries() }
+            DaemonLog.noting { () throws(SystemCallError) in try SavedPools(layout).removeUseless() }
             // The state file last: as long as it exists, an interrupted `down` can be repeated.
             DaemonLog.noting { () throws(SystemCallError) in try removeLogs() }
             for path in [layout.pageLinkPath, layout.eventsPath, layout.statePath] { remove(path) }

@@ -27,6 +27,7 @@ final class ProgramPool {
     private let changed: (PoolReport?) -> Void
     /// The pool as last read; nil if it is unknown.
     private(set) var report: PoolReport?
+    private(set) var history = PoolHistory()
     /// The latest sync request (see ``Cluster/syncWorkers()``) that was made before the last reading began; 0 while a
     /// received transaction may still appear in the file.
     var lastSynced: Int { endOfPatience == nil ? syncOfReport : 0 }
@@ -42,6 +43,8 @@ final class ProgramPool {
     private var file: FileDescriptor?
     private var offset: Int64 = 0
     private var text = PoolText()
+    /// The bytes so far; nil if they are too many for ``history``.
+    private var content: [UInt8]?
     private var syncOfReading = 0
     /// How long the last reading took, without the turns in between.
     private var cost: Duration = .zero
@@ -106,6 +109,7 @@ final class ProgramPool {
         offset = 0
         cost = .zero
         text = PoolText()
+        content = []
         // Before reading, so that no write is missed in between.
         pools.watch(self)
         do throws(SystemCallError) {
@@ -123,6 +127,11 @@ final class ProgramPool {
             let summary = try readPiece()
             cost += MonotonicClock.now() - start
             if let summary {
+                if let content = content.take() {
+                    history.read(content, now: pools.loop.now)
+                } else {
+                    history = PoolHistory()
+                }
                 finish(PoolReport(transactions: summary.count, fingerprint: summary.fingerprintText))
             } else {
                 timer = pools.loop.schedule(at: pools.loop.now) { [weak self] in
@@ -150,6 +159,8 @@ final class ProgramPool {
         }
         offset += Int64(count)
         guard offset <= Self.largestFile else { throw Unreadable(reason: "it is larger than 1 GiB") }
+        if offset > PoolHistory.largestBytes { content = nil }
+        content?.append(contentsOf: pools.buffer[..<count])
         let isLast = count < pools.buffer.count
         do {
             try text.read(Array(pools.buffer[..<count]), isLast: isLast)

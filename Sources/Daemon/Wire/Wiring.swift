@@ -33,6 +33,9 @@ final class Wiring {
     let loop: EventLoop
     private lazy var process = WireProcess(self, cluster.layout, loop)
     private lazy var redirection = Redirection(loop)
+    private lazy var transactionLoop = TransactionLoop(cluster)
+    /// Whether the wire process is telling what it has kept from an earlier daemon.
+    private var isTakingOver = false
     private var calls: [Int32: NodeCalls] = [:]
     private var held: [ObjectIdentifier: HeldConnection] = [:]
     private var relayed: [Int: RelayedLink] = [:]
@@ -60,13 +63,13 @@ final class Wiring {
         loop = cluster.loop
     }
 
-    /// What `status` says about connections that are not observed.
+    /// What `status` says about connections that are not observed, and about mistakes that the others show.
     var notes: [String] {
         let general = obstacle.map { "messages and faults need the connections of the nodes to be observed: \($0)" }
         let single = unseen.sorted { NodePair.isBefore($0.key, $1.key) }.map { node, reason in
             "the connections of \(node) are not observed until it is restarted: \(reason)"
         }
-        return [general].compactMap(\.self) + single
+        return [general].compactMap(\.self) + single + transactionLoop.notes
     }
 
     /// - Parameter purpose: what the client wants, such as `faults`.
@@ -128,6 +131,7 @@ final class Wiring {
     /// The wire process has exited, and with it all its connections. The programs dial again.
     func processEnded() {
         for id in relayed.keys { closed(id) }
+        transactionLoop.reported(senders: [])
         guard cluster.ending == nil, isActive else { return }
         cluster.events.record(.warning, message: "the wire process has exited; connections between nodes were closed")
         exits = exits.filter { loop.now - $0 < Self.exitTime } + [loop.now]
@@ -152,7 +156,7 @@ final class Wiring {
 
     func received(_ report: WireReport, _ descriptors: inout ReceivedDescriptors) {
         switch report {
-        case .hello: break
+        case .hello: isTakingOver = true
         case .calls(let node, let pid):
             guard let pid = Int32(exactly: pid) else { return }
             guard let descriptor = descriptors.take() else {
@@ -166,6 +170,7 @@ final class Wiring {
             nextID = max(nextID, id + 1)
             opened(id, from: from, to: to)
         case .complete:
+            isTakingOver = false
             if process.isOfOtherVersion { replaceProcess() }
             process.send(.faults(cluster.faults))
             restartOrphans()
@@ -175,6 +180,7 @@ final class Wiring {
             cluster.meshChanged()
         case .closed(let id): closed(id)
         case .speaks(let id, let form): relayed[id]?.form = form
+        case .loop(let senders): transactionLoop.reported(senders: senders, isInherited: isTakingOver)
         case .messages(let batch): cluster.record(messagesOnWire: batch)
         }
     }

@@ -11,15 +11,12 @@ extension Verb {
         details: "Forgets the earlier crashes of a node that has failed. Returns when the nodes are ready.",
         examples: [("start node-2", "start node-2 again"), ("start all", "start all that are not running")],
         run: { invocation throws(Failure) in
-            let action = NodeAction(operation: .start, deed: "started") { _, now in .whenReady(now) }
-            try action.updating(invocation.wantsUpdate()).run(invocation)
+            try NodeAction.start.updating(invocation.wantsUpdate()).run(invocation)
         }
     )
 
     static let stop = forNodes(
-        NodeAction(operation: .stop, deed: "stopped") { _, now in
-            .when(now.pid == nil && [.stopped, .failed, .created].contains(now.state))
-        },
+        .stop,
         "stop nodes until the next `start`",
         details:
             "Sends the signal that `stop` in cluster.yaml names, and SIGKILL after its timeout. Folders and data stay.",
@@ -87,6 +84,13 @@ extension Verb {
         ],
         run: Restart.run
     )
+}
+
+extension NodeAction {
+    static let start = NodeAction(operation: .start, deed: "started") { _, now in .whenReady(now) }
+    static let stop = NodeAction(operation: .stop, deed: "stopped") { _, now in
+        .when(now.pid == nil && [.stopped, .failed, .created].contains(now.state))
+    }
 }
 
 enum Kill {

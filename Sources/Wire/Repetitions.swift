@@ -1,0 +1,79 @@
+import JSON
+import Time
+
+/// Finds the transactions that a program sends over one connection again and again, and thins them out on request.
+///
+/// Nodes that pass on known transactions multiply each of them until the machine does nothing else. Delaying the copies
+/// would only pile them up. So one copy at a time is delayed, which keeps the loop visible, and the others are dropped.
+struct Repetitions {
+    enum Fate: Equatable {
+        case passes
+        case waits(until: Instant)
+        case isDropped
+    }
+
+    /// So many copies within ``period`` are more than a program sends that repeats its pool by a timer.
+    static let copies = 64
+    static let period = Duration.seconds(2)
+    /// How long a copy waits.
+    static let pause = Duration.milliseconds(500)
+    /// How many different transactions are counted in a period, and how many repeated ones are remembered.
+    private static let mostCounted = 64
+    private static let mostRepeated = 1_024
+
+    /// Whether the copies of repeated transactions are thinned out.
+    var isSlowed = false
+    /// The copies in this period, by the hash of the transaction.
+    private var counts: [Int: Int] = [:]
+    private var periodEnd = Instant.origin
+    private var repeated: Set<Int> = []
+    private var pauseEnd = Instant.origin
+
+    var isEmpty: Bool { repeated.isEmpty }
+
+    /// Counts a message, and decides what becomes of it.
+    mutating func sent(_ message: UnsafeRawBufferPointer, now: Instant) -> Fate {
+        guard let hash = Self.hash(ofTransactionIn: message) else { return .passes }
+        if !repeated.contains(hash) {
+            count(hash, now: now)
+            return .passes
+        }
+        guard isSlowed else { return .passes }
+        guard now >= pauseEnd else { return .isDropped }
+        pauseEnd = now + Self.pause
+        return .waits(until: pauseEnd)
+    }
+
+    private mutating func count(_ hash: Int, now: Instant) {
+        if now >= periodEnd {
+            counts.removeAll(keepingCapacity: true)
+            periodEnd = now + Self.period
+        }
+        guard counts.count < Self.mostCounted || counts[hash] != nil else { return }
+        counts[hash, default: 0] += 1
+        guard counts[hash] == Self.copies else { return }
+        if repeated.count == Self.mostRepeated { repeated.removeFirst() }
+        repeated.insert(hash)
+    }
+
+    private static func hash(ofTransactionIn message: UnsafeRawBufferPointer) -> Int? {
+        guard JSONPeek.string("type", in: message)?.elementsEqual("TRANSACTION".utf8) == true else { return nil }
+        var hasher = Hasher()
+        hasher.combine(bytes: JSONPeek.value("data", in: message) ?? message)
+        return hasher.finalize()
+    }
+}
+
+extension LinkDirection {
+    /// Returns the senders that a circle of these directions feeds. Without a circle, repetitions come from a client and
+    /// end when it stops.
+    package static func sendersInLoop(_ repeating: [LinkDirection]) -> Set<String> {
+        var rest = repeating
+        while true {
+            let receivers = Set(rest.map(\.to))
+            let fed = rest.filter { receivers.contains($0.from) }
+            if fed.count == rest.count { return Set(fed.map(\.from)) }
+            rest = fed
+        }
+    }
+}

@@ -1,0 +1,46 @@
+import Testing
+import Time
+
+@testable import Wire
+
+@Suite struct RepetitionsTests {
+    private var repetitions = Repetitions()
+    private var now = Instant.origin
+
+    @discardableResult
+    private mutating func send(_ number: Int, type: String = "TRANSACTION") -> Repetitions.Fate {
+        let now = now
+        return Array(#"{"type":"\#(type)","data":{"n":\#(number)}}"#.utf8).withUnsafeBytes {
+            repetitions.sent($0, now: now)
+        }
+    }
+
+    @Test mutating func oneCopyAtATimeWaitsAndOtherTransactionsPass() {
+        for _ in 0..<Repetitions.copies { send(1) }
+        #expect(!repetitions.isEmpty)
+        #expect(send(1) == .passes)
+        repetitions.isSlowed = true
+        let fates = [send(1), send(1), send(2)]
+        #expect(fates == [.waits(until: now + Repetitions.pause), .isDropped, .passes])
+        now = now + Repetitions.pause
+        #expect(send(1) == .waits(until: now + Repetitions.pause))
+    }
+
+    @Test mutating func timersLoadAndOtherTypesAreNoRepetition() {
+        for _ in 0..<200 { send(1, type: "PING") }
+        for number in 0..<200 { send(number) }
+        for _ in 0..<200 {
+            now = now + .milliseconds(50)
+            send(1)
+        }
+        #expect(repetitions.isEmpty)
+    }
+
+    @Test(arguments: [("ab bc", ""), ("ab ba", "ab"), ("xa ab bc ca cy", "abc")])
+    func onlyACircleIsALoop(directions: String, senders: String) {
+        let links = directions.split(separator: " ").map {
+            LinkDirection(from: "\($0.prefix(1))", to: "\($0.suffix(1))")
+        }
+        #expect(LinkDirection.sendersInLoop(links).sorted().joined() == senders)
+    }
+}

@@ -77,7 +77,7 @@ let package = Package(
             "Daemon",
             [
                 "ClusterConfig", "ClusterFiles", "ControlAPI", "EventLoop", "Gossip", "HTTP1", "Hashing", "JSON",
-                "Page", "Posix", "Signals", "Supervision", "Time", "Transport", "WebSocket", "Wire",
+                "Page", "PlainText", "Posix", "Signals", "Supervision", "Time", "Transport", "WebSocket", "Wire",
             ]
         ),
         library(

@@ -21,7 +21,7 @@ package struct NodeStatus: Equatable, Sendable {
     /// The number of restarts by policy.
     package var restarts: Int
     package var lastExit: LastExit?
-    /// Why the node has failed or is not ready yet; nil if it is ready, or if the reason is unknown.
+    /// Why the node has failed, is not ready yet or cannot be reached; nil if all is well, or if the reason is unknown.
     package var reason: String?
     /// The files that the latest requested start has taken over from the template, because they had changed there.
     package var updated: [String] = []
@@ -109,7 +109,21 @@ package struct LastExit: Equatable, Sendable {
         case unknown
     }
 
+    /// Why a program of the user's own has ended, for people.
+    package struct Explanation: Hashable, Sendable {
+        /// One line, such as `Error: Cannot find module 'ws' (index.js:2)`.
+        package let summary: String
+        /// What to do about it.
+        package let advice: String?
+
+        package init(_ summary: String, advice: String?) {
+            self.summary = summary
+            self.advice = advice
+        }
+    }
+
     package var cause: Cause
+    package var explanation: Explanation?
     /// RFC 3339.
     package var at: String
     /// What the process was doing, if it was killed for being silent.
@@ -131,6 +145,9 @@ package struct LastExit: Equatable, Sendable {
             cause = .unknown
         }
         hung = try fields.optional("hung", fields.string)
+        if let summary = try fields.optional("summary", fields.string) {
+            explanation = Explanation(summary, advice: try fields.optional("advice", fields.string))
+        }
     }
 
     package var json: JSONValue {
@@ -141,6 +158,8 @@ package struct LastExit: Equatable, Sendable {
             case .unknown: ["unknown": true, "at": .string(at)]
             }
         if let hung { members["hung"] = .string(hung) }
+        if let summary = explanation?.summary { members["summary"] = .string(summary) }
+        if let advice = explanation?.advice { members["advice"] = .string(advice) }
         return .object(members)
     }
 }

@@ -33,6 +33,23 @@ package enum StreamSocket {
         return listener
     }
 
+    /// Returns whether a loopback port cannot be bound although nobody listens there; false if the kernel cannot tell.
+    ///
+    /// The connections of a listener without SO_REUSEADDR block its port even for sockets that have the option.
+    package static func isBlockedWithoutListener(port: UInt16) -> Bool {
+        SocketAddress.loopbacks(port: port).contains { address in
+            do throws(SystemCallError) {
+                guard try AcceptQueue.count(at: address) == nil else { return false }
+                let socket = try make(for: address)
+                try socket.set(SOL_SOCKET, SO_REUSEADDR, 1, "SO_REUSEADDR")
+                try bind(socket, to: address)
+                return false
+            } catch {
+                return error.code == EADDRINUSE
+            }
+        }
+    }
+
     /// Creates a nonblocking Unix listener that only this user can connect to.
     ///
     /// Linux gives the file the mode of the socket, which is set before `bind`: a `chmod` after `bind` would leave a

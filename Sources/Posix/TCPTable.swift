@@ -8,9 +8,13 @@ package struct TCPSocket: Equatable, Sendable {
         case established = 0x01
         /// The dialler waits for an answer (SYN_SENT).
         case dialling = 0x02
+        /// A UDP socket that takes datagrams from anybody; the UDP tables have the same format.
+        case unconnected = 0x07
         case listening = 0x0A
     }
 
+    /// The address at this end.
+    let local: SocketAddress
     /// The port at this end.
     package let localPort: UInt16
     /// The port at the other end; 0 for a listener.
@@ -28,10 +32,13 @@ package struct TCPSocket: Equatable, Sendable {
         try all(.dialling).filter { ports.contains($0.remotePort) }
     }
 
-    /// Returns the ports that the processes listen on, in ascending order.
-    package static func portsServed(by pids: [Int32]) throws(SystemCallError) -> [UInt16] {
+    /// Returns the addresses that the processes listen on.
+    package static func addressesServed(
+        by pids: [Int32]
+    ) throws(SystemCallError) -> (tcp: [SocketAddress], udp: [SocketAddress]) {
         let inodes = pids.reduce(into: Set<UInt64>()) { $0.formUnion(Self.inodes(heldBy: $1)) }
-        return Set(try all(.listening).filter { inodes.contains($0.inode) }.map(\.localPort)).sorted()
+        let held = { (sockets: [TCPSocket]) in sockets.filter { inodes.contains($0.inode) }.map(\.local) }
+        return (held(try all(.listening)), held(try all(.unconnected, of: "udp")))
     }
 
     /// Returns the inodes of the sockets that a process holds; none if the process has exited or belongs to another
@@ -62,9 +69,9 @@ package struct TCPSocket: Equatable, Sendable {
     /// Returns the machine's sockets in the given state.
     ///
     /// The kernel lists listeners first, so a search for listeners stops reading at the first other socket.
-    static func all(_ state: State) throws(SystemCallError) -> [TCPSocket] {
+    static func all(_ state: State, of transport: String = "tcp") throws(SystemCallError) -> [TCPSocket] {
         var rows: [TCPSocket] = []
-        for table in ["/proc/net/tcp", "/proc/net/tcp6"] {
+        for table in ["/proc/net/\(transport)", "/proc/net/\(transport)6"] {
             do {
                 let text = try File.read(table, limitInBytes: largestTableInBytes) {
                     state == .listening && endsBehindListeners($0)
@@ -118,6 +125,7 @@ package struct TCPSocket: Equatable, Sendable {
             let inode = fields.next().flatMap({ UInt64(String(decoding: $0, as: UTF8.self)) }), inode != 0,
             let localPort = Self.port(local), let remotePort = Self.port(remote)
         else { return nil }
+        self.local = Self.address(local, port: localPort)
         self.localPort = localPort
         self.remotePort = remotePort
         self.inode = inode
@@ -126,6 +134,17 @@ package struct TCPSocket: Equatable, Sendable {
     /// The number of a state; nil for the heading.
     private static func state(_ code: UnsafeRawBufferPointer) -> UInt8? {
         code.count == 2 ? UInt8(String(decoding: code, as: UTF8.self), radix: 16) : nil
+    }
+
+    /// Reads an address, which the kernel prints as one or four words of 32 bits in the machine's byte order.
+    private static func address(_ text: UnsafeRawBufferPointer, port: UInt16) -> SocketAddress {
+        let words = stride(from: 0, to: text.count - 8, by: 8).map { start in
+            UInt32(bigEndian: UInt32(String(decoding: text[start..<start + 8], as: UTF8.self), radix: 16) ?? 0)
+        }
+        // Java listens on IPv4 addresses in their IPv6 form.
+        guard words.count == 4, !words.starts(with: [0, 0, 0xFFFF]) else { return .ipv4(words.last ?? 0, port: port) }
+        let wide = words.map { UInt64($0) }
+        return .ipv6(high: wide[0] << 32 | wide[1], low: wide[2] << 32 | wide[3], port: port)
     }
 
     /// The port of an address, its last four digits.

@@ -62,8 +62,8 @@ import Testing
         let inodes = TCPSocket.inodes(heldBy: CurrentProcess.pid)
         #expect(connections.allSatisfy { inodes.contains($0.inode) })
         #expect(TCPSocket.inodes(heldBy: 1 << 30).isEmpty)
-        #expect(try TCPSocket.portsServed(by: [CurrentProcess.pid, 1 << 30]).contains(port))
-        #expect(try TCPSocket.portsServed(by: [1 << 30]).isEmpty)
+        #expect(try TCPSocket.addressesServed(by: [CurrentProcess.pid, 1 << 30]).tcp.contains(address))
+        #expect(try TCPSocket.addressesServed(by: [1 << 30]).tcp.isEmpty)
     }
 }
 

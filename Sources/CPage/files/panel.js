@@ -4,6 +4,7 @@
 
 const SHOWN_TRANSACTIONS = 8;
 const SHOWN_LOG_LINES = 40;
+const COLOURS = /\x1b\[[\d;:]*m/g;
 const LONGEST_LABEL = 200;               // of a transaction in the list; its message shows the whole text
 const LOG_EVERY_MS = 1_000;
 const MOST_ALIKE = 5;                    // more lines of one kind, one right after the other, become one
@@ -92,7 +93,7 @@ class Panel {
     const actions = BUTTONS.map((verbs) => verbs.find((verb) => possible.includes(verb)) ?? verbs[0])
       .map((verb) => [verb, possible.includes(verb) ? run(verb) : null]);
     return {
-      title: name, about: [name], text: state === 'failed' ? reason ?? '' : '',
+      title: name, about: [name], text: reason ?? '',
       facts: [['state', state], ['pid', pid ?? '–'], ['port', port],
         ['memory', memoryBytes ? `${(memoryBytes / 1e6).toFixed(1)} MB` : '–'],
         ['transactions', transactions], ['restarts', restarts]],
@@ -186,7 +187,7 @@ function readLog(lines) {
     const [, written, level = 'info', text] = /^(\S+Z) (debug|info|warning|error) (.*)$/s.exec(line) ?? [];
     const again = (times.get(line) ?? 0) + 1;
     times.set(line, again);
-    return { key: `${line} ${again}`, time: written ? Date.parse(written) : null, level, text: text ?? line };
+    return { key: `${line} ${again}`, time: written ? Date.parse(written) : null, level, text: (text ?? line).replace(COLOURS, '') };
   });
 }
 

@@ -55,7 +55,8 @@ class Reports {
     }
     for (const node of nodes) {
       if (!this.states.has(node.name)) continue;
-      const { name, pid, port, restarts, transactions, memory_bytes: memoryBytes, reason } = node;
+      const { name, pid, port, restarts, transactions, memory_bytes: memoryBytes, last_exit: exit } = node;
+      const reason = [node.reason, exit?.summary && `Last exit: ${exit.summary}`, exit?.advice].filter(Boolean).join('. ') || null;
       this.tell({ event: 'facts', time, node: name, pid, port, restarts, transactions, memoryBytes, reason });
     }
     this.#learnLinks({ mesh, nodes });

@@ -60,12 +60,13 @@ package final class LogFile {
         guard let position, position < historyEnd else { return nil }
         defer { if !holdsFile { current = nil } }
         let lines = readNew()
-        return isUnsettled || hasMore || self.position != position ? lines.filter { $0.milliseconds >= earliest } : nil
+        return isUnsettled || hasMore || self.position != position
+            ? lines.filter { $0.writtenMilliseconds >= earliest } : nil
     }
 
     /// Returns the incomplete last line.
     package func finish() -> [LogLine] {
-        splitter.finish().filter { $0.milliseconds >= earliest }
+        splitter.finish().filter { $0.writtenMilliseconds >= earliest }
     }
 
     /// Returns a few last lines, including an incomplete one.
@@ -74,6 +75,18 @@ package final class LogFile {
         var lines: [LogLine] = []
         while let more = nextOfHistory() { lines = (lines + more).suffix(count) }
         return (lines + finish()).suffix(count)
+    }
+
+    /// The position behind the last byte, counted from the beginning of the whole log.
+    package var end: Int64 { LogTail(segments: LogSegment.all(of: path)).end }
+
+    /// Returns the lines behind an earlier ``end``, or the last of them, including an incomplete one.
+    package func lines(from start: Int64, atMostBytes limit: Int64) -> [LogLine] {
+        begin(last: 0)
+        position = max(start, historyEnd - limit)
+        var lines: [LogLine] = []
+        while let more = nextOfHistory() { lines += more }
+        return lines + finish()
     }
 
     // MARK: Following

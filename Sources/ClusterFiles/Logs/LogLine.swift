@@ -7,6 +7,8 @@ package struct LogLine: Equatable, Sendable {
     package let text: String
     /// When the line was written, in milliseconds since 1970: by its own account, or else as far as it is known.
     package let milliseconds: Int64
+    /// The same, but within the period in which the line reached the log: it may begin with the time of an old block.
+    var writtenMilliseconds: Int64
 
     /// The document of `logs --json` and `GET /v1/logs`.
     package var json: JSONValue {
@@ -17,6 +19,7 @@ package struct LogLine: Equatable, Sendable {
         self.node = node
         self.text = text
         self.milliseconds = milliseconds
+        writtenMilliseconds = milliseconds
     }
 }
 
@@ -81,7 +84,8 @@ struct LineSplitter {
     private mutating func end() -> LogLine {
         if partial.last == UInt8(ascii: "\r") { partial.removeLast() }
         let time = clock.time(of: partial, at: lineStart)
-        let line = LogLine(node: node, text: String(decoding: partial, as: UTF8.self), milliseconds: time)
+        var line = LogLine(node: node, text: String(decoding: partial, as: UTF8.self), milliseconds: time)
+        if let step = clock.step { line.writtenMilliseconds = min(max(time, step.from), step.to) }
         partial.removeAll(keepingCapacity: true)
         lineStart = position
         return line
@@ -98,6 +102,8 @@ struct LineClock {
     var growth = LogGrowth()
     /// When the next lines were written, if that was just now.
     var arrival: Int64?
+    /// The period in which the latest line was written, if it is known.
+    private(set) var step: LogStep?
     /// The time of the last line that had one, and by when that line was written.
     private var stamp: (time: Int64, written: Int64)?
     private var latest: Int64 = 0
@@ -105,6 +111,7 @@ struct LineClock {
     /// - Parameter position: that of the line in the whole log.
     mutating func time(of line: [UInt8], at position: Int64) -> Int64 {
         let found = arrival.map { (step: LogStep(end: .max, from: $0, to: $0), time: $0) } ?? growth.find(position)
+        step = found?.step
         let written = found?.time ?? Timestamp.now().milliseconds
         if let own = line.withUnsafeBytes({ reader.read($0, writtenAt: written) }) {
             stamp = (own, found?.step.to ?? .max)

@@ -84,12 +84,13 @@ extension OpenAPI {
     }
 
     private static var lastExit: JSONValue {
-        let more: JSONObject = ["at": time, "hung": optional("string")]
+        let more: JSONObject = ["at": time, "hung": optional("string"), "summary": text, "advice": text]
+        let details = ["hung", "summary", "advice"]
         return [
             "oneOf": [
-                object(more.adding(["code": ["type": "integer"]]), optional: ["hung"]),
-                object(more.adding(["signal": text]), optional: ["hung"]),
-                object(more.adding(["unknown": ["const": true]]), optional: ["hung"]),
+                object(more.adding(["code": ["type": "integer"]]), optional: details),
+                object(more.adding(["signal": text]), optional: details),
+                object(more.adding(["unknown": ["const": true]]), optional: details),
             ]
         ]
     }

@@ -33,7 +33,7 @@ extension LifecycleReport {
 }
 
 extension KillReason {
-    fileprivate var text: String {
+    var text: String {
         switch self {
         case .requested: "killed by request"
         case .stopTimedOut(let time): "killed: did not exit within \(time.brief)"

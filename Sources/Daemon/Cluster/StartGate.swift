@@ -3,6 +3,7 @@ import Supervision
 /// Delays the start of nodes until what they need is there.
 ///
 /// - An added node waits for the hook `adding`.
+/// - A program that has failed to start waits until old connections have left its port.
 /// - With `mesh: {start: in turn}`, a node starts when the previous one is ready.
 /// - Otherwise programs of the user's own wait for the first known peer. A node of the teaching network dials its known peers
 ///   only once, when it starts. If all nodes started at the same time, none would be listening yet, and they would stay alone
@@ -42,10 +43,10 @@ final class StartGate {
 
     private func isWanted(_ node: Node) -> Bool { node.lifecycle.record.intent == .running }
 
-    /// Whether the node has to wait for a hook or another node.
+    /// Whether the node has to wait for a hook, its port or another node.
     private func shouldWait(_ node: Node) -> Bool {
         if cluster.ending != nil { return false }
-        if cluster.hooks.holdsBack(node) { return true }
+        if cluster.hooks.holdsBack(node) || node.blockedPort != nil { return true }
         if cluster.setup.plan.mesh.start == .inTurn {
             return cluster.nodes.prefix { $0 !== node }.contains { isComing($0) || $0.lifecycle.state == .backoff }
         }
@@ -61,7 +62,7 @@ final class StartGate {
 
     private func isComing(_ node: Node) -> Bool {
         switch node.lifecycle.state {
-        case .starting: !cluster.hooks.holdsBack(node)
+        case .starting: !cluster.hooks.holdsBack(node) && node.blockedPort == nil
         case .stopping: isWanted(node)
         case .created, .ready, .unready, .paused, .stopped, .backoff, .failed: false
         }

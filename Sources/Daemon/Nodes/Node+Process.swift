@@ -1,5 +1,6 @@
 import ClusterConfig
 import ClusterFiles
+import ControlAPI
 import Glibc
 import Posix
 import Signals
@@ -8,8 +9,8 @@ import Time
 
 /// Starts, signals and watches the node's processes.
 extension Node {
-    /// How long a program may take to listen on its port before the supervisor looks for other ports.
-    private static let timeToListen: Duration = .seconds(2)
+    /// How much of the end of a log may hold the reason of a crash. Java prints up to 1,024 calls below it.
+    private static let searchedLogBytes: Int64 = 128 << 10
 
     /// Starts a process. Between the exit of its predecessor and this call there is no timer and no turn of the loop.
     func spawn(_ id: SpawnID) {
@@ -18,6 +19,7 @@ extension Node {
 
     /// Tells the lifecycle that the process cannot be started.
     func cannotSpawn(_ id: SpawnID, _ failure: SpawnFailure) {
+        explanation = nil
         handle { $0.spawnFailed(id, failure, at: loop.now, using: &cluster.random) }
     }
 
@@ -50,6 +52,7 @@ extension Node {
     }
 
     private func start(_ id: SpawnID, _ request: SpawnRequest) throws(SpawnError) {
+        if !isBuiltIn { logStart = log.end }
         let handle: ProcessHandle
         if cluster.setup.plan.worker.usesTerminal, !isBuiltIn {
             handle = try cluster.terminalLog.spawn(request) { request throws(SpawnError) in
@@ -97,12 +100,34 @@ extension Node {
         pool?.cancel()
         pool = nil
         memory = nil
-        if missedDeadline == nil { wrongPorts = [] }
+        turnedAway = nil
+        if missedDeadline == nil, !isBuiltIn { examineExit(status) }
         exitedAt = Timestamp.now()
         lastHung = hung
         place = nil
         cluster.formation.processEnded(name)
         handle { $0.exited(id, status: status, at: loop.now, using: &cluster.random) }
+    }
+
+    /// The daemon must not wait for a rotation.
+    private var log: LogFile { LogFile(of: name, at: cluster.layout.logPath(of: name), patience: .zero) }
+
+    /// Finds out why a program has ended, before its successor writes to the log.
+    private func examineExit(_ status: ExitStatus) {
+        (wrongListener, explanation) = (nil, nil)
+        // The log says nothing about an end that came from outside.
+        guard lifecycle.state != .stopping, ![.unknown, .signal(.kill), .signal(.terminate)].contains(status) else {
+            return
+        }
+        let isStarting = lifecycle.state == .starting
+        // Without health checks a program is ready from its start.
+        if isStarting || lifecycle.uptime(at: loop.now) ?? .zero < Self.timeToListen { awaitPortIfBlocked() }
+        guard blockedPort == nil else { return }
+        if !status.isSuccess {
+            explanation = .init(log: log.lines(from: logStart, atMostBytes: Self.searchedLogBytes).map(\.text))
+        } else if isStarting {
+            explanation = .finished(beforeServing: settings.port)
+        }
     }
 
     func signalGroup(_ signal: Signal, _ id: SpawnID) {
@@ -177,27 +202,13 @@ extension Node {
         if isServing && lifecycle.state == .ready {
             heartbeat()
         } else if isServing {
-            wrongPorts = []
+            wrongListener = nil
             handle { $0.becameReady(id, at: loop.now) }
         } else if lifecycle.state == .ready {
             handle { $0.becameUnready(id, at: loop.now) }
         } else {
-            lookForWrongPorts()
+            lookForWrongListener()
         }
-    }
-
-    /// Checks whether the program listens on a port other than its own. Programs of beginners often have a fixed port.
-    private func lookForWrongPorts() {
-        guard let process, !process.wasLookedAt, let uptime = lifecycle.uptime(at: loop.now),
-            uptime >= Self.timeToListen
-        else { return }
-        let before = wrongPorts
-        let ports = (try? TCPSocket.portsServed(by: ProcessTree.members(under: process.pid))) ?? []
-        process.wasLookedAt = !ports.isEmpty
-        let isRight = ports.contains { Int($0) == settings.port }
-        wrongPorts = isRight ? [] : ports.filter { !settings.listeningPorts.contains(Int($0)) }
-        guard wrongPorts != before, let wrongPort else { return }
-        cluster.events.record(.warning, node: name, message: "\(name): \(wrongPort)")
     }
 }
 

@@ -29,7 +29,7 @@ extension Node {
         status.lastExit = lastExit
         status.updated = updated
         status.outdated = outdated
-        status.reason = failure ?? wrongPort ?? (isMeantToRun ? probe?.complaint : nil)
+        status.reason = failure ?? (isMeantToRun ? portProblem ?? probe?.complaint : nil)
         status.nextRestartSeconds = lifecycle.nextRestart.map { max(0, ($0 - now).seconds) }
         status.uptimeSeconds = lifecycle.uptime(at: now)?.seconds
         status.cpuSeconds = livePID.flatMap(ProcessorTime.used)?.seconds
@@ -39,12 +39,6 @@ extension Node {
 
     /// Why the node has failed; nil if it has not.
     var failure: String? { lifecycle.failureReason?.text(after: missedDeadline) }
-
-    /// Why the node does not get ready, if its program listens on another port; nil if it does not.
-    var wrongPort: String? {
-        if wrongPorts.isEmpty || !isMeantToRun { return nil }
-        return "listens on \(ReadableText.few(wrongPorts.map(String.init))), not on its PORT \(settings.port)"
-    }
 
     private var livePID: Int32? {
         lifecycle.process == nil ? nil : process?.pid
@@ -63,7 +57,9 @@ extension Node {
     }
 
     private var lastExit: LastExit? {
-        recordedExit.map { LastExit($0, hung: lastHung) }
+        var exit = recordedExit.map { LastExit($0, hung: lastHung) }
+        exit?.explanation = explanation
+        return exit
     }
 
     private var recordedExit: RecordedExit? {

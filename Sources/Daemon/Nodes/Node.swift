@@ -40,8 +40,18 @@ final class Node {
     var lastHung: String?
     /// Where in the program or kernel the process was when it was killed.
     var place: ProcessPlace?
-    /// The ports on which the program listens instead of its own, until it is ready or exits by itself.
-    var wrongPorts: [UInt16] = []
+    /// Why the latest process has ended, if it ran a program of the user's own.
+    var explanation: LastExit.Explanation?
+    /// The position in the log at which the latest process began to write; 0 if it was adopted.
+    var logStart: Int64 = 0
+    /// Where the program listens instead of on its port, until it is ready or exits by itself.
+    var wrongListener: WrongListener?
+    /// A peer that has not reached the running program, because that listens on ::1 only.
+    var turnedAway: String?
+    /// The port for which the next process has to wait.
+    var blockedPort: UInt16?
+    /// Whether such a wait has timed out since the node was last ready.
+    var hasAwaitedPortInVain = false
     /// The files that the latest requested start has taken over from the template.
     var updated: [String] = []
     /// The files that had changed in the template at that start, and that the node has kept as they were.
@@ -119,11 +129,28 @@ final class Node {
         case .killing(_, let reason) where reason.missedDeadline != nil:
             (hung, missedDeadline) = (probe?.complaint ?? placeText, reason.missedDeadline)
             if let complaint = probe?.complaint { missedDeadline?.append("; \(complaint)") }
+            if !isBuiltIn { explain(reason) }
         case .started, .adopted: (hung, missedDeadline) = (nil, nil)
-        case .ready, .unready, .paused, .resumed, .stopping, .killing, .exited, .spawnFailed, .groupLingers, .stopped,
+        case .ready: hasAwaitedPortInVain = false
+        case .unready, .paused, .resumed, .stopping, .killing, .exited, .spawnFailed, .groupLingers, .stopped,
             .gaveUp:
             break
         }
+    }
+
+    private func explain(_ reason: KillReason) {
+        let before = explanation
+        explanation = .init(reason, activity: probe?.complaint ?? place?.description, listener: wrongListener)
+        // Once is enough for a node that hangs again and again, and a wrong listener has had its warning.
+        guard let explanation, let advice = explanation.advice, advice != before?.advice, wrongListener == nil else {
+            return
+        }
+        warn(explanation.summary, advice: advice)
+    }
+
+    /// Records an event that commands print while they wait.
+    func warn(_ problem: String, advice: String) {
+        cluster.events.record(.warning, node: name, message: "\(name): \(problem). \(advice)")
     }
 
     private var placeText: String? {

@@ -288,6 +288,7 @@ final class Wiring {
         do {
             target = try Self.dial(address)
         } catch let error where error.isConnectionRefused {
+            cluster.nodes.first { $0.name == to }?.refusedDial(at: address, from: from)
             // A node that listens on the other loopback will not listen here, and the program may try there next.
             guard isExpected(to, by: from), !Self.isListening(besides: address) else { return answer(.refused) }
             target = nil

@@ -1,14 +1,17 @@
 import ClusterFiles
 import ControlAPI
+import PlainText
 
 /// The crash that most nodes of a cluster have in common, so that it is reported once and not for each node.
 struct CrashDiagnosis: Equatable {
-    /// How a node's process ended, and its last log lines.
+    /// How a node's process ended, and the lines that say why.
     struct Crash: Equatable {
         let node: String
         let cause: LastExit.Cause?
         let reason: String?
         let lines: [String]
+        /// Whether the lines begin with an explanation, instead of being the end of the log.
+        var isExplained = false
 
         /// Equal for crashes with the same cause: numbers are masked, since times, ports and process ids differ.
         fileprivate var kind: [String] {
@@ -53,7 +56,7 @@ struct CrashDiagnosis: Equatable {
     /// Returns the lines that help to understand a crash. Of equal lines the last one counts; blank ones and the calls of a
     /// stack trace, such as `    at main (node.js:7)`, do not count, since the error stands above them.
     static func telling(_ log: [LogLine]) -> [String] {
-        let lines = log.map { ReadableText.harmless($0.text) }
+        let lines = log.map { ReadableText.harmless(ColouredText($0.text).plain) }
             .filter { line in
                 let text = line.drop(while: \.isWhitespace)
                 return !text.isEmpty && !(text.hasPrefix("at ") && text.count < line.count)
@@ -75,23 +78,45 @@ struct CrashDiagnosis: Equatable {
             return "\(share) failed for the same reason: \(reason)"
         }
         let cause = example.cause.map { " (\($0.text))" } ?? example.reason.map { " (\($0))" } ?? ""
-        let log = example.lines.isEmpty ? " and log nothing" : "; \(example.node) logged last:"
-        return "\(share) crash in the same way\(cause)\(log)" + example.lines.map { "\n    \($0)" }.joined()
+        let lines = example.lines.map { "\n    \($0)" }.joined()
+        let verb = example.cause.map { $0 == .code(0) ? "end" : "crash" } ?? "fail"
+        let log = lines.isEmpty ? " and log nothing" : example.isExplained ? ":" : "; \(example.node) logged last:"
+        return "\(share) \(verb) in the same way\(cause)\(log)\(lines)"
     }
 }
 
 extension CrashDiagnosis.Crash {
-    /// Reads the last telling lines of the node's log.
+    /// Takes the daemon's explanation, or else the last telling lines of the node's log.
     init(_ node: NodeStatus, in layout: Layout) {
         let log = LogFile(of: node.name, at: layout.logPath(of: node.name)).tail(
             lines: CrashDiagnosis.searchedLineCount
         )
+        var lines = Array(CrashDiagnosis.telling(log).suffix(CrashDiagnosis.lineCount))
+        if let exit = node.lastExit, let explanation = exit.explanation {
+            let quotesLog = exit.hung == nil && exit.cause != .code(0)
+            lines = explanation.lines + (quotesLog ? [] : lines.map { "\(node.name) | \($0)" })
+        }
         self.init(
             node: node.name,
             // The signal that ended a hanging node says less than the deadline that it has missed.
             cause: node.reason != nil && node.lastExit?.hung != nil ? nil : node.lastExit?.cause,
             reason: node.reason,
-            lines: CrashDiagnosis.telling(log).suffix(CrashDiagnosis.lineCount)
+            lines: lines,
+            isExplained: node.lastExit?.explanation != nil
+        )
+    }
+}
+
+extension LastExit.Explanation {
+    /// The summary and the advice, safe for a terminal.
+    var lines: [String] { [summary, advice].compactMap(\.self).map(ReadableText.harmless) }
+}
+
+extension NodeStatus {
+    /// `node-2 failed: gave up after 5 restarts in 30 s`, and below it why the last process has ended.
+    var failureText: String {
+        (["\(name) failed: \(reason ?? "see its log")"] + (lastExit?.explanation?.lines ?? [])).joined(
+            separator: "\n    "
         )
     }
 }

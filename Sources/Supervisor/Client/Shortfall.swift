@@ -76,7 +76,7 @@ struct Shortfall {
     var failedNodes: Failure? {
         let failed = status.nodes.filter { $0.state == .failed }
         guard let first = failed.first else { return nil }
-        var lines = failed.prefix(Self.mostLines).map { "\($0.name) failed: \($0.reason ?? "see its log")" }
+        var lines = failed.prefix(Self.mostLines).map(\.failureText)
         if failed.count > lines.count { lines.append("and \(failed.count - lines.count) more") }
         return Failure(
             // Scripts know a mesh that does not form by this code, however soon the command can tell.

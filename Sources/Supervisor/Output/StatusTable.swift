@@ -11,12 +11,14 @@ struct StatusTable {
     var lineLimit: Int?
     /// Whether each named port has a column.
     var showsNamedPorts = false
+    /// The nodes whose last exit needs no explanation below the table.
+    var explainedElsewhere: Set<String> = []
 
     /// The table of nodes, a line about the mesh, and its faults.
     var text: String {
         guard !status.nodes.isEmpty else { return summary }
         let notes = status.notes.flatMap { ReadableText.lines(of: $0, width: width ?? 120) }
-        let end = [summary] + faults + notes.map { style(.caution, $0) }
+        let end = [summary] + faults + notes.map { style(.caution, $0) } + explanations
         // Two lines are for the headings and the blank line below the nodes.
         let shown = shownNodes(inLines: lineLimit.map { $0 - end.count - 2 })
         let numbers = Set(shown.map(\.number))
@@ -102,6 +104,19 @@ struct StatusTable {
     }
 
     private static let mostFaults = 20
+    private static let mostExplanations = 3
+
+    /// Why programs have ended, those in trouble first. The column of remarks is too narrow for it.
+    private var explanations: [String] {
+        let nodes = status.nodes.filter { !explainedElsewhere.contains($0.name) }
+            .sorted { ($0.state.urgency, $0.number) < ($1.state.urgency, $1.number) }
+        var seen: Set<String> = []
+        let distinct = nodes.compactMap(\.lastExit?.explanation).filter { seen.insert($0.summary).inserted }
+        return distinct.prefix(min((lineLimit ?? .max) / 8, Self.mostExplanations)).flatMap { explanation in
+            let names = nodes.filter { $0.lastExit?.explanation?.summary == explanation.summary }.map(\.name)
+            return [style(.caution, "last exit of \(ReadableText.few(names)):")] + explanation.lines.map { "    \($0)" }
+        }
+    }
 
     private var mesh: String {
         let progress = status.progress

@@ -1,5 +1,6 @@
 import ClusterFiles
 import ControlAPI
+import PlainText
 import Posix
 import Supervision
 
@@ -235,7 +236,7 @@ struct TopScreen {
         guard let chosen else { return [] }
         if state.log.isEmpty { return [style(.faint, "\(chosen.name) has logged nothing yet")] }
         return state.log.suffix(rows).map { line in
-            let text = ReadableText.onOneLine(line.text.replacing("\t", with: "    "))
+            let text = ReadableText.onOneLine(ColouredText(line.text).plain.replacing("\t", with: "    "))
             let word = text.prefix { $0 != " " }
             // The day is the same in most lines; the time is what tells them apart.
             guard let time = Timestamp(String(word)) else { return text }

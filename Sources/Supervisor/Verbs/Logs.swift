@@ -1,6 +1,7 @@
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import PlainText
 import Posix
 import Time
 
@@ -29,7 +30,7 @@ extension Verb {
 enum Logs {
     static let follow = CommandOption("follow", letter: "f", "show new lines as they are written")
     static let lines = CommandOption("lines", letter: "n", value: "COUNT", "the last lines of each node, or all (100)")
-    static let since = CommandOption("since", value: "TIME", "only lines younger than this, such as 30s or 5m")
+    static let since = CommandOption("since", value: "TIME", "only lines written within this time, such as 30s or 5m")
     static let grep = CommandOption("grep", value: "EXPRESSION", "only lines that match, as with grep -E")
     static let time = CommandOption("time", letter: "t", "show when each line was written, in UTC")
 
@@ -147,9 +148,14 @@ struct LogPrinter {
         }
     }
 
+    /// Colours are the only escape sequences that cannot disturb the lines of other nodes.
+    private func shown(_ text: ColouredText) -> String {
+        console.style.hasColours ? text.coloured(escaping: ReadableText.harmless) : ReadableText.harmless(text.plain)
+    }
+
     private func text(_ line: LogLine) -> String {
         let padding = String(repeating: " ", count: width - line.node.count)
-        let text = console.isScreen ? ReadableText.harmless(line.text) : line.text
+        let text = console.isScreen ? shown(ColouredText(line.text)) : line.text
         let name = console.style(.of(node: line.node), "\(line.node)\(padding) |")
         guard showsTime else { return "\(name) \(text)" }
         // Without the date and the zone.

@@ -130,7 +130,7 @@ extension NodeAction.Outcome {
     static func whenReady(_ now: NodeStatus) -> NodeAction.Outcome {
         switch now.state {
         case .ready: .done
-        case .failed: .failed("\(now.name) failed: \(now.reason ?? "see its log")")
+        case .failed: .failed(now.failureText)
         case .created, .starting, .unready, .paused, .stopping, .stopped, .backoff: .waiting
         }
     }

@@ -126,6 +126,7 @@ enum Status {
             if rest < lineLimit / 2 { return table.text }
             table.lineLimit = rest
         }
+        table.explainedElsewhere = Set(diagnosis.nodes)
         return table.text + lines
     }
 }

@@ -1,0 +1,40 @@
+import ControlAPI
+import PlainText
+import Supervision
+
+/// What users read about the exit of a program of their own.
+extension LastExit.Explanation {
+    /// Explains a crash; nil if the log names no reason.
+    init?(log: [String]) {
+        guard let reason = CrashReason(log: log) else { return nil }
+        if let later = reason.laterLine {
+            self.init("logged last: \(later); before that: \(reason.summary)", advice: nil)
+        } else {
+            self.init(reason.summary, advice: reason.advice)
+        }
+    }
+
+    /// Explains a kill by the supervisor; nil if the process was to exit anyway.
+    ///
+    /// - Parameters:
+    ///   - activity: what the process was doing.
+    ///   - listener: where it was listening instead of on its port.
+    init?(_ reason: KillReason, activity: String?, listener: WrongListener?) {
+        let advice: String
+        switch reason {
+        case .requested, .stopTimedOut: return nil
+        case .startupTimedOut: advice = "If it needs longer to start, raise health.startup in cluster.yaml"
+        case .silent: advice = "If it may be busy for so long, raise health.timeout in cluster.yaml"
+        }
+        let parts = [reason.text, listener?.text ?? activity].compactMap(\.self)
+        self.init(parts.joined(separator: "; "), advice: listener?.advice ?? advice)
+    }
+
+    /// Explains an exit with code 0 of a program that was never ready.
+    static func finished(beforeServing port: Int) -> Self {
+        Self(
+            "ended by itself, and does not listen on its PORT \(port)",
+            advice: "Does it wait for anything? A node has to start a server and keep running in the foreground"
+        )
+    }
+}

@@ -159,7 +159,7 @@ let package = Package(
             [
                 "ClusterConfig", "ClusterFiles", "ControlAPI", "Daemon", "EventLoop", "HTTP1", "JSON", "Posix",
                 "Signals",
-                "Supervision", "Time",
+                "Supervision", "Time", "Wire",
             ]
         ),
         tests("IntegrationTests", ["ControlAPI", "NodeWorker", "Posix", "Supervisor"]),

@@ -18,6 +18,8 @@ package struct NodeStatus: Equatable, Sendable {
     package var peers: [String]?
     /// The number of transactions in the node's pool; nil if unknown.
     package var transactions: Int?
+    /// Whether the pool is unknown because its file still holds `[]` after the program has received a transaction.
+    package var hasStoredNothing = false
     /// The number of restarts by policy.
     package var restarts: Int
     package var lastExit: LastExit?
@@ -64,6 +66,7 @@ package struct NodeStatus: Equatable, Sendable {
         isPublic = try fields.bool("public")
         peers = try fields.optional("peers", fields.strings)
         transactions = try fields.optional("transactions") { name throws(DocumentError) in try fields.integer(name) }
+        hasStoredNothing = try fields.optional("stored_nothing", fields.bool) ?? false
         restarts = try fields.integer("restarts")
         lastExit = fields.has("last_exit") ? try LastExit(try fields.object("last_exit")) : nil
         reason = try fields.optional("reason", fields.string)
@@ -88,6 +91,7 @@ package struct NodeStatus: Equatable, Sendable {
             "address": .optional(address, JSONValue.string), "public": .bool(isPublic),
             "peers": .optional(peers) { .array($0.map(JSONValue.string)) },
             "transactions": .optional(transactions, JSONValue.integer), "restarts": .integer(restarts),
+            "stored_nothing": .bool(hasStoredNothing),
             "last_exit": .optional(lastExit, \.json), "reason": .optional(reason, JSONValue.string),
             "updated": .array(updated.map(JSONValue.string)), "outdated": .array(outdated.map(JSONValue.string)),
             "next_restart_seconds": .optional(nextRestartSeconds, JSONValue.seconds),

@@ -282,6 +282,16 @@ extension FileDescriptor {
         _ = try systemCall("setsockopt", "SO_LINGER") { setsockopt(rawValue, SOL_SOCKET, SO_LINGER, &option, size) }
     }
 
+    /// Resets a connection within this machine if no process holds its other end, and returns whether it did.
+    ///
+    /// Call it only after the end of the stream was read: no process holds a connection that waits to be accepted either.
+    package func resetIfAbandoned() throws(SystemCallError) -> Bool {
+        guard try AcceptQueue.find(peerAddress(), localAddress())?.inode == 0 else { return false }
+        // The kernel answers data for a closed socket with a reset, and forgets the socket (RFC 1122, 4.2.2.13).
+        _ = try withUnsafeBytes(of: UInt8(0)) { byte throws(SystemCallError) in try send(byte) }
+        return true
+    }
+
     func set(_ level: Int32, _ option: Int32, _ value: Int32, _ name: String) throws(SystemCallError) {
         var value = value
         let size = socklen_t(MemoryLayout<Int32>.size)

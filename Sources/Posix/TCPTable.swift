@@ -206,7 +206,7 @@ package enum AcceptQueue {
         return ((try? find(address, nil)) ?? nil) != nil
     }()
 
-    private static func find(
+    static func find(
         _ local: SocketAddress,
         _ remote: SocketAddress?
     ) throws(SystemCallError) -> linux_tcp_socket? {

@@ -29,6 +29,8 @@ final class RelayEnd: EventSource {
     /// Whether the connection ends for this program once the output is written.
     private var isFinishing = false
     private var hasFinished = false
+    /// Whether the end of the connection waits for ``freePortSoon()``.
+    private var isFreeingPort = false
     /// Whether the end looks like a crash to the program.
     private var endsByReset = false
 
@@ -71,6 +73,7 @@ final class RelayEnd: EventSource {
             case .endOfFile:
                 hasEnded = true
                 updateInterest()
+                if side == .accepter, !hasFinished { freePortSoon() }
                 connection?.ended(side)
             }
         } catch {
@@ -177,7 +180,7 @@ final class RelayEnd: EventSource {
     private func finishIfWritten() {
         guard isFinishing, output.isEmpty else { return }
         if endsByReset { connection?.reset() }
-        if hasFinished || endsByReset { return }
+        if hasFinished || endsByReset || isFreeingPort { return }
         hasFinished = true
         // Fails if the program has closed the connection itself.
         try? socket.shutdownWriting()
@@ -185,6 +188,20 @@ final class RelayEnd: EventSource {
     }
 
     // MARK: The end
+
+    /// Resets the connection if the program has closed its socket, and not only its sending side.
+    ///
+    /// Whoever closes first keeps the port for a minute (TIME_WAIT), and without SO_REUSEADDR a node's next process could not
+    /// listen there. Nothing is lost: all that the program has sent was read, and it can read no more.
+    private func freePortSoon() {
+        isFreeingPort = true
+        loop.schedule(after: RelayLimits.timeToClose) { [weak self] in
+            guard let self else { return }
+            isFreeingPort = false
+            // If the kernel cannot tell, the connection ends in order.
+            if (try? socket.resetIfAbandoned()) == true { programIsGone() } else { finishIfWritten() }
+        }
+    }
 
     /// Makes ``close()`` look like a crash to the program, which is what the other program saw.
     func reset() {

@@ -153,6 +153,7 @@ package final class RelayProcess {
         for connection in connections.values {
             let link = connection.forth
             channel.send(WireReport.relaying(id: connection.id, from: link.from, to: link.to).bytes)
+            if let form = connection.knownForm { channel.send(WireReport.speaks(id: connection.id, form).bytes) }
             if connection.isCut { channel.send(WireReport.closed(id: connection.id).bytes) }
         }
         for calls in kept.values {

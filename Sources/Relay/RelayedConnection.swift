@@ -13,7 +13,7 @@ final class RelayedConnection {
     let forth: LinkDirection
     let back: LinkDirection
     private var conversation = Conversation()
-    private var knownForm: SpokenForm?
+    private(set) var knownForm: SpokenForm?
     /// Whether a fault has cut the link: nothing passes any more, and both programs see the end of the connection.
     private(set) var isCut = false
 
@@ -70,13 +70,18 @@ final class RelayedConnection {
         let form = conversation.receive(bytes, from: side, passage, recorder: &relay.recorder) { piece, arrival in
             receiver.send(piece, at: arrival)
         }
+        report(form)
+        if !hasRepeated, conversation.repeats(side) { relay.repeats(self) }
+        if receiver.isFull(delays: passage.link.conditions != nil) { end(side).pause() }
+    }
+
+    /// Reports the protocol if it is new, and soon the recorded messages.
+    private func report(_ form: SpokenForm?) {
         if form != knownForm, let form {
             knownForm = form
             relay.report(.speaks(id: id, form))
         }
         relay.recorded()
-        if !hasRepeated, conversation.repeats(side) { relay.repeats(self) }
-        if receiver.isFull(delays: passage.link.conditions != nil) { end(side).pause() }
     }
 
     /// The program at this end has room for more, or has said everything.
@@ -86,6 +91,7 @@ final class RelayedConnection {
 
     /// A program has closed its side: the other one learns it after everything that was said before.
     func ended(_ side: Conversation.Side) {
+        if !isCut { report(conversation.end(side, passage(from: side), recorder: &relay.recorder)) }
         end(side.other).finish()
         closeIfDone()
     }
@@ -148,6 +154,8 @@ enum RelayLimits {
     static let patienceWithDaemon: Duration = .seconds(10)
     /// How long a program may take to close a connection that was cut.
     static let patienceWithCut: Duration = .seconds(2)
+    /// How long after the end of its stream a program is taken to have closed its socket, if it does so at all.
+    static let timeToClose: Duration = .milliseconds(5)
     /// How long the process stays awake after it has relayed something, because an answer often follows.
     static let wakefulness: Duration = .microseconds(50)
     /// How long messages are gathered before they are reported.

@@ -69,6 +69,15 @@ package struct Conversation {
         }
         return form
     }
+
+    /// Handles the end of one side's stream, and returns the protocol.
+    package mutating func end(_ side: Side, _ passage: Passage, recorder: inout MessageRecorder) -> SpokenForm? {
+        switch side {
+        case .dialler: dialler.end(passage, &recorder)
+        case .accepter: accepter.end(passage, &recorder)
+        }
+        return form
+    }
 }
 
 /// Where and when bytes travel.

@@ -28,6 +28,7 @@ struct SpokenStream {
     private var opening: [UInt8] = []
     /// The current HTTP message or line.
     private var text = MessageText()
+    private var boundary = TextBoundary()
     /// `POST /handshake`, or the status; only with HTTP.
     private var title = ""
     /// The bytes of a WebSocket message that is held back.
@@ -81,6 +82,14 @@ struct SpokenStream {
         }
     }
 
+    /// Reports the message that the end of the stream completes: text without a line end, or a response without a length.
+    mutating func end(_ passage: Passage, _ recorder: inout MessageRecorder) {
+        let arrival = passage.link.arrivalOfNothing(now: passage.now)
+        if form == nil, !opening.isEmpty { readOpening(arrival, passage, &recorder) }
+        if form == .lines { endLine(arrival, passage, &recorder) }
+        if form == .http, side == .accepter { endHTTP(type: title, arrival, passage, &recorder) }
+    }
+
     /// Finds out the protocol once enough has arrived, then reads from the beginning.
     private mutating func begin(
         with bytes: UnsafeMutableRawBufferPointer,
@@ -89,10 +98,14 @@ struct SpokenStream {
         _ recorder: inout MessageRecorder
     ) {
         opening.append(contentsOf: bytes)
-        guard opening.count >= Self.longestMethod + 2 || opening.contains(UInt8(ascii: "\n")) else { return }
+        guard opening.count >= Self.longestMethod + 2 || opening.contains(where: "\n}]".utf8.contains) else { return }
+        readOpening(arrival, passage, &recorder)
+        if form == .http { hideFields(in: bytes) }
+    }
+
+    private mutating func readOpening(_ arrival: Instant, _ passage: Passage, _ recorder: inout MessageRecorder) {
         let known = Self.form(of: opening, from: side)
         form = known
-        if known == .http { hideFields(in: bytes) }
         let start = opening
         opening = []
         // Only a response can be followed by frames, and its protocol is known from the request.
@@ -151,17 +164,21 @@ struct SpokenStream {
     ) {
         var rest = bytes
         while !rest.isEmpty {
-            let end = rest.firstIndex(of: UInt8(ascii: "\n"))
             text.isReadable = true
-            text.append(UnsafeRawBufferPointer(rebasing: rest[..<(end ?? rest.endIndex)]))
-            guard let end else { return }
-            rest = UnsafeRawBufferPointer(rebasing: rest[(end + 1)...])
-            text.withBytes { line in
-                let isEmpty = line.allSatisfy { $0 == UInt8(ascii: "\r") }
-                if !isEmpty { report(line, ofBytes: text.byteCount, arrival: arrival, passage, &recorder) }
-            }
-            text = MessageText(reusing: &text)
+            guard let last = boundary.end(in: rest) else { return text.append(rest) }
+            let end = rest[last] == UInt8(ascii: "\n") ? last : last + 1
+            text.append(UnsafeRawBufferPointer(rebasing: rest[..<end]))
+            rest = UnsafeRawBufferPointer(rebasing: rest[(last + 1)...])
+            endLine(arrival, passage, &recorder)
         }
+    }
+
+    private mutating func endLine(_ arrival: Instant, _ passage: Passage, _ recorder: inout MessageRecorder) {
+        text.withBytes { line in
+            let isEmpty = line.allSatisfy { $0 == UInt8(ascii: "\r") || $0 == UInt8(ascii: " ") }
+            if !isEmpty { report(line, ofBytes: text.byteCount, arrival: arrival, passage, &recorder) }
+        }
+        text = MessageText(reusing: &text)
     }
 
     private mutating func readRequests(
@@ -219,6 +236,7 @@ struct SpokenStream {
         _ recorder: inout MessageRecorder
     ) {
         if title.isEmpty { return }
+        defer { title = "" }
         text.withBytes { body in
             let whole = Array(title.utf8) + (body.isEmpty ? [] : [UInt8(ascii: " ")]) + body
             let known = JSONPeek.string("type", in: body)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import socket
 from pathlib import Path
 
 import pytest
@@ -11,6 +12,7 @@ from browser import CHROMIUM
 from cluster import REPOSITORY, Cluster
 from eventually import eventually
 from examples import ENVIRONMENT, require
+from puppets import Puppets
 from tab import tab
 
 RIGHT = (REPOSITORY / "Examples/node-js/node.js").read_text()
@@ -95,3 +97,56 @@ def test_the_page_names_a_loop(lab: Cluster, tmp_path: Path) -> None:
     with tab(tmp_path / "profile") as page:
         page.open(lab.do("ui").strip())
         page.wait("document.getElementById('findings')?.innerText.includes('endless loop')")
+
+
+def test_a_held_dial_is_mentioned_once(lab: Cluster) -> None:
+    # node-3 listens only when a dial has been held.
+    late = f"""
+        while (port === {lab.port(3)} && !fs.readFileSync('../.supervisor/events.jsonl', 'utf8').includes('held'))
+          Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+        const server ="""
+    assert up(lab, changed(("const server =", late))).count("supervisor check --only 16") == 1
+
+
+def test_a_program_that_does_not_dial_again_is_told_what_it_lost(lab: Cluster) -> None:
+    up(lab, changed(("links.delete(address);", "")))
+    eventually(lambda: len(lab.do("messages", "--type", "HANDSHAKE").splitlines()) == 6, "all have dialled all")
+    lab.do("partition", "1,2", "3")
+    lab.do("heal")
+    lab.do("kill", 2)
+    assert "when node-2 exited" in notes_with(lab, "one way only, node-2 → node-1")
+    said = lab.run("wait", "--timeout", "1s").stderr
+    assert "node-1 lost its connection to node-3" in said and "in a partition, and has not dialled it since" in said
+    assert "supervisor check --only 14" in said
+
+
+DIAL = "import socket; link = socket.create_connection(('127.0.0.1', ports[2])); kept.append(link); "
+
+
+def test_a_link_outlasts_a_request_but_no_fault(cluster: Cluster) -> None:
+    pair = Puppets(cluster)
+    pair.run(1, DIAL + r"link.sendall(b'GET / HTTP/1.1\r\nHost: x\r\n\r\n'); link.shutdown(socket.SHUT_WR)")
+    pair.run(2, r"with listener.accept()[0] as link: link.makefile().read(); link.sendall(b'HTTP/1.0 200 OK\r\n\r\nup')")
+    eventually(lambda: "200 up" in cluster.do("messages"), "the connection has closed")
+    assert pair.links() == 1
+    cluster.do("link", 1, 2, "--down")
+    assert pair.links() == 0
+
+
+def test_connections_do_not_keep_the_port_of_a_node_that_has_exited(cluster: Cluster) -> None:
+    def is_free() -> bool:
+        with socket.socket() as plain:
+            try:
+                plain.bind(("127.0.0.1", cluster.port(2)))
+            except OSError:
+                return False
+        return True
+
+    pair = Puppets(cluster)
+    pair.run(1, DIAL * 3)
+    pair.run(2, "kept += [listener.accept()[0] for _ in range(3)]")
+    pair.run(1, "kept[0].shutdown(1)")
+    closing = pair.start(1, "result = kept[1].recv(1).decode(); kept[1].close()")
+    cluster.do("stop", 2)
+    assert closing.result() == ""
+    eventually(is_free, "a server without SO_REUSEADDR can listen")

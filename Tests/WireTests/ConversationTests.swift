@@ -40,6 +40,11 @@ private struct Talk {
         say(Array(text.utf8), side, pieceBytes: pieceBytes)
     }
 
+    mutating func end(_ side: Conversation.Side) {
+        let passage = Passage(on: side == .dialler ? forth : back, now: now, microseconds: 7)
+        _ = conversation.end(side, passage, recorder: &recorder)
+    }
+
     /// Opens a WebSocket connection.
     mutating func open() {
         say("GET / HTTP/1.1\r\nHost: localhost\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\r\n", .dialler)
@@ -171,6 +176,28 @@ private func frame(
         talk.say("finished\n", .dialler)
         #expect(talk.conversation.form == .lines)
         #expect(try talk.reported() == ["1>2  6 hello\r", "1>2 TX 19 {\"type\":\"TX\",\"n\":1}", "1>2  10 unfinished"])
+    }
+
+    @Test(arguments: [1, 3, 1_000]) func jsonNeedsNoLineEnd(pieceBytes: Int) throws {
+        var talk = Talk()
+        let texts = ["{}", #"{"a":"}\"{","b":[{}]}"#, #"["x"]"#, "{\n  \"a\": 1\n}"]
+        let lines = ["[info] {hello}", #"{"torn":["#]
+        talk.say(texts.joined() + "\r\n" + lines.joined(separator: "\n") + "\n", .dialler, pieceBytes: pieceBytes)
+        #expect(try talk.reported() == (texts + lines).map { "1>2  \($0.utf8.count) \($0)" })
+    }
+
+    @Test func theEndOfTheStreamEndsAMessage() throws {
+        var talk = Talk()
+        talk.say("ping", .dialler)
+        talk.end(.dialler)
+        #expect(try talk.reported() == ["1>2  4 ping"])
+        for length in ["", "Content-Length: 2\r\n"] {
+            talk = Talk()
+            talk.say("GET / HTTP/1.1\r\nHost: x\r\n\r\n", .dialler)
+            talk.say("HTTP/1.0 200 OK\r\n\(length)\r\nok", .accepter)
+            talk.end(.accepter)
+            #expect(try talk.reported() == ["1>2 GET 0 GET /", "2>1 200 2 200 ok"])
+        }
     }
 
     @Test func requestsAndResponsesAreReported() throws {

@@ -77,7 +77,7 @@ extension OpenAPI {
             "peers": ["type": ["array", "null"], "items": text], "transactions": optional("integer"),
             "restarts": count, "last_exit": ["anyOf": [reference("LastExit"), ["type": "null"]]],
             "reason": optional("string"), "updated": list(text), "outdated": list(text),
-            "next_restart_seconds": optional("number"),
+            "next_restart_seconds": optional("number"), "stored_nothing": flag,
             "uptime_seconds": optional("number"), "cpu_seconds": optional("number"),
             "memory_bytes": optional("integer"), "directory": text,
         ])

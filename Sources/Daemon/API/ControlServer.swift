@@ -275,7 +275,7 @@ extension ControlServer {
         if !faults.isEmpty { try cluster.wiring.require(for: "faults") }
         if !faults.areBasic, let note = cluster.noteOnOldWorkers { throw APIError(.conflict, note) }
         for (from, to, impairment) in faults.impaired where !impairment.drops.isEmpty {
-            guard let form = cluster.wiring.otherProtocol(between: from, to) else { continue }
+            guard let form = cluster.wiring.links.otherProtocol(between: from, to) else { continue }
             throw APIError(
                 .badRequest,
                 "\(from) and \(to) speak \(form.name), and only messages of WebSocket can be dropped by type; "

@@ -53,6 +53,7 @@ extension Cluster {
             try batch.span.withUnsafeBytes { bytes throws(DamagedMessageBatch) in
                 try messages.append(bytes)
                 try noteTransactions(in: bytes)
+                try wiring.links.noteSenders(in: bytes)
             }
         }
     }

@@ -24,6 +24,9 @@ extension Cluster {
             nodes: nodes.map { $0.status(now: now) }
         )
         status.notes = setup.plan.warnings + wiring.notes + hooks.notes + [noteOnOldWorkers].compactMap(\.self)
+        for (index, node) in nodes.enumerated() {
+            status.nodes[index].hasStoredNothing = node.pool?.hasStoredNothing ?? false
+        }
         for (index, node) in nodes.enumerated() where !node.hasSynced(sync) {
             status.nodes[index].transactions = nil
             status.mesh.isConverged = false

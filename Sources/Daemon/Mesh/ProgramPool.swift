@@ -27,6 +27,8 @@ final class ProgramPool {
     private let changed: (PoolReport?) -> Void
     /// The pool as last read; nil if it is unknown.
     private(set) var report: PoolReport?
+    /// Whether the file holds `[]` although the program has received a transaction.
+    private(set) var hasStoredNothing = false
     private(set) var history = PoolHistory()
     /// The latest sync request (see ``Cluster/syncWorkers()``) that was made before the last reading began; 0 while a
     /// received transaction may still appear in the file.
@@ -187,6 +189,7 @@ final class ProgramPool {
             if found.transactions > 0 { proveUse() }
         }
         report = pools.unused.contains(folder) ? nil : found
+        hasStoredNothing = found != nil && report == nil
         syncOfReport = syncOfReading
         changed(report)
         if wantedSync > syncOfReport {

@@ -12,19 +12,6 @@ import Wire
 /// process has answered it (``NodeCalls``). A connection to another node is led through the wire process
 /// (`RelayProcess`), which sees the messages and applies the faults. Everything else proceeds.
 final class Wiring {
-    /// The ends of a connection in the wire process.
-    private struct Ends: Hashable {
-        /// The node that dialled.
-        let from: String
-        let to: String
-    }
-
-    /// A connection in the wire process.
-    private struct RelayedLink {
-        let ends: Ends
-        var form: SpokenForm?
-    }
-
     /// How often the wire process may exit within ``exitTime``. Beyond that it would only crash again.
     private static let mostExits = 20
     private static let exitTime: Duration = .seconds(1)
@@ -38,9 +25,8 @@ final class Wiring {
     private var isTakingOver = false
     private var calls: [Int32: NodeCalls] = [:]
     private var held: [ObjectIdentifier: HeldConnection] = [:]
-    private var relayed: [Int: RelayedLink] = [:]
-    /// How many of these connections have the same ends.
-    private var counts: [Ends: Int] = [:]
+    private var hasExplainedHolding = false
+    private(set) lazy var links = RelayedLinks(cluster)
     private var nextID = 1
     /// When the wire process has exited lately.
     private var exits: [Instant] = []
@@ -69,7 +55,7 @@ final class Wiring {
         let single = unseen.sorted { NodePair.isBefore($0.key, $1.key) }.map { node, reason in
             "the connections of \(node) are not observed until it is restarted: \(reason)"
         }
-        return [general].compactMap(\.self) + single + transactionLoop.notes
+        return [general].compactMap(\.self) + single + transactionLoop.notes + links.notes
     }
 
     /// - Parameter purpose: what the client wants, such as `faults`.
@@ -130,7 +116,7 @@ final class Wiring {
 
     /// The wire process has exited, and with it all its connections. The programs dial again.
     func processEnded() {
-        for id in relayed.keys { closed(id) }
+        links.wireExited()
         transactionLoop.reported(senders: [])
         guard cluster.ending == nil, isActive else { return }
         cluster.events.record(.warning, message: "the wire process has exited; connections between nodes were closed")
@@ -178,8 +164,8 @@ final class Wiring {
         case .synced(let request):
             lastSynced = request
             cluster.meshChanged()
-        case .closed(let id): closed(id)
-        case .speaks(let id, let form): relayed[id]?.form = form
+        case .closed(let id): links.closed(id)
+        case .speaks(let id, let form): links.speaks(id, form)
         case .loop(let senders): transactionLoop.reported(senders: senders, isInherited: isTakingOver)
         case .messages(let batch): cluster.record(messagesOnWire: batch)
         }
@@ -279,6 +265,7 @@ final class Wiring {
         at address: SocketAddress,
         answer: (InterceptedCall.Result?) -> Void
     ) throws(SystemCallError) {
+        links.dialled(from: from, to: to)
         switch cluster.faults.cut(from, to) {
         case .refused: return answer(.refused)
         case .silent: return try redirection.hang(socket, insteadOf: address, answer: answer)
@@ -292,6 +279,7 @@ final class Wiring {
             // A node that listens on the other loopback will not listen here, and the program may try there next.
             guard isExpected(to, by: from), !Self.isListening(besides: address) else { return answer(.refused) }
             target = nil
+            explainHolding(from: from, to: to)
         }
         guard let target else {
             return try redirection.lead(socket, insteadOf: address, answer: answer) { [weak self] program in
@@ -324,6 +312,19 @@ final class Wiring {
         guard let target = cluster.node(target), let dialler = cluster.node(dialler) else { return false }
         let known = cluster.setup.plan.knownNumbers(of: dialler.number, existing: cluster.nodes.map(\.number))
         return target.lifecycle.state == .starting && known.contains(target.number)
+    }
+
+    /// Says once that the program was spared a refusal, which it may not survive elsewhere. Only a node-1 of the user's own
+    /// with known-peers.json is meant for `check`.
+    private func explainHolding(from: String, to: String) {
+        guard !hasExplainedHolding, cluster.setup.plan.original != nil, cluster.node(from)?.isBuiltIn == false,
+            (try? FileInfo(at: "\(cluster.layout.nodePath(from))/known-peers.json")) != nil
+        else { return }
+        hasExplainedHolding = true
+        let message =
+            "\(from) dialled \(to) before it listened, and the supervisor held the call. Started by hand, the program gets "
+            + "an error there, which ends it unless it is handled; test that with: supervisor check --only 16"
+        cluster.events.record(.warning, node: from, message: message)
     }
 
     private func hold(_ program: consuming FileDescriptor, from: String, to: String, at address: SocketAddress) {
@@ -366,24 +367,14 @@ final class Wiring {
     // MARK: Links
 
     private func opened(_ id: Int, from: String, to: String) {
-        let ends = Ends(from: from, to: to)
-        if relayed.updateValue(RelayedLink(ends: ends), forKey: id) == nil { counts[ends, default: 0] += 1 }
         isMesh = true
         isLinkless = false
-        cluster.formation.linkOpened(from: from, to: to)
-        cluster.meshChanged()
-    }
-
-    private func closed(_ id: Int) {
-        guard let link = relayed.removeValue(forKey: id) else { return }
-        let rest = (counts[link.ends] ?? 1) - 1
-        counts[link.ends] = rest > 0 ? rest : nil
-        if rest == 0 { cluster.formation.linkClosed(from: link.ends.from, to: link.ends.to) }
-        cluster.meshChanged()
+        links.opened(id, from: from, to: to)
     }
 
     /// A node became ready or unready, or has stopped.
     func changed(_ node: Node) {
+        links.changed(node)
         switch node.lifecycle.state {
         case .starting, .unready, .paused: break
         case .ready:
@@ -407,6 +398,7 @@ final class Wiring {
 
     /// The faults have changed.
     func faultsChanged() {
+        links.faultsChanged()
         process.send(.faults(cluster.faults))
         DaemonLog.noting { () throws(SystemCallError) in try endHealedAttempts() }
     }
@@ -442,14 +434,6 @@ final class Wiring {
 
     /// Whether the wire process has answered this request or a later one; true if there is none.
     func hasSynced(_ request: Int) -> Bool { !isActive || lastSynced >= request }
-
-    /// Returns the protocol other than WebSocket that two nodes speak with each other; nil if it is WebSocket, or if
-    /// they have not said anything yet.
-    func otherProtocol(between one: String, _ other: String) -> SpokenForm? {
-        let pair = NodePair(one, other)
-        let forms = relayed.values.filter { NodePair($0.ends.from, $0.ends.to) == pair }.compactMap(\.form)
-        return forms.contains(.webSocket) ? nil : forms.first
-    }
 }
 
 /// Carries a descriptor into a closure, which cannot own one itself.

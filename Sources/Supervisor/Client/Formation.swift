@@ -138,6 +138,8 @@ struct FormedCluster {
             console.note("connected \(nodes) by \(progress.linksText) in \(time)")
         } else if status.mesh.isFormed {
             console.note("formed a mesh of \(nodes) with \(links) in \(time)")
+        } else if status.mesh.linksCut == 0 {
+            console.note("\(progress.readyText) in \(time), \(progress.linksText) at the moment")
         } else {
             let cut = ReadableText.count(status.mesh.linksCut, "link")
             console.note(

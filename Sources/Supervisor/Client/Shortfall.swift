@@ -52,7 +52,7 @@ struct Shortfall {
     func timeout(after event: String? = nil, includingPools: Bool = false) -> Failure {
         let goal = (includingPools ? "converged" : "formed") + (event.map { " after \($0)" } ?? "")
         let links = "\(status.mesh.links) of \(ReadableText.count(status.mesh.linksExpected, "link"))"
-        let details = lines(includingPools: includingPools).map { "\n  " + $0 }.joined()
+        let details = (lines(includingPools: includingPools) + status.notes).map { "\n  " + $0 }.joined()
         return Failure(
             .timedOut,
             "timed out: the mesh has not \(goal); \(links)\(details)",
@@ -89,12 +89,23 @@ struct Shortfall {
 
     /// The failure of `wait --converged` for programs whose pools are unknown.
     var unknownPools: Failure {
-        let names = readyNodes.filter { $0.transactions == nil }.map(\.name)
-        let keep = names.count == 1 ? "keeps" : "keep"
+        let unknown = readyNodes.filter { $0.transactions == nil }
+        let empty = unknown.filter(\.hasStoredNothing).map(\.name)
+        let others = unknown.filter { !$0.hasStoredNothing }.map(\.name)
+        var reasons: [String] = []
+        if !empty.isEmpty {
+            reasons.append(
+                "\(ReadableText.list(empty)) received a transaction, but it was not stored in transactions.json, "
+                    + "which still holds []"
+            )
+        }
+        if !others.isEmpty {
+            let keep = others.count == 1 ? "keeps" : "keep"
+            reasons.append("\(ReadableText.list(others)) \(keep) no JSON array of transactions in transactions.json")
+        }
         return Failure(
             .failed,
-            "cannot tell whether the mesh has converged: \(ReadableText.list(names)) \(keep) no JSON array of "
-                + "transactions in transactions.json",
+            "cannot tell whether the mesh has converged: " + reasons.joined(separator: "; "),
             advice: status.mesh.links == 0
                 ? Self.waitForNodes : "Wait only for the links with: supervisor wait --formed"
         )

@@ -249,15 +249,17 @@ package final class RelayProcess {
         return link
     }
 
-    /// A program has begun to send the same transaction again and again.
+    /// A program has reached the next stage of repeating transactions.
     func repeats(_ connection: RelayedConnection) {
         repeating[connection.id] = connection
         findLoop()
     }
 
+    /// Slows down a circle at once, before its nodes are flooded, and reports it when it has proved endless.
     private func findLoop() {
-        let senders = LinkDirection.sendersInLoop(repeating.values.flatMap(\.repeating))
-        for connection in repeating.values { connection.slowDown(senders) }
+        let suspects = LinkDirection.sendersInLoop(repeating.values.flatMap { $0.directions(at: .burst) })
+        for connection in repeating.values { connection.slowDown(suspects) }
+        let senders = LinkDirection.sendersInLoop(repeating.values.flatMap { $0.directions(at: .endless) })
         if senders != looping { report(.loop(senders: Array(senders))) }
         looping = senders
     }

@@ -51,8 +51,10 @@ final class RelayedConnection {
         Passage(on: link(from: side), now: relay.loop.now, microseconds: Timestamp.microsecondsNow())
     }
 
-    /// The directions in which the same transaction was sent again and again.
-    var repeating: [LinkDirection] { [.dialler, .accepter].filter(conversation.repeats).map(link) }
+    /// Returns the directions in which the repetition of transactions has reached a stage.
+    func directions(at stage: RepetitionStage) -> [LinkDirection] {
+        [.dialler, .accepter].filter { conversation.repetition(by: $0) >= stage }.map(link)
+    }
 
     /// Thins out the transactions that these nodes repeat.
     func slowDown(_ senders: Set<String>) {
@@ -65,13 +67,13 @@ final class RelayedConnection {
         if isCut { return }
         if end(side.other).isGone { return end(side).finish(byReset: true) }
         let passage = passage(from: side)
-        let hasRepeated = conversation.repeats(side)
+        let stage = conversation.repetition(by: side)
         let receiver = end(side.other)
         let form = conversation.receive(bytes, from: side, passage, recorder: &relay.recorder) { piece, arrival in
             receiver.send(piece, at: arrival)
         }
         report(form)
-        if !hasRepeated, conversation.repeats(side) { relay.repeats(self) }
+        if conversation.repetition(by: side) > stage { relay.repeats(self) }
         if receiver.isFull(delays: passage.link.conditions != nil) { end(side).pause() }
     }
 

@@ -31,16 +31,15 @@ package struct Conversation {
         accepter.form == .webSocket ? .webSocket : dialler.form
     }
 
-    /// Whether a side has sent the same transaction again and again.
-    package func repeats(_ side: Side) -> Bool {
-        side == .dialler ? !dialler.repetitions.isEmpty : !accepter.repetitions.isEmpty
+    package func repetition(by side: Side) -> RepetitionStage {
+        side == .dialler ? dialler.repetitions.stage : accepter.repetitions.stage
     }
 
-    /// Thins out the transactions that a side repeats, for as long as the connection lasts.
+    /// Thins out the transactions that a side repeats.
     package mutating func slowDown(_ side: Side) {
         switch side {
-        case .dialler: dialler.repetitions.isSlowed = true
-        case .accepter: accepter.repetitions.isSlowed = true
+        case .dialler: dialler.repetitions.slowDown()
+        case .accepter: accepter.repetitions.slowDown()
         }
     }
 

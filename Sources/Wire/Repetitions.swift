@@ -1,6 +1,15 @@
 import JSON
 import Time
 
+/// How far the repetition of transactions on a connection has gone.
+package enum RepetitionStage: Comparable, Sendable {
+    case none
+    /// Many copies in a short time, which a right program may send, too.
+    case burst
+    /// Copies keep coming although they are thinned out.
+    case endless
+}
+
 /// Finds the transactions that a program sends over one connection again and again, and thins them out on request.
 ///
 /// Nodes that pass on known transactions multiply each of them until the machine does nothing else. Delaying the copies
@@ -13,34 +22,44 @@ struct Repetitions {
     }
 
     /// So many copies within ``period`` are more than a program sends that repeats its pool by a timer.
-    static let copies = 64
-    static let period = Duration.seconds(2)
+    static let copies = 16
+    static let period = Duration.milliseconds(500)
     /// How long a copy waits.
     static let pause = Duration.milliseconds(500)
+    /// A burst is endless once so many copies have waited, and over after such a time without a copy.
+    static let endlessPauses = 4
+    static let silence = Duration.seconds(2)
     /// How many different transactions are counted in a period, and how many repeated ones are remembered.
     private static let mostCounted = 64
     private static let mostRepeated = 1_024
 
     /// Whether the copies of repeated transactions are thinned out.
-    var isSlowed = false
+    private(set) var isSlowed = false
     /// The copies in this period, by the hash of the transaction.
     private var counts: [Int: Int] = [:]
     private var periodEnd = Instant.origin
     private var repeated: Set<Int> = []
     private var pauseEnd = Instant.origin
+    private var pauses = 0
+    private var lastCopy = Instant.origin
 
-    var isEmpty: Bool { repeated.isEmpty }
+    var stage: RepetitionStage { repeated.isEmpty ? .none : pauses < Self.endlessPauses ? .burst : .endless }
+
+    mutating func slowDown() { isSlowed = stage != .none }
 
     /// Counts a message, and decides what becomes of it.
     mutating func sent(_ message: UnsafeRawBufferPointer, now: Instant) -> Fate {
         guard let hash = Self.hash(ofTransactionIn: message) else { return .passes }
+        if stage == .burst, now - lastCopy > Self.silence { self = Repetitions() }
         if !repeated.contains(hash) {
             count(hash, now: now)
             return .passes
         }
+        lastCopy = now
         guard isSlowed else { return .passes }
         guard now >= pauseEnd else { return .isDropped }
         pauseEnd = now + Self.pause
+        pauses += 1
         return .waits(until: pauseEnd)
     }
 
@@ -51,7 +70,9 @@ struct Repetitions {
         }
         guard counts.count < Self.mostCounted || counts[hash] != nil else { return }
         counts[hash, default: 0] += 1
-        guard counts[hash] == Self.copies else { return }
+        // A program that repeats one transaction repeats all of them.
+        guard counts[hash, default: 0] >= (isSlowed ? 2 : Self.copies) else { return }
+        lastCopy = now
         if repeated.count == Self.mostRepeated { repeated.removeFirst() }
         repeated.insert(hash)
     }

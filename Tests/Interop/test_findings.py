@@ -145,8 +145,16 @@ def test_connections_do_not_keep_the_port_of_a_node_that_has_exited(cluster: Clu
     pair = Puppets(cluster)
     pair.run(1, DIAL * 3)
     pair.run(2, "kept += [listener.accept()[0] for _ in range(3)]")
-    pair.run(1, "kept[0].shutdown(1)")
+    pair.run(1, "import socket; kept[0].shutdown(socket.SHUT_WR)")
     closing = pair.start(1, "result = kept[1].recv(1).decode(); kept[1].close()")
     cluster.do("stop", 2)
     assert closing.result() == ""
     eventually(is_free, "a server without SO_REUSEADDR can listen")
+
+
+def test_a_node_that_has_only_stopped_sending_still_reads(cluster: Cluster) -> None:
+    pair = Puppets(cluster)
+    pair.run(1, DIAL)
+    pair.run(2, "import socket; kept.append(listener.accept()[0]); kept[0].shutdown(socket.SHUT_WR)")
+    pair.run(1, "assert kept[0].recv(1) == b''; kept[0].sendall(b'late'); kept[0].close()")
+    assert pair.run(2, "result = kept[0].makefile().read()") == "late"

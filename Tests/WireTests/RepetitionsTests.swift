@@ -17,13 +17,24 @@ import Time
 
     @Test mutating func oneCopyAtATimeWaitsAndOtherTransactionsPass() {
         for _ in 0..<Repetitions.copies { send(1) }
-        #expect(!repetitions.isEmpty)
+        #expect(repetitions.stage == .burst)
         #expect(send(1) == .passes)
-        repetitions.isSlowed = true
+        repetitions.slowDown()
         let fates = [send(1), send(1), send(2)]
         #expect(fates == [.waits(until: now + Repetitions.pause), .isDropped, .passes])
         now = now + Repetitions.pause
         #expect(send(1) == .waits(until: now + Repetitions.pause))
+    }
+
+    @Test(arguments: [(Repetitions.pause, RepetitionStage.endless), (Repetitions.silence * 2, .none)])
+    mutating func aBurstIsEndlessOnlyIfCopiesKeepComing(gap: Duration, stage: RepetitionStage) {
+        for _ in 0..<Repetitions.copies { send(1) }
+        repetitions.slowDown()
+        for _ in 0..<Repetitions.endlessPauses {
+            now = now + gap
+            send(1)
+        }
+        #expect(repetitions.stage == stage)
     }
 
     @Test mutating func timersLoadAndOtherTypesAreNoRepetition() {
@@ -33,7 +44,7 @@ import Time
             now = now + .milliseconds(50)
             send(1)
         }
-        #expect(repetitions.isEmpty)
+        #expect(repetitions.stage == .none)
     }
 
     @Test(arguments: [("ab bc", ""), ("ab ba", "ab"), ("xa ab bc ca cy", "abc")])

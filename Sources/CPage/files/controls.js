@@ -49,7 +49,7 @@ class Controls {
   showConnection() {
     const { trouble, silence, findings = [] } = this.source;
     if (silence !== undefined) setText(byId('notes'), silence);      // a recording has notes of its own
-    setText(byId('findings'), findings.join('\n'));
+    setText(byId('findings'), silence ? '' : findings.join('\n'));   // they would repeat its reason
     setText(byId('trouble'), trouble ?? '');
     document.body.classList.toggle('lost', trouble !== null);
   }

@@ -5,7 +5,7 @@ struct PoolHistory {
     /// The largest file that is remembered.
     static let largestBytes = 4 << 20
     /// How far the history reaches back: longer than it takes to recognise a loop.
-    static let reach = Duration.seconds(3)
+    static let reach = Duration.seconds(10)
     private static let mostVersions = 4
 
     private var versions: [(since: Instant, bytes: [UInt8])] = []

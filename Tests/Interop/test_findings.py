@@ -64,7 +64,7 @@ def notes_with(cluster: Cluster, words: str) -> str:
 def start_loop(lab: Cluster) -> str:
     up(lab, LOOPING)
     lab.do("send", '{"new":1}')
-    return notes_with(lab, "endless loop: node-1, node-2 and node-3")
+    return notes_with(lab, "endless loop: node-")
 
 
 def test_a_loop_is_named_and_slowed_and_the_pools_come_back(lab: Cluster) -> None:

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from cluster import SUPERVISOR, Cluster, MakeCluster
+from processes import untouched_base_port
 
 #: Files that take long although they have few tests.
 SLOW_FILES = {"test_several_hosts.py", "test_examples.py", "test_naive_node.py"}
@@ -66,3 +67,9 @@ def own_program(new_cluster: Callable[..., Cluster]) -> MakeCluster:
         return cluster
 
     return make
+
+
+@pytest.fixture
+def untouched_ports(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Gives the test's clusters ports that even a server without SO_REUSEADDR can bind."""
+    monkeypatch.setattr("cluster.free_base_port", untouched_base_port)

@@ -79,11 +79,11 @@ def kill_and_wait(pid: int) -> None:
         os.close(descriptor)
 
 
-def _is_free(port: int) -> bool:
+def _is_free(port: int, reuses_address: bool = True) -> bool:
     for family, host in ((socket.AF_INET, "127.0.0.1"), (socket.AF_INET6, "::1")):
         try:
             with socket.socket(family) as probe:
-                probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+                probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, reuses_address)
                 probe.bind((host, port))
         except OSError as error:
             if error.errno == errno.EADDRINUSE:
@@ -105,6 +105,12 @@ def free_base_port(count: int = 120, named: int = 0) -> int:
         if all(_is_free(first + number) for first in firsts for number in range(1, count + 1)):
             return base
     raise RuntimeError("no range of free ports between 10000 and 20000")
+
+
+def untouched_base_port() -> int:
+    """The same for three nodes without SO_REUSEADDR, whose ports no connection of an earlier test may block."""
+    first = free_base_port()
+    return next(base for base in range(first, first + 115) if all(_is_free(base + number, False) for number in (1, 2, 3)))
 
 
 def open_descriptors(pid: int) -> int:

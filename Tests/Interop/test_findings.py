@@ -133,7 +133,7 @@ def test_a_link_outlasts_a_request_but_no_fault(cluster: Cluster) -> None:
     assert pair.links() == 0
 
 
-def test_connections_do_not_keep_the_port_of_a_node_that_has_exited(cluster: Cluster) -> None:
+def test_connections_do_not_keep_the_port_of_a_node_that_has_exited(untouched_ports: None, cluster: Cluster) -> None:
     def is_free() -> bool:
         with socket.socket() as plain:
             try:

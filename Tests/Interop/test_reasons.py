@@ -141,7 +141,7 @@ while True: links.append(server.accept())
     assert cluster.node(1)["reason"] is None
 
 
-def test_a_node_waits_until_old_connections_leave_its_port(own_program: MakeCluster) -> None:
+def test_a_node_waits_until_old_connections_leave_its_port(untouched_ports: None, own_program: MakeCluster) -> None:
     cluster = python(own_program, """
 server, links = socket.socket(), []
 server.bind(('127.0.0.1', port))

@@ -190,13 +190,21 @@ struct NodesToAdd: Equatable, Sendable {
             let (exist, them) = taken.count == 1 ? ("exists", "it") : ("exist", "them")
             let problem =
                 "\(ReadableText.few(taken)) \(exist), but the supervisor did not make \(them); move \(them) away"
-            let reasons = new.compactMap { number in
-                obstacles[number].map { "\n\(NodeName.name(of: number)) cannot run as a clone: \($0)" }
-            }
             let advice = OriginalNode.advice(in: layout).map { ". \($0)" } ?? ""
-            throw APIError(.conflict, problem + advice + reasons.joined())
+            throw APIError(
+                .conflict,
+                problem + advice + Self.text(of: obstacles.filter { new.contains($0.key) }, layout)
+            )
         }
         try checkNumbers(plan)
+    }
+
+    private static func text(of obstacles: [Int: String], _ layout: Layout) -> String {
+        if obstacles.isEmpty { return "" }
+        let all = obstacles.sorted { $0.key < $1.key }.map { (name: NodeName.name(of: $0), reason: $1) }
+        let paths = all.map { ReadableText.forShell(layout.nodePath($0.name)) }.joined(separator: " ")
+        return all.map { "\n\($0.name) cannot run as a clone: \($0.reason)" }.joined()
+            + "\nIf you need nothing in there, `up` makes new clones after: rm -r \(paths)"
     }
 
     private func checkNumbers(_ plan: ClusterPlan) throws(APIError) {

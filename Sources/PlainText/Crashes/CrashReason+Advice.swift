@@ -4,7 +4,7 @@ extension CrashReason {
         (["cannot find module"], "Check the path of that file, with its ending"),
         (["no module named"], "Install the module with pip, for the Python that runs the node"),
         (["classnotfound", "noclassdeffound"], "Compile the class, or add its jar to the class path"),
-        (["address already in use"], "Listen only once, and on the port in the variable PORT"),
+        (["address already in use"], "Listen only once, on the port in the variable PORT, and with SO_REUSEADDR"),
         (
             ["econnrefused", "connection refused"],
             "A peer can be down at any time: handle the error, and dial again later"
@@ -16,7 +16,7 @@ extension CrashReason {
         ),
         (
             ["end of json input", "not valid json", "json at position", "jsondecodeerror"],
-            "The file or message that the program reads there is empty or not JSON"
+            "The file or message that the program reads there is empty or not JSON; transactions.json needs at least []"
         ),
     ]
 

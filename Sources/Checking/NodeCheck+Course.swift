@@ -39,9 +39,7 @@ extension NodeCheck {
 
     func acceptsFirst() throws(CheckError) {
         if case .never(let failure) = start {
-            var finding = Finding(expected: "\(node.name) runs, and accepts a connection at \(node.address)")
-            finding.received = [failure.text]
-            finding.log = failure.log
+            var finding = failure.finding(expected: "\(node.name) runs, and accepts a connection at \(node.address)")
             finding.hint = failure.hint
             throw .broken(finding)
         }
@@ -52,7 +50,27 @@ extension NodeCheck {
     func acceptsThird() throws(CheckError) { _ = try connect(to: nodes[2]) }
 
     func dialsNewAddress() throws(CheckError) {
-        try introduce(listen())
+        let peer = try listen()
+        do {
+            try introduce(peer)
+        } catch .broken(var finding) where peer.calls.isEmpty {
+            finding.mistake = try misspelling()
+            // The other spellings matter to the reader only if they may have ended the program.
+            if try exitDuringRule() != nil { finding.sent = transcript.sent.lines }
+            throw .broken(finding)
+        }
+    }
+
+    /// Finds out whether the node reacts to another spelling of HANDSHAKE.
+    private func misspelling() throws(CheckError) -> Mistake? {
+        // An unknown type may end a program, which only a node of our own can afford.
+        guard control != nil, try exitDuringRule() == nil else { return nil }
+        let client = try connect()
+        let trials = [(type: "handshake", peer: try listen()), (type: "Handshake", peer: try listen())]
+        for (type, peer) in trials { sendHandshake([peer.address], on: client, type: type) }
+        let answered = { trials.first { !$0.peer.calls.isEmpty } }
+        _ = try wait(Self.patience / 4) { answered() != nil }
+        return answered().map { .wrongCase($0.type) }
     }
 
     func namesItself() throws(CheckError) {

@@ -74,16 +74,23 @@ extension NodeCheck {
     func runsWithoutPeers() throws(CheckError) {
         guard let peer = peers.last(where: isOtherNode) else { throw .impossible("needs the ports of other nodes") }
         if case .withPeers(let failure) = start {
-            var finding = Finding(expected: "\(node.name) keeps running while \(peer.address), a known peer, is down")
-            finding.received = [failure.exit.map { "the program exits (\($0))" } ?? "no connection"]
-            finding.log = failure.log
-            throw .broken(finding)
+            throw .broken(
+                failure.finding(expected: "\(node.name) keeps running while \(peer.address), a known peer, is down")
+            )
+        }
+        // Only the second half of this rule takes a HANDSHAKE.
+        if let verdict = earlierVerdicts.first(where: { $0.rule.number == Rule.greeting && $0.isBroken }) {
+            throw .impossible(verdict.rule.asObstacle)
         }
         peer.isSubject = true
         let client = try connect()
         sendHandshake([peer.address], on: client)
-        guard try wait(until: { peer.isLinked }) else {
-            throw broken("a connection to \(peer.address), which is up now, and a HANDSHAKE on it")
+        try waitForReaction(to: client) { peer.isLinked }
+        guard peer.isLinked else {
+            throw try missingHandshake(
+                "a connection to \(peer.address), which is up now, and a HANDSHAKE on it",
+                on: peer.calls.last
+            )
         }
     }
 

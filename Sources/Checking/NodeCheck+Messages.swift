@@ -39,7 +39,8 @@ extension NodeCheck {
         guard counts == [1, 1] else {
             throw broken(
                 "\(node.name)/transactions.json contains each of the two transactions once",
-                butGot: ["the first \(times(counts[0])), the second \(times(counts[1]))"]
+                butGot: ["the first \(times(counts[0])), the second \(times(counts[1]))"],
+                mistake: counts == [2, 1] ? .duplicateAccepted : nil
             )
         }
     }
@@ -81,7 +82,8 @@ extension NodeCheck {
         guard more == 0 else {
             throw broken(
                 "the first transaction arrives at \(peer.address) once, although it was sent three times",
-                butGot: ["\(before + more) copies"]
+                butGot: ["\(before + more) copies"],
+                mistake: .duplicateAccepted
             )
         }
     }

@@ -1,6 +1,7 @@
 import EventLoop
 import JSON
 import Measuring
+import PlainText
 import Posix
 import Time
 import Transport
@@ -52,22 +53,38 @@ package struct NodeControl {
         }
     }
 
+    package struct Log: Equatable, Sendable {
+        /// The last lines, without stack traces.
+        let lines: [String]
+        /// The last error.
+        let crash: CrashReason?
+
+        package init(lines: [String], crash: CrashReason?) {
+            self.lines = lines
+            self.crash = crash
+        }
+    }
+
     let original: Original
+    /// The node's command, in which a script's source file is named.
+    let arguments: [String]
     let restart: () throws(CheckError) -> Void
     let condition: () throws(CheckError) -> Condition
     /// Returns what the node has logged since the last call.
-    let newLines: () -> [String]
+    let newLog: () -> Log
 
     package init(
         original: Original,
+        arguments: [String],
         restart: @escaping () throws(CheckError) -> Void,
         condition: @escaping () throws(CheckError) -> Condition,
-        newLines: @escaping () -> [String]
+        newLog: @escaping () -> Log
     ) {
         self.original = original
+        self.arguments = arguments
         self.restart = restart
         self.condition = condition
-        self.newLines = newLines
+        self.newLog = newLog
     }
 }
 
@@ -100,6 +117,9 @@ package final class NodeCheck {
     var transcript = Transcript()
     /// How the node has started; nil if somebody else has started it.
     var start: NodeStart?
+    /// The verdicts, and the crashes of the node, before the current check.
+    private(set) var earlierVerdicts: [Verdict] = []
+    private(set) var earlierCrashCount = 0
     private let finalDeadline: Instant
     private var isInterrupted = false
     private var signals: SignalSource?
@@ -132,15 +152,17 @@ package final class NodeCheck {
             return Verdict(rule, .skipped("needs nodes that the supervisor starts"))
         }
         if let obstacle = rule.obstacle(verdicts) { return Verdict(rule, .skipped(obstacle)) }
-        _ = control?.newLines()
+        _ = control?.newLog()
+        earlierVerdicts = verdicts
+        earlierCrashCount = try control?.condition().crashCount ?? 0
         transcript = Transcript()
         for peer in peers { peer.isSubject = false }
         do {
             try rule.check(self)()
             return Verdict(rule, .kept)
         } catch .broken(var finding) {
-            if finding.log.isEmpty { finding.log = control?.newLines() ?? [] }
-            return Verdict(rule, .broken(finding))
+            try explain(&finding, of: rule)
+            return Verdict(rule, finding, after: verdicts)
         } catch .impossible(let reason) {
             return Verdict(rule, .skipped(reason))
         } catch {
@@ -200,10 +222,13 @@ package final class NodeCheck {
     /// The finding that the node does not do what is expected.
     ///
     /// - Parameter hint: what is wrong; nil for the hint of the rule.
-    func broken(_ expected: String, butGot received: [String]? = nil, hint: String? = nil) -> CheckError {
+    func broken(_ expected: String, butGot received: [String]? = nil, hint: String? = nil, mistake: Mistake? = nil)
+        -> CheckError
+    {
         var finding = Finding(sent: transcript.sent.lines, expected: expected)
         finding.received = received ?? transcript.received.lines
         finding.hint = hint
+        finding.mistake = mistake
         return .broken(finding)
     }
 

@@ -1,3 +1,4 @@
+import PlainText
 import Posix
 import Time
 
@@ -18,7 +19,7 @@ enum NodeStart: Equatable {
         var isListening = false
         /// Why it accepts none; nil if unknown.
         var reason: String?
-        let log: [String]
+        let log: NodeControl.Log
     }
 }
 
@@ -45,7 +46,7 @@ extension NodeCheck {
     }
 
     /// Waits until the node runs and keeps a connection open; returns what happened instead.
-    private func firstFailure(_ control: NodeControl) throws(CheckError) -> NodeStart.Failure? {
+    func firstFailure(_ control: NodeControl) throws(CheckError) -> NodeStart.Failure? {
         let before = try control.condition().crashCount
         let deadline = MonotonicClock.now() + Self.startPatience
         var condition = try control.condition()
@@ -69,14 +70,20 @@ extension NodeCheck {
             hasOpened: hasOpened,
             isListening: condition.isReady,
             reason: condition.reason,
-            log: control.newLines()
+            log: control.newLog()
         )
     }
 }
 
 extension NodeStart.Failure {
+    func finding(expected: String) -> Finding {
+        var finding = Finding(expected: expected, received: [text], log: log.lines)
+        if exit != nil { finding.crash = log.crash }
+        return finding
+    }
+
     /// What happened instead of a connection.
-    var text: String {
+    private var text: String {
         if let exit { return "the program exits (\(exit))" }
         if hasOpened { return "the program closes each connection at once" }
         if isListening { return "the program accepts the connection, but does not speak WebSocket" }
@@ -86,8 +93,12 @@ extension NodeStart.Failure {
     /// What to do about it; nil for the rule's own hint, which is about the port.
     var hint: String? {
         if exit != nil {
-            if log.contains(where: { $0.contains("EADDRINUSE") || $0.contains("ddress already in use") }) { return nil }
-            return log.isEmpty
+            if log.lines.contains(where: { $0.contains("EADDRINUSE") || $0.contains("ddress already in use") }) {
+                return nil
+            }
+            if let advice = log.crash?.advice { return "The program exits. \(advice)." }
+            if log.crash != nil { return "The program exits. The error above says why." }
+            return log.lines.isEmpty
                 ? "The program exits without a message. Make it listen on its port: a server keeps running."
                 : "The program exits. The last lines of its log, above, say why."
         }

@@ -40,7 +40,7 @@ final class Call {
     /// The data of the first HANDSHAKE.
     var handshake: [String]?
     /// What is wrong with the first message, if it is not a HANDSHAKE.
-    var mistake: String?
+    var mistake: Mistake?
     var hasSent = false
 
     init(_ connection: Connection) {
@@ -137,8 +137,8 @@ extension NodeCheck {
     }
 
     /// Names addresses to the node, as a peer does that has just dialled it.
-    func sendHandshake(_ addresses: [String], on client: Client) {
-        let message: JSONValue = ["type": "HANDSHAKE", "data": .array(addresses.map(JSONValue.string))]
+    func sendHandshake(_ addresses: [String], on client: Client, type: String = "HANDSHAKE") {
+        let message: JSONValue = ["type": .string(type), "data": .array(addresses.map(JSONValue.string))]
         send(message.bytes(), on: client)
     }
 
@@ -151,15 +151,34 @@ extension NodeCheck {
         let client = try connect(to: node)
         sendHandshake([peer.address], on: client)
         let call = { peer.calls[before...].first { $0.hasSent && self.isFromNode($0) } }
-        let hasCalled = try wait { call() != nil }
+        try waitForReaction(to: client) { call() != nil }
         client.connection.close(.normal)
-        guard hasCalled, let handshake = call()?.handshake else {
-            throw broken(
+        guard let handshake = call()?.handshake else {
+            throw try missingHandshake(
                 "a connection to \(peer.address), and on it a HANDSHAKE with a list of addresses",
-                hint: call()?.mistake
+                on: call()
             )
         }
         return handshake
+    }
+
+    /// Waits until the node has reacted to a client's message, or has crashed and so forgotten it.
+    func waitForReaction(to client: Client, _ hasReacted: () -> Bool) throws(CheckError) {
+        _ = try wait(lookingEvery: Self.pause) { () throws(CheckError) in
+            if hasReacted() { return true }
+            return client.hasEnded ? try exitDuringRule() != nil : false
+        }
+    }
+
+    /// Returns the finding that no HANDSHAKE has arrived, with what has happened instead.
+    func missingHandshake(_ expected: String, on call: Call?) throws(CheckError) -> CheckError {
+        guard let exit = try exitDuringRule() else { return broken(expected, mistake: call?.mistake) }
+        return broken(
+            expected,
+            butGot: transcript.received.lines + ["the program exits (\(exit))"],
+            hint: "The program exits between receiving a HANDSHAKE and sending its own.",
+            mistake: call?.mistake
+        )
     }
 
     /// Whether a call comes from the node under test, and not from another node of its mesh.
@@ -192,10 +211,10 @@ extension NodeCheck: ConnectionDelegate {
             if isFromNode(call) { peer.copies[number, default: 0] += 1 }
         } else if call.handshake == nil {
             // Anything but a HANDSHAKE is reported as what came instead.
-            do throws(MistakenHandshake) {
-                call.handshake = try MistakenHandshake.addresses(in: payload)
+            do throws(Mistake) {
+                call.handshake = try Mistake.addresses(inHandshake: payload)
             } catch {
-                call.mistake = call.mistake ?? error.hint
+                call.mistake = call.mistake ?? error
             }
         }
         if peer.isSubject {
@@ -225,32 +244,5 @@ extension NodeCheck: ConnectionDelegate {
 
     private func call(on connection: Connection) -> Call? {
         peer(of: connection)?.calls.last { $0.connection === connection }
-    }
-}
-
-/// A message that should have been a HANDSHAKE.
-private struct MistakenHandshake: Error {
-    /// What is wrong with the message, and what is right.
-    let hint: String
-
-    /// Returns the addresses in a HANDSHAKE.
-    static func addresses(in payload: UnsafeRawBufferPointer) throws(MistakenHandshake) -> [String] {
-        let message: JSONValue
-        do {
-            message = try JSONValue(parsing: payload)
-        } catch {
-            throw MistakenHandshake(hint: "The message is not JSON: \(error). In JavaScript, send JSON.stringify(…).")
-        }
-        guard let type = message["type"]?.string else {
-            throw MistakenHandshake(hint: #"The message has no "type". It should be "HANDSHAKE"."#)
-        }
-        guard type == "HANDSHAKE" else {
-            throw MistakenHandshake(hint: #"The first message has the type "\#(type.prefix(40))", not "HANDSHAKE"."#)
-        }
-        let addresses = message["data"]?.array?.map(\.string)
-        guard let addresses, !addresses.contains(nil) else {
-            throw MistakenHandshake(hint: #"The "data" of the HANDSHAKE is not a list of addresses."#)
-        }
-        return addresses.compactMap(\.self)
     }
 }

@@ -1,10 +1,18 @@
+import PlainText
+
 /// A rule that a node of the plain protocol keeps, and how to find out whether it does.
 package struct Rule: Sendable {
     package enum Topic: String, CaseIterable, Sendable {
-        /// The ten checks of the teaching network, with their numbers.
+        /// What the tests of freeCodeCamp's "Build a Peer-to-Peer Network" are about.
         case course
         case links
         case messages
+    }
+
+    /// How a rule exceeds what the course asks for.
+    package enum Extra: String, Sendable {
+        case bonus
+        case beyond
     }
 
     /// What has to run for the rule to be checked.
@@ -29,6 +37,13 @@ package struct Rule: Sendable {
     /// The numbers of the rules without which this one cannot be judged.
     package let needs: Set<Int>
 
+    /// Nil for the rules about the network itself.
+    package var extra: Extra? { topic != .messages ? nil : Self.bonus.contains(number) ? .bonus : .beyond }
+
+    /// The course's bonus is to store transactions and pass them on, without an endless loop.
+    private static let bonus = 17...20
+    /// The rule about the first HANDSHAKE, which is the best place to show whatever is wrong with that message.
+    package static let greeting = 5
     /// The rules that decide about most others: the node has to run, also without its peers.
     package static let running: Set = [2, 16]
     let check: @Sendable (NodeCheck) -> () throws(CheckError) -> Void
@@ -64,12 +79,27 @@ package struct Finding: Equatable, Sendable {
     package var log: [String] = []
     /// What is wrong in this case; nil for the rule's hint at the usual cause.
     package var hint: String?
+    /// The mistake, if it was recognised.
+    package var mistake: Mistake?
+    /// The error that has ended the program.
+    package var crash: CrashReason?
+    /// The lines of the program that are at fault, each with its file and number.
+    package var source: [String] = []
+    /// Whether the node has not run steadily since, so that it would break any other rule.
+    package var isFatal = false
 
     package init(sent: [String] = [], expected: String, received: [String] = [], log: [String] = []) {
         self.sent = sent
         self.expected = expected
         self.received = received
         self.log = log
+    }
+
+    fileprivate func hasSameCause(as other: Finding) -> Bool {
+        guard let crash, let otherCrash = other.crash else { return mistake != nil && mistake == other.mistake }
+        // Errors name ports, which differ from rule to rule.
+        return crash.source?.text == otherCrash.source?.text
+            && crash.summary.filter { !$0.isNumber } == otherCrash.summary.filter { !$0.isNumber }
     }
 }
 
@@ -91,13 +121,28 @@ package struct Verdict: Sendable {
         self.outcome = outcome
     }
 
-    package var isBroken: Bool { if case .broken = outcome { true } else { false } }
+    /// Blames the rule, unless one of the earlier verdicts shows the same mistake.
+    package init(_ rule: Rule, _ finding: Finding, after verdicts: [Verdict]) {
+        let first = verdicts.first { $0.finding?.hasSameCause(as: finding) == true }
+        self.init(rule, first.map { .skipped($0.rule.asObstacle) } ?? .broken(finding))
+    }
+
+    package var isBroken: Bool { finding != nil }
+    var finding: Finding? { if case .broken(let finding) = outcome { finding } else { nil } }
+
+    /// The most specific advice that is known.
+    package var hint: String { finding?.mistake?.hint ?? finding?.hint ?? rule.hint }
 }
 
 extension Rule {
     /// Returns the reason why the rule cannot be judged after these verdicts; nil if it can.
     package func obstacle(_ verdicts: [Verdict]) -> String? {
-        let broken = verdicts.filter { $0.isBroken && needs.contains($0.rule.number) }.map(\.rule.number)
-        return broken.min().map { "needs rule \($0)" }
+        let obstacles = verdicts.filter { verdict in
+            guard let finding = verdict.finding else { return false }
+            return needs.contains(verdict.rule.number) || finding.isFatal && !needs.isEmpty
+        }
+        return obstacles.map(\.rule).min { $0.number < $1.number }?.asObstacle
     }
+
+    var asObstacle: String { "needs rule \(number)" }
 }

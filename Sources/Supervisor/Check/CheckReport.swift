@@ -1,6 +1,7 @@
 import Checking
 import ControlAPI
 import JSON
+import PlainText
 
 /// The results of `supervisor check`.
 struct CheckReport {
@@ -23,9 +24,10 @@ struct CheckReport {
         }
         guard let first = broken.first else { return }
         let numbers = ReadableText.list(broken.map { String($0.rule.number) })
+        let remark = broken.allSatisfy { $0.rule.extra != nil } ? ", which the course does not require" : ""
         throw Failure(
             .failed,
-            "the node breaks \(broken.count == 1 ? "rule" : "rules") \(numbers)",
+            "the node breaks \(broken.count == 1 ? "rule" : "rules") \(numbers)\(remark)",
             advice: "Check a rule again with: supervisor check --only \(first.rule.number)"
         )
     }
@@ -38,11 +40,18 @@ struct CheckReport {
         if broken.contains(where: { $0.rule.number == 2 }) {
             return (details + ["\(subject): the other rules can be checked once it runs"]).joined(separator: "\n\n")
         }
-        let topics = Rule.Topic.allCases.compactMap { topic -> String? in
-            let lines = verdicts.filter { $0.rule.topic == topic }.map { Self.line($0, style) }
-            return lines.isEmpty ? nil : ([style(.strong, topic.heading)] + lines).joined(separator: "\n")
+        return (sections(style) + details + [summary]).joined(separator: "\n\n")
+    }
+
+    private func sections(_ style: Style) -> [String] {
+        var sections: [String] = []
+        var rest = verdicts[...]
+        while let heading = rest.first?.rule.heading {
+            let lines = rest.prefix { $0.rule.heading == heading }.map { Self.line($0, style) }
+            sections.append(([style(.strong, heading)] + lines).joined(separator: "\n"))
+            rest = rest.dropFirst(lines.count)
         }
-        return (topics + details + [summary]).joined(separator: "\n\n")
+        return sections
     }
 
     private static func line(_ verdict: Verdict, _ style: Style) -> String {
@@ -59,10 +68,13 @@ struct CheckReport {
     private static func details(_ verdict: Verdict, _ style: Style) -> String {
         guard case .broken(let finding) = verdict.outcome else { return "" }
         let received = finding.received.isEmpty ? ["nothing"] : finding.received
-        let hint = ReadableText.lines(of: finding.hint ?? verdict.rule.hint, width: width - indentation)
+        let hint = ReadableText.lines(of: verdict.hint, width: width - indentation)
+        // A log that ends with the error adds only the runtime's report around it.
+        let log = finding.crash != nil && finding.crash?.laterLine == nil ? [] : finding.log
+        let error = [finding.crash?.line, finding.crash?.cause.map { "caused by \($0)" }].compactMap(\.self)
         let parts: [(label: String, lines: [String])] = [
             ("sent", finding.sent), ("expected", [finding.expected]), ("got", received),
-            ("node's log", finding.log), ("hint", hint),
+            ("node's log", log), ("error", error), ("your code", finding.source), ("hint", hint),
         ]
         let lines = parts.flatMap { label, lines in
             lines.enumerated().map { index, line in
@@ -92,27 +104,30 @@ struct CheckReport {
 
     /// Returns all rules, for `--list`.
     static func list(_ rules: [Rule], _ style: Style) -> String {
-        var table = Table([("RULE", .right), ("A CORRECT NODE", .left)])
-        for rule in rules { table.append([Table.Cell(String(rule.number)), Table.Cell(rule.title)]) }
+        var table = Table([("RULE", .right), ("A CORRECT NODE", .left), ("COURSE", .left)])
+        for rule in rules {
+            table.append([String(rule.number), rule.title, rule.extra?.rawValue ?? ""].map { Table.Cell($0) })
+        }
         return table.lines(style).joined(separator: "\n")
     }
 }
 
-extension Rule.Topic {
+extension Rule {
     fileprivate var heading: String {
-        switch self {
+        switch topic {
         case .course: "The course"
         case .links: "Links"
-        case .messages: "Messages"
+        case .messages: extra == .bonus ? "Messages: the course's bonus" : "Messages: beyond the course"
         }
     }
-}
 
-extension Rule {
     var json: JSONValue { .object(members) }
 
     fileprivate var members: JSONObject {
-        ["number": .integer(number), "topic": .string(topic.rawValue), "title": .string(title), "hint": .string(hint)]
+        [
+            "number": .integer(number), "topic": .string(topic.rawValue), "title": .string(title),
+            "hint": .string(hint), "extra": extra.map { .string($0.rawValue) } ?? .null,
+        ]
     }
 }
 
@@ -127,7 +142,9 @@ extension Verdict {
             members["expected"] = .string(finding.expected)
             members["received"] = .array(finding.received.map(JSONValue.string))
             members["log"] = .array(finding.log.map(JSONValue.string))
-            if let hint = finding.hint { members["hint"] = .string(hint) }
+            members["error"] = finding.crash.map { .string($0.summary) } ?? .null
+            members["source"] = .array(finding.source.map(JSONValue.string))
+            members["hint"] = .string(hint)
         case .skipped(let reason):
             members["result"] = "skipped"
             members["reason"] = .string(reason)

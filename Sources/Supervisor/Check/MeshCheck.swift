@@ -1,6 +1,7 @@
 import Checking
 import ClusterFiles
 import ControlAPI
+import PlainText
 import Posix
 import Time
 import WebSocket
@@ -34,9 +35,10 @@ struct MeshCheck {
     /// Returns the verdicts in the order of the rules' numbers.
     func run(_ rules: [Rule]) throws(Failure) -> [Verdict] {
         var verdicts: [Verdict] = []
-        // Whether the node runs at all, and without its peers, decides which other rules can be judged.
-        let first = rules.filter { Rule.running.contains($0.number) }
-        let others = rules.filter { [.node, .ownNode].contains($0.scene) && !Rule.running.contains($0.number) }
+        // Whether the node runs at all, greets, and runs without its peers decides which other rules can be judged.
+        let basics = Rule.running.union([Rule.greeting])
+        let first = rules.filter { basics.contains($0.number) }
+        let others = rules.filter { [.node, .ownNode].contains($0.scene) && !basics.contains($0.number) }
         try startNodes(1)
         try examine(1, first + others + rules.filter { $0.scene == .restart }, &verdicts)
         let together = rules.filter { $0.scene == .mesh }
@@ -59,6 +61,7 @@ struct MeshCheck {
         let logs = names.map { LogFile(of: $0, at: mesh.layout.logPath(of: $0)) }
         let control = NodeControl(
             original: mesh.original,
+            arguments: mesh.plan.worker.command,
             restart: { () throws(CheckError) in
                 try controlling { () throws(Failure) in
                     try client.begin(.restart, on: names[0])
@@ -75,7 +78,7 @@ struct MeshCheck {
                     reason: node?.reason
                 )
             },
-            newLines: { Self.newLines(of: logs) }
+            newLog: { newLog(of: logs) }
         )
         do {
             let check = try NodeCheck(try nodes(count), control, until: deadline)
@@ -103,17 +106,21 @@ struct MeshCheck {
     }
 
     /// Returns the new lines in the nodes' logs, without stack traces. With several nodes, each line starts with the node's name.
-    private static func newLines(of logs: [LogFile]) -> [String] {
+    private func newLog(of logs: [LogFile]) -> NodeControl.Log {
+        var crash: CrashReason?
         let lines = logs.map { log in
             var lines = log.readNew()
             while log.hasMore, !log.isUnsettled {
                 lines = (lines + log.readNew()).suffix(CrashDiagnosis.searchedLineCount)
             }
-            return CrashDiagnosis.telling(lines).suffix(logLineCount).map { line in
-                (logs.count > 1 ? "\(log.node)  \(line)" : line).shortened(to: mostOfLogLine)
+            // The temporary folder is gone by the time that the user reads its path.
+            let folder = mesh.layout.nodePath(log.node)
+            crash = crash ?? CrashReason(log: lines.map { $0.text.replacing(folder, with: ".") })
+            return CrashDiagnosis.telling(lines).suffix(Self.logLineCount).map { line in
+                (logs.count > 1 ? "\(log.node)  \(line)" : line).shortened(to: Self.mostOfLogLine)
             }
         }
-        return Array(lines.joined())
+        return NodeControl.Log(lines: Array(lines.joined()), crash: crash)
     }
 }
 

@@ -13,7 +13,7 @@ const { WebSocket, WebSocketServer } = require('ws');
 
 const [directory, basePort] = [process.argv[2], Number(process.argv[3])];
 const numbers = [1, 2, 3];
-const individual = new Set(['.env', '.supervisor-id', 'node.log']); // differ from node to node by their nature
+const individual = new Set(['.env', 'node.log']); // differ from node to node by their nature
 const deadline = () => ({ signal: AbortSignal.timeout(10_000) });
 
 const address = (number) => `ws://localhost:${basePort + number}`;
@@ -74,7 +74,7 @@ async function introduce(number, listener) {
 
 function filesOf(number) {
   const names = fs.readdirSync(folder(number), { recursive: true }).sort();
-  return names.map((name) => {
+  return names.filter((name) => !name.startsWith('.supervisor-')).map((name) => {
     const file = path.join(folder(number), name);
     const comparable = !individual.has(name) && fs.statSync(file).isFile();
     return [name, comparable ? fs.readFileSync(file, 'utf8') : null];
@@ -102,7 +102,7 @@ const checks = {
   'the HANDSHAKE includes a new address while it is open': () =>
     withListener((first) =>
       withListener(async (second) => {
-        await introduce(1, first);
+        assert((await introduce(1, first)).data.includes(first.address));
         assert((await introduce(1, second)).data.includes(first.address));
       }),
     ),

@@ -248,7 +248,7 @@ def test_an_interrupted_check_leaves_nothing_behind(tmp_path: Path, tmp_path_fac
     with subprocess.Popen(
         [SUPERVISOR, "-C", tmp_path, "check"], env=os.environ | {"TMPDIR": str(temporary)}, stdout=subprocess.PIPE
     ) as process:
-        eventually(lambda: list(temporary.glob("supervisor-check-*/mesh/node-1/node.log")), "a node runs")
+        eventually(lambda: list(temporary.glob(f"supervisor-check-*/mesh{tmp_path}/node-1/node.log")), "a node runs")
         process.send_signal(signal.SIGINT)
         assert process.wait(timeout=20) == INTERRUPTED
     assert list(temporary.iterdir()) == []

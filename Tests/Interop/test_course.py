@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import subprocess
+import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -78,3 +79,14 @@ def test_a_crash_in_check_names_no_temporary_file(new_cluster: Callable[..., Clu
     learner.save({"./files.js": "./files"})
     _, output = learner.type("supervisor check")
     assert "Cannot find module './files' imported from ./index.js" in output
+
+
+def test_check_copies_no_pool_that_is_half_written(new_cluster: Callable[..., Cluster]) -> None:
+    learner = Learner(new_cluster)
+    pool = learner.cluster.folder(1) / "transactions.json"
+    with subprocess.Popen(learner.cluster.command("check", "--only", 2), env=learner.environment) as check:
+        while check.poll() is None:
+            for text, seconds in (("", 0.15), ("[]", 0.03)):
+                pool.write_text(text)
+                time.sleep(seconds)
+    assert check.returncode == 0

@@ -18,6 +18,7 @@ struct TemporaryMesh {
     static let nodeCount = 3
     private static let ports = 20_000..<32_000
     private static let mostAttempts = 200
+    private static let pauseInMicroseconds: UInt32 = 5_000
     private static let mostEntries = 10_000
     private static let knownPeersFile = "known-peers.json"
     private static let largestFileInBytes = 1 << 20
@@ -152,6 +153,7 @@ struct TemporaryMesh {
             } catch {
                 throw Failure(error)
             }
+            if plan.original != nil { try copyWholePool(from: source) }
             if names.contains(Self.knownPeersFile) {
                 let path = "\(source)/\(Self.knownPeersFile)"
                 let text = TextDecoder.decode(try reporting(File.read(path, limitInBytes: Self.largestFileInBytes)))
@@ -163,6 +165,20 @@ struct TemporaryMesh {
         }
         guard let knownPeers else { return }
         try reporting(File.create("\(self.plan.template)/\(Self.knownPeersFile)", with: knownPeers))
+    }
+
+    /// Copies transactions.json at a moment when it is whole: a node-1 that is running may be rewriting it in place.
+    private func copyWholePool(from source: String) throws(Failure) {
+        for _ in 0..<Self.mostAttempts {
+            // The first copy stays if the file is missing, large, or never JSON.
+            guard let pool = try? File.read("\(source)/transactions.json", limitInBytes: Self.largestFileInBytes) else {
+                return
+            }
+            if (try? JSONValue(parsing: TextDecoder.decode(pool))) != nil {
+                return try reporting(File.replace("\(plan.template)/transactions.json", with: pool))
+            }
+            usleep(Self.pauseInMicroseconds)
+        }
     }
 
     /// The known peers as the template's `{{known_peers}}` gives them to a whole mesh.

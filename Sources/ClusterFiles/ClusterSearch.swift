@@ -14,9 +14,12 @@ package struct ClusterSearch {
     }
 
     /// The cluster here; or that above a node's folder; or the only one with a node-1 of the user's own, one level down.
-    package var layout: Layout {
+    ///
+    /// - Parameter looksDown: false if the user has named the directory, as scripts do.
+    package func layout(looksDown: Bool) -> Layout {
         if here.file != nil || Self.isCluster(here) { return here }
         if let above { return above }
+        guard looksDown else { return here }
         let below = folders.filter { OriginalNode($0)?.command != nil }
         return below.count == 1 ? below[0] : here
     }

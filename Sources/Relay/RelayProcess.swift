@@ -89,6 +89,7 @@ package final class RelayProcess {
     /// The connections on which transactions are repeated, and the nodes among their ends that form a loop.
     private var repeating: [Int: RelayedConnection] = [:]
     private var looping: Set<String> = []
+    private var loopCheck: TimerID?
     var recorder = MessageRecorder(largestBatch: RelayLimits.unreadBytes)
     private var reportTimer: TimerID?
     private var acceptor: Acceptor?
@@ -262,6 +263,13 @@ package final class RelayProcess {
         let senders = LinkDirection.sendersInLoop(repeating.values.flatMap { $0.directions(at: .endless) })
         if senders != looping { report(.loop(senders: Array(senders))) }
         looping = senders
+        guard !looping.isEmpty, loopCheck == nil else { return }
+        // No message tells that a loop has ended.
+        loopCheck = loop.schedule(after: RelayLimits.loopCheckInterval) { [unowned self] in
+            loopCheck = nil
+            for connection in repeating.values { connection.forgetRepetitions() }
+            findLoop()
+        }
     }
 
     func closed(_ connection: RelayedConnection) {

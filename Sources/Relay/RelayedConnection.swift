@@ -56,6 +56,8 @@ final class RelayedConnection {
         [.dialler, .accepter].filter { conversation.repetition(by: $0) >= stage }.map(link)
     }
 
+    func forgetRepetitions() { conversation.forgetRepetitions(now: relay.loop.now) }
+
     /// Thins out the transactions that these nodes repeat.
     func slowDown(_ senders: Set<String>) {
         if senders.contains(forth.from) { conversation.slowDown(.dialler) }
@@ -156,6 +158,8 @@ enum RelayLimits {
     static let patienceWithDaemon: Duration = .seconds(10)
     /// How long a program may take to close a connection that was cut.
     static let patienceWithCut: Duration = .seconds(2)
+    /// How often to look whether a loop of transactions has ended.
+    static let loopCheckInterval: Duration = .seconds(1)
     /// How long after the end of its stream a program is taken to have closed its socket, if it does so at all.
     static let timeToClose: Duration = .milliseconds(5)
     /// How long the process stays awake after it has relayed something, because an answer often follows.

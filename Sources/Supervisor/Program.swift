@@ -69,7 +69,7 @@ struct Invocation: Sendable {
 
     /// Returns the paths of the cluster that the user means: in the directory, or next to it.
     func layout() throws(Failure) -> Layout {
-        ClusterSearch(from: try exactLayout()).layout
+        ClusterSearch(from: try exactLayout()).layout(looksDown: !arguments.has(.directory))
     }
 
     /// Returns the same, and names the cluster if it is not in the directory.

@@ -35,6 +35,12 @@ package struct Conversation {
         side == .dialler ? dialler.repetitions.stage : accepter.repetitions.stage
     }
 
+    /// Forgets the repetitions that have stopped.
+    package mutating func forgetRepetitions(now: Instant) {
+        dialler.repetitions.forgetIfOver(now: now)
+        accepter.repetitions.forgetIfOver(now: now)
+    }
+
     /// Thins out the transactions that a side repeats.
     package mutating func slowDown(_ side: Side) {
         switch side {

@@ -47,10 +47,14 @@ struct Repetitions {
 
     mutating func slowDown() { isSlowed = stage != .none }
 
+    mutating func forgetIfOver(now: Instant) {
+        if stage != .none, now - lastCopy > Self.silence { self = Repetitions() }
+    }
+
     /// Counts a message, and decides what becomes of it.
     mutating func sent(_ message: UnsafeRawBufferPointer, now: Instant) -> Fate {
         guard let hash = Self.hash(ofTransactionIn: message) else { return .passes }
-        if stage == .burst, now - lastCopy > Self.silence { self = Repetitions() }
+        forgetIfOver(now: now)
         if !repeated.contains(hash) {
             count(hash, now: now)
             return .passes
@@ -80,7 +84,8 @@ struct Repetitions {
     private static func hash(ofTransactionIn message: UnsafeRawBufferPointer) -> Int? {
         guard JSONPeek.string("type", in: message)?.elementsEqual("TRANSACTION".utf8) == true else { return nil }
         var hasher = Hasher()
-        hasher.combine(bytes: JSONPeek.value("data", in: message) ?? message)
+        // The whole message: a program may tell equal data apart by another member, such as an id.
+        hasher.combine(bytes: message)
         return hasher.finalize()
     }
 }

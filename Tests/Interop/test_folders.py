@@ -45,6 +45,28 @@ def test_the_cluster_is_found_from_a_node_and_from_above(own):
         assert run_in(folder, "down").returncode == 0
 
 
+def test_a_directory_that_is_named_is_not_searched_downwards(own):
+    own.do("up")
+    assert run_in("/", "-C", own.directory.parent, "down").returncode == 3
+
+
+def test_each_clone_gets_its_own_copy_of_linked_data(own):
+    (own.directory / "store").write_text("mine")
+    (own.folder(1) / "state.db").symlink_to("../store")
+    own.do("up", 2)
+    assert not (own.folder(2) / "state.db").is_symlink() and (own.folder(2) / "state.db").read_text() == "mine"
+
+
+def test_up_makes_the_deleted_node_and_leaves_a_moved_one_alone(mesh):
+    mesh.do("up", 5)
+    mesh.do("remove", 2)
+    mesh.folder(3).rename(mesh.directory / "aside")
+    shutil.rmtree(mesh.folder(4))
+    mesh.do("up")
+    (mesh.directory / "aside").rename(mesh.folder(3))
+    assert [node["number"] for node in mesh.status()["nodes"]] == [1, 3, 4, 5]
+
+
 def test_of_two_clusters_below_none_is_chosen(own):
     shutil.copytree(own.directory, own.directory.parent / "other")
     own.do("up")

@@ -35,6 +35,16 @@ import Time
             send(1)
         }
         #expect(repetitions.stage == stage)
+        repetitions.forgetIfOver(now: now + Repetitions.silence * 2)
+        #expect(repetitions.stage == .none)
+    }
+
+    @Test mutating func equalDataWithDifferentIDsIsNoRepetition() {
+        for id in 0..<200 {
+            let message = Array(#"{"type":"TRANSACTION","id":\#(id),"data":{}}"#.utf8)
+            _ = message.withUnsafeBytes { repetitions.sent($0, now: .origin) }
+        }
+        #expect(repetitions.stage == .none)
     }
 
     @Test mutating func timersLoadAndOtherTypesAreNoRepetition() {

@@ -3,6 +3,7 @@ import ControlAPI
 import EventLoop
 import Posix
 import Signals
+import Time
 
 /// Notices when the user deletes folders of the running cluster, so that nothing keeps a port without a folder.
 final class FolderWatch: EventSource {
@@ -48,13 +49,14 @@ final class FolderWatch: EventSource {
     }
 
     private func hasLostFolder(_ node: Node) throws(SystemCallError) -> Bool {
-        if try FileInfo.ifExists(at: cluster.layout.nodePath(node.name)) == nil { return true }
-        // A script may have put a new clone in its place already.
-        guard let process = node.process else {
-            return try !cluster.folders.isOurs(node.name, node.folder) && cluster.setup.plan.original != nil
+        let path = cluster.layout.nodePath(node.name)
+        let isMissing = try FileInfo.ifExists(at: path) == nil
+        // A folder that was only moved may come back, and a script may have put a new clone in a deleted one's place.
+        if let pid = node.process?.pid, let place = try? Directory.linkTarget("/proc/\(pid)/cwd") {
+            return isMissing ? place.hasSuffix(" (deleted)") : place == "\(path) (deleted)"
         }
-        let place = try? Directory.linkTarget("/proc/\(process.pid)/cwd")
-        return place == "\(cluster.layout.nodePath(node.name)) (deleted)"
+        let isReplaced = try cluster.folders.isReplaced(node.name, node.folder)
+        return isMissing || isReplaced && cluster.setup.plan.original != nil
     }
 
     private func hasLostLock() throws(SystemCallError) -> Bool {
@@ -66,13 +68,19 @@ final class FolderWatch: EventSource {
         return layout.lockHolder.map { $0 != CurrentProcess.pid } ?? false
     }
 
-    /// Ends a cluster whose `.supervisor` was deleted, which no command could reach. It touches no file and waits for
-    /// nothing, because the next `up` may be starting in the same place. The wire process exits after its last node.
+    /// Ends a cluster whose `.supervisor` was deleted, which no command could reach. It touches no file, because the
+    /// next `up` may be starting in the same place. The wire process exits after its last node.
     private func abandon() -> Never {
         cluster.hooks.cancel()
-        for node in cluster.nodes {
-            node.probe?.cancel()
-            node.process?.signalGroup(.kill)
+        for node in cluster.nodes { node.probe?.cancel() }
+        let (processes, policy) = (cluster.nodes.compactMap(\.process), cluster.setup.plan.lifecycle.stop)
+        for process in processes { for signal in [policy.signal, .resume] { process.signalGroup(signal) } }
+        let deadline = MonotonicClock.now() + policy.timeout
+        for process in processes {
+            if let identity = process.identity, let handle = try? ProcessHandle.adopt(identity) {
+                _ = try? Readable.wait(for: [handle.descriptor.rawValue], until: deadline)
+            }
+            process.signalGroup(.kill)
         }
         CurrentProcess.exit(0)
     }

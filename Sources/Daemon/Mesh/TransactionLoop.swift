@@ -33,7 +33,7 @@ final class TransactionLoop {
     var notes: [String] {
         guard !senders.isEmpty else {
             let failed = cluster.nodes.filter { !$0.isBuiltIn && $0.lifecycle.state == .failed }.map(\.name)
-            if failed.isEmpty || savedNodes.isDisjoint(with: failed) { return [] }
+            if failed.isEmpty || !savedNodes.intersection(failed).contains(where: hasDamagedPool) { return [] }
             return ["a loop of TRANSACTIONs may have damaged transactions.json; \(Self.advice)"]
         }
         let finding = [
@@ -41,6 +41,13 @@ final class TransactionLoop {
             "a node must not pass on a TRANSACTION that it has (rule 20); test that with: supervisor check --only 20",
         ]
         return finding + (savedNodes.isEmpty ? [] : ["fix the program, then \(Self.advice)"])
+    }
+
+    /// Whether the file was cut short. A copy may be old, and the node may have failed of something else.
+    private func hasDamagedPool(_ node: String) -> Bool {
+        let path = "\(cluster.layout.nodePath(node))/transactions.json"
+        guard let pool = try? File.read(path, limitInBytes: PoolHistory.largestBytes) else { return true }
+        return pool.last { $0 > UInt8(ascii: " ") } != UInt8(ascii: "]")
     }
 
     private var savedNodes: Set<String> {

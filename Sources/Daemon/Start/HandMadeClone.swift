@@ -13,8 +13,9 @@ struct HandMadeClone {
 
     /// Returns why the folder cannot run as a clone; nil if it can.
     func obstacle() throws(SystemCallError) -> String? {
-        guard try FileInfo(at: folder).kind == .folder, try FolderIdentity.read(in: folder) == nil else {
-            return "it is no copy of node-1"
+        guard try FileInfo(at: folder).kind == .folder else { return "it is not a folder" }
+        guard try FolderIdentity.read(in: folder) == nil else {
+            return "it is left from an earlier cluster; delete its \(FolderIdentity.fileName) to run it with its data"
         }
         let ownPort = try DotEnv.load(from: folder)["PORT"]
         if let ownPort, ownPort != String(port) { return "its .env has PORT=\(ownPort), not \(port)" }
@@ -24,7 +25,10 @@ struct HandMadeClone {
         }
         guard !code.isEmpty else {
             // `git clean` leaves the files that git ignores, such as .env.
-            let hasOtherCode = try Directory.list(folder).contains(where: NodeTemplate.isCode)
+            let hasOtherCode = try Directory.list(folder).contains { name in
+                let isFolder = (try? FileInfo(at: "\(folder)/\(name)"))?.kind == .folder
+                return isFolder ? !["node_modules", "__pycache__"].contains(name) : NodeTemplate.isCode(name)
+            }
             return ownPort == nil || hasOtherCode ? "it is no copy of node-1" : nil
         }
         let edited = try edited(among: code)

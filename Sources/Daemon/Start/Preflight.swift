@@ -42,11 +42,11 @@ struct Preflight {
         let numbers = Set(known.map(\.number))
         let foreign = try foreignNumbers(known: numbers)
         let (clones, obstacles) = try findClones(among: foreign)
-        let expected = numbers.union(deleted).union(clones.keys).union([setup.plan.original].compactMap(\.self))
         let selection = try NodesToAdd(
-            request.amount == .configured ? .upTo(max(setup.plan.nodes, expected.count)) : request.amount,
+            request.amount,
             known: numbers,
             foreign: foreign.subtracting(clones.keys),
+            expected: deleted.union(clones.keys),
             obstacles: obstacles,
             plan: setup.plan,
             layout: layout
@@ -96,9 +96,11 @@ struct Preflight {
 
     /// Checks that the user's node has no log of its own, since ours is deleted in the end.
     private func checkLog(of original: Int) throws(APIError) {
-        let log = layout.logPath(of: NodeName.name(of: original))
-        let size = (try? FileInfo.ifExists(at: log))?.sizeInBytes ?? 0
-        guard size > 0, !LogGrowthNotes.exist(ofLog: log) else { return }
+        let name = NodeName.name(of: original)
+        if LogGrowthNotes.exist(ofLog: layout.logPath(of: name)) { return }
+        let folder = layout.nodePath(name)
+        let logs = ((try? Directory.list(folder)) ?? []).filter(NodeTemplate.isLog).map { "\(folder)/\($0)" }
+        guard let log = logs.first(where: { (try? FileInfo(at: $0))?.sizeInBytes ?? 0 > 0 }) else { return }
         throw APIError(.conflict, "\(log) exists, and the supervisor writes the node's output there; rename the file")
     }
 
@@ -163,12 +165,14 @@ struct NodesToAdd: Equatable, Sendable {
     /// - Parameters:
     ///   - known: the numbers of the cluster's nodes.
     ///   - foreign: the numbers of foreign files and folders with a node's name.
-    ///   - obstacles: why these cannot run as clones of the user's node-1.
+    ///   - expected: nodes that an `up` without a number adds in any case.
+    ///   - obstacles: why foreign folders cannot run as clones of the user's node-1.
     /// - Throws: if there are not enough node numbers, or if a foreign file or folder is in the way.
     init(
         _ amount: AddNodes.Amount,
         known: Set<Int>,
         foreign: Set<Int>,
+        expected: Set<Int> = [],
         obstacles: [Int: String] = [:],
         plan: ClusterPlan,
         layout: Layout
@@ -181,10 +185,13 @@ struct NodesToAdd: Equatable, Sendable {
             try checkNumbers(plan)
             return
         case .upTo(let wanted): total = wanted
-        case .configured: total = plan.nodes
+        case .configured:
+            total = plan.nodes
+            new = Array(expected.subtracting(known))
+            if let original = plan.original, known.isEmpty, !new.contains(original) { new.append(original) }
         }
         existing = known.sorted()
-        new = nextFreeNumbers(count: max(0, total - known.count), taken: known)
+        new = (new + nextFreeNumbers(count: max(0, total - known.count - new.count), taken: known.union(new))).sorted()
         let taken = new.filter(foreign.contains).map { layout.nodePath(NodeName.name(of: $0)) }
         if !taken.isEmpty {
             let (exist, them) = taken.count == 1 ? ("exists", "it") : ("exist", "them")

@@ -21,6 +21,7 @@ struct Succession {
         let record = try StateFile.load(layout)
         let setup = try ClusterSetup.load(layout)
         try DescriptorNeed(record?.nodes.count ?? 0, of: setup.plan).check()
+        if let record { try Preflight(layout, setup).checkRestart(of: record) }
         do throws(SystemCallError) {
             try checkRoom(forNodes: record?.nodes.count ?? 0)
             guard let identity = try ProcessIdentity.of(pid: pid), layout.lockHolder == pid,

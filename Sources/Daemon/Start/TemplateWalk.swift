@@ -99,9 +99,24 @@ struct TemplateWalk {
         guard isNode, !NodeTemplate.isWrittenByNodes(path), !path.hasSuffix(Self.ending),
             let target = try? Directory.linkTarget("\(root)/\(path)")
         else { return nil }
+        if leadsToOutsideData(path) { return nil }
         // An absolute path into the original would make the clones write there.
         guard target.hasPrefix("\(root)/") else { return target }
         return String(repeating: "../", count: path.count { $0 == "/" }) + target.dropFirst(root.count + 1)
+    }
+
+    /// Whether a link leaves the node's folder for something other than programs and modules. All clones, and those of
+    /// `check`, would write to that one place.
+    private func leadsToOutsideData(_ path: String) -> Bool {
+        guard let place = try? Directory.canonicalPath("\(root)/\(path)"), let info = try? FileInfo(at: place),
+            let inside = try? Directory.canonicalPath(root), !"\(place)/".hasPrefix("\(inside)/"),
+            !path.split(separator: "/").contains("node_modules")
+        else { return false }
+        return switch info.kind {
+        case .regular: !NodeTemplate.isCode(path) && info.mode & 0o111 == 0
+        case .folder: (try? FileInfo(at: "\(place)/pyvenv.cfg")) == nil
+        case .special, .symbolicLink: false
+        }
     }
 
     private mutating func read(file path: String, mode: UInt32) throws(APIError) {

@@ -57,7 +57,8 @@ enum Remove {
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let selection = try NodeSelection(invocation)
-        let client = try ControlClient(invocation)
+        let layout = try invocation.announcedLayout()
+        let client = try ControlClient(layout, Patience(invocation, layout))
         var report = NodeReport([], "removed")
         for node in try selection.names(in: client) {
             try report.note(node) { () throws(Failure) in

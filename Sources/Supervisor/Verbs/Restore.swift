@@ -19,7 +19,7 @@ extension Verb {
 
 enum Restore {
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
-        let layout = try invocation.layout()
+        let layout = try invocation.announcedLayout()
         let pools = SavedPools(layout)
         let names = try reporting(pools.nodes()).sorted(by: NodePair.isBefore)
         guard !names.isEmpty else {
@@ -40,6 +40,9 @@ enum Restore {
         try perform(.stop)
         for name in names { try reporting(pools.restore(name)) }
         try NodeReport(names, "restored transactions.json of").show(invocation)
+        invocation.console.note(
+            "later transactions are in \(layout.stateFolder)/node-N.after-loop.json until the next `down`"
+        )
         try perform(.start)
     }
 }

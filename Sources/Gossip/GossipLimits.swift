@@ -87,6 +87,10 @@ package struct GossipLimits: Sendable {
     package var addressesForNaive = 16
     /// Steps of a random walk through the mesh. This many are enough to reach any of tens of thousands of nodes.
     package var walkSteps = 6
+    /// How long a newcomer keeps its free places for the neighbours that the walks bring: this many times as long as the
+    /// answer to `join` took, and ``walkingTime`` at most. A walk and its two dials take about ten round trips.
+    package var walkingRoundTrips = 24
+    package var walkingTime: Duration = .milliseconds(500)
     /// Neighbourhood requests in progress at a time.
     package var maximumRequests = 128
     /// Addresses in one SHUFFLE message, and pause between two such messages.

@@ -21,6 +21,23 @@ struct NeighbourhoodTests {
         #expect(node.opened(dials[0], as: link(1), now: origin).words == ["join"])
     }
 
+    @Test(arguments: [(true, ["join", "want", "want"]), (false, ["join", "join", "join"])])
+    func onlyOneKnownPeerIsAskedForWalks(isPublic: Bool, expected: [String]) throws {
+        var mesh = try PartialMesh(degree: 8, knownPeers: [2, 3, 4], isPublic: isPublic)
+        let words = zip(mesh.start.dials, 1...).flatMap { mesh.node.opened($0, as: link($1), now: origin).words }
+        #expect(words == expected)
+    }
+
+    @Test(arguments: [(2, 50), (100, 500)])
+    func aNewcomerWhoseWalksAreLostAsksCandidatesAfterAll(answeredAfter: Int, asksAfter: Int) throws {
+        var mesh = try PartialMesh(degree: 8, knownPeers: [2])
+        _ = mesh.node.opened(mesh.start.dials[0], as: link(1), now: origin)
+        let answer = try PartialMesh.greeting(2, .yes, naming: [6])
+        #expect(mesh.node.received(answer, on: link(1), now: origin + .milliseconds(answeredAfter)).dials == [])
+        #expect(mesh.node.tick(now: origin + .milliseconds(asksAfter - 1)).dials == [])
+        #expect(mesh.node.tick(now: origin + .milliseconds(asksAfter)).dialledAddresses == ["ws://localhost:4006"])
+    }
+
     @Test func whoHasRoomTakesWhoAsksAndWhoHasNoneDoesNot() throws {
         var mesh = try PartialMesh(degree: 3)
         for number in 2...4 { #expect(try mesh.isAsked(number, .want).actions.words == ["yes"]) }

@@ -36,6 +36,19 @@ struct PartialMeshTests {
         #expect(excess < 0.2, "\(excess), seed \(seed)")
     }
 
+    @Test func newcomersThatWaitForTheirWalksFillTheirPlacesWithFewerDials() throws {
+        let dials = try [GossipLimits().walkingTime, .zero].map { time in
+            var settings = settings(50)
+            settings.limits.walkingTime = time
+            var scenario = try Scenario(settings, seed: 1)
+            scenario.startAll(within: .seconds(1))
+            try scenario.simulator.run(for: .seconds(3))
+            #expect(scenario.simulator.hosts.allSatisfy { $0.node.peerNames.count >= 6 })
+            return scenario.simulator.traffic.dials
+        }
+        #expect(dials[0] < dials[1] * 9 / 10)
+    }
+
     /// A few networks in a hundred need more copies than that, so the median of several counts.
     @Test func aTreeWithBrokenLinksIsMendedAndComesToRest() throws {
         let excesses = try (1...3 as ClosedRange<UInt64>).map(redundancyAfterBrokenLinks).sorted()

@@ -41,7 +41,10 @@ extension GossipNode {
             // A known peer that was unreachable may be on the other side of a healed partition.
             let mayHaveSplit = hadFailed && addresses.isKnownPeer(address)
             let hasRoom = place.hasRoom(forPrivate: false)
-            word = place.publicCount == 0 ? .join : hasRoom ? .want : mayHaveSplit ? .need : .meet
+            // The walks of one peer fill all places. Further walks would displace the neighbours that have just come.
+            let joins = place.publicCount == 0 && !place.awaitsWalks
+            if joins { neighbourhood?.awaitWalks(now: now) }
+            word = joins ? .join : hasRoom ? .want : mayHaveSplit ? .need : .meet
             _ = neighbourhood?.note(.neighbour(word), to: address)
         }
         neighbourhood?.startSettling(link, now: now)
@@ -152,6 +155,7 @@ extension GossipNode {
         let names = links[link]?.addresses ?? []
         let request = ([address] + names).compactMap { place.requests[$0.key] }.first
         for name in names { neighbourhood?.endRequest(to: name) }
+        if case .neighbour(.join) = request { neighbourhood?.joinWasAnswered(now: now) }
         if node.details.neighbour != .no {
             return becomeNeighbour(of: node, on: link, now: now) + compare(with: node.pool, on: link, now: now)
         }

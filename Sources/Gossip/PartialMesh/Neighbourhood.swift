@@ -47,6 +47,8 @@ struct Neighbourhood: Sendable {
     var shufflesAt = Instant.distantFuture
     /// When this node last insisted on a neighbourhood after a refusal. One such link is enough to rejoin a split mesh.
     var reunitedAt: Instant?
+    /// When this node asked to join, as long as it pauses for the walks that find it neighbours.
+    private var askedToJoinAt: Instant?
 
     /// Creates the state of a node that has no neighbours yet; nil in a full mesh.
     init?(_ settings: GossipNode.Settings) {
@@ -137,9 +139,10 @@ struct Neighbourhood: Sendable {
 
     /// Returns the addresses that may still be asked for a neighbourhood before the next pause.
     ///
-    /// The list is empty once `degree` nodes have refused, since the others would probably refuse too.
+    /// The list is empty once two nodes have refused for each free place, or `degree` nodes in all, since the others would
+    /// probably refuse too.
     func candidates() -> [NodeAddress] {
-        guard refused.count < degree else { return [] }
+        guard !awaitsWalks, refused.count < min(degree, 2 * (wanted - publicCount)) else { return [] }
         return passive.addresses.filter { !refused.contains($0.key) && requests[$0.key] == nil && !isNeighbour($0) }
     }
 
@@ -152,8 +155,24 @@ struct Neighbourhood: Sendable {
         pause = min(pause * 2, limits.longestHealingPause)
     }
 
+    var awaitsWalks: Bool { askedToJoinAt != nil }
+
+    /// Starts a pause that keeps the free places for the neighbours that walks bring. No walk can reach a private node.
+    mutating func awaitWalks(now: Instant) {
+        guard !isPrivate else { return }
+        askedToJoinAt = now
+        healsAt = now + limits.walkingTime
+    }
+
+    /// Shortens that pause to fit the time of the answer, which shows how fast the mesh is. Walks can get lost.
+    mutating func joinWasAnswered(now: Instant) {
+        guard let askedToJoinAt else { return }
+        healsAt = min(healsAt, now + (now - askedToJoinAt) * limits.walkingRoundTrips)
+    }
+
     /// Ends the pause, so that candidates that have refused can be asked again.
     mutating func resume() {
+        askedToJoinAt = nil
         healsAt = .distantFuture
         refused = []
     }

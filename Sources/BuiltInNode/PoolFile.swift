@@ -64,7 +64,9 @@ struct PoolFile: ~Copyable {
         locations.reserveCapacity(batch.newCount)
         for item in batch.items {
             guard case .new(_, let text) = item.outcome else { continue }
-            recent.append(contentsOf: end == 0 ? Self.opening : Self.separator)
+            // Byte by byte, because appending an array of two takes several times as long.
+            recent.append(UInt8(ascii: end == 0 ? "[" : ","))
+            recent.append(UInt8(ascii: "\n"))
             locations.append(TextLocation(offset: end, count: Int32(text.count)))
             recent.append(contentsOf: batch.bytes[text])
         }
@@ -100,6 +102,17 @@ struct PoolFile: ~Copyable {
         } catch {
             failed(error)
             throw error
+        }
+    }
+
+    /// Whether a burst has filled ``recent`` so far that ``synchroniseInBackground()`` should be called at once.
+    ///
+    /// Early synchronisations let ``recent`` reuse its memory. New pages for it would cost a tenth of the node's time.
+    var isSynchronisationDue: Bool {
+        guard recent.count >= Self.burstBytes else { return false }
+        switch running {
+        case .some(let running): return running.synchronisation.isDone
+        case .none: return true
         }
     }
 
@@ -265,6 +278,8 @@ struct PoolFile: ~Copyable {
         }
     }
 
+    /// Once this many bytes wait for synchronisation, it begins on the other thread without a pause.
+    static let burstBytes = 1 << 20
     /// Once this many bytes wait for synchronisation, the file is synchronised at once.
     private static let mostRecentBytes = 4 << 20
     /// Size in bytes of the trial write. File systems allocate whole blocks, so the write has to be large enough to

@@ -91,10 +91,15 @@ extension Worker {
     /// Pause between two attempts to recover.
     private static let recoveryPause: Duration = .seconds(1)
 
-    /// Schedules a synchronisation of the pool file, unless one is scheduled already.
+    /// Schedules a synchronisation of the pool file, unless an early enough one is scheduled already.
     func armSynchronisation() {
-        guard settings.durability == .normal, synchroniseTimer == nil else { return }
-        synchroniseTimer = loop.schedule(after: Self.synchroniseAfter) { [unowned self] in
+        guard settings.durability == .normal else { return }
+        let isDue = poolFile.isSynchronisationDue
+        if let synchroniseTimer {
+            guard isDue else { return }
+            loop.cancel(synchroniseTimer)
+        }
+        synchroniseTimer = loop.schedule(after: isDue ? .zero : Self.synchroniseAfter) { [unowned self] in
             synchroniseTimer = nil
             do throws(SystemCallError) {
                 if try poolFile.synchroniseInBackground() { armSynchronisation() }

@@ -74,6 +74,20 @@ import Time
         #expect(try file.synchroniseInBackground() == false, "recovering does it")
     }
 
+    @Test func aBurstIsSynchronisedEarly() throws {
+        let folder = try TemporaryFolder()
+        try folder.write("transactions.json", "[]\n")
+        var file = PoolFile(opened: try File.open(folder.path + "/transactions.json", .updating), end: 0)
+        let node = Self.node(submitting: 10_000)
+        while file.end < PoolFile.burstBytes {
+            #expect(file.isSynchronisationDue == false)
+            _ = try file.append(node.batch, .normal)
+        }
+        #expect(file.isSynchronisationDue == true)
+        while try file.synchroniseInBackground() {}
+        #expect(file.isSynchronisationDue == false)
+    }
+
     @Test func whatArrivesWhileTheDiskIsBusyIsKeptInOrder() throws {
         let folder = try TemporaryFolder()
         try folder.write("transactions.json", "[]\n")

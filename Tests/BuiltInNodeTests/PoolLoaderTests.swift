@@ -105,7 +105,7 @@ import Testing
     /// The file had grown, and the disk did not have its new content yet when the power failed.
     @Test(arguments: ["", ",\n", "\n]\n", ",\n{\"b\":"], ["", "]\n", "\n]\n"])
     func zerosAtTheEndAreRemoved(before: String, after: String) throws {
-        let zeros = String(repeating: "\0", count: 2 << 20)
+        let zeros = String(repeating: "\0", count: PoolLines.pieceBytes + 5_000)
         try folder.write("transactions.json", "[\n{\"a\":1}" + before + zeros + after)
         let loaded = try load()
         #expect(loaded.count == 1 && loaded.repair != nil)

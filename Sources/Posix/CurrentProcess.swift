@@ -22,6 +22,9 @@ package enum CurrentProcess {
         return result
     }
 
+    /// Lets processes that wait for this processor run first.
+    package static func yieldProcessor() { sched_yield() }
+
     /// Returns the absolute path of the running executable.
     package static func executablePath() throws(SystemCallError) -> String {
         let path = try Directory.linkTarget("/proc/self/exe")

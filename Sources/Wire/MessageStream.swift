@@ -350,7 +350,7 @@ package struct MessageStream {
             }
         case .isLost: break
         }
-        if endsMessage { passage.arriving(at: arrival).report(frames.text, isLost: unitFate == .isLost) }
+        if endsMessage { passage.report(frames.text, isLost: unitFate == .isLost, arrival: arrival) }
     }
 
     private mutating func countMessage(now: Instant) -> Repetitions.Fate {

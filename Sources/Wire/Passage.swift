@@ -44,6 +44,12 @@ package struct Passage {
         message.bytes.withUnsafeBytes { report($0, type: $0.messageType, ofBytes: message.byteCount, isLost: isLost) }
     }
 
+    /// Reports a message with a delay of its own. Most have none, and need no copy of the passage.
+    func report(_ message: MessageText, isLost: Bool, arrival: Instant) {
+        guard arrival > now else { return report(message, isLost: isLost) }
+        arriving(at: arrival).report(message, isLost: isLost)
+    }
+
     func report(_ text: UnsafeRawBufferPointer, type: UnsafeRawBufferPointer, ofBytes: Int, isLost: Bool = false) {
         var header = header
         (header.bytes, header.isLost) = (ofBytes, isLost)

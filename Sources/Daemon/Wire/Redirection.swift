@@ -90,6 +90,8 @@ final class Redirection {
         let result = try socket.connectInstead(to: entrance.address.mapped(like: wanted))
         let port = try socket.localAddress().port
         answer(result)
+        // The kernel wakes the program on this processor, where it would wait for all of the following work.
+        CurrentProcess.yieldProcessor()
         if let port { entrance.accept(from: port, accepted) }
     }
 

@@ -16,7 +16,12 @@ def text(runs: int) -> Iterator[Figure]:
     taken: dict[str, list[float]] = {}
     with tempfile.TemporaryDirectory(prefix="text-") as directory:
         program = f"{directory}/text"
-        subprocess.run(["swiftc", "-O", "-wmo", "-package-name", "text", *SOURCES, "-o", program], cwd=REPOSITORY, check=True)
+        headers = "-ISources/CText/include"
+        for command in (
+            ["clang", "-O2", headers, "-c", "Sources/CText/utf8.c", "-o", f"{program}.o"],
+            ["swiftc", "-O", "-wmo", "-package-name", "text", headers, *SOURCES, f"{program}.o", "-o", program],
+        ):
+            subprocess.run(command, cwd=REPOSITORY, check=True)
         for _ in range(runs):
             for line in subprocess.check_output([program], text=True).splitlines():
                 rate, what = line.split(maxsplit=1)

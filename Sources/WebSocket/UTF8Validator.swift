@@ -1,14 +1,10 @@
+import CText
+
 /// Checks that bytes in pieces are UTF-8 (RFC 3629), and fails at the first piece with an invalid byte.
 ///
 /// The state is the range of the next continuation byte, which depends on the lead byte. The ranges exclude overlong
 /// forms, surrogates and characters beyond U+10FFFF at the second byte.
 package struct UTF8Validator: Sendable {
-    private typealias Block = SIMD16<UInt8>
-    private typealias Mask = SIMDMask<SIMD16<Int8>>
-
-    /// Shorter runs are not worth the start of a vector loop.
-    private static let shortestRun = 32
-
     /// The number of bytes missing from the current character.
     private var missing: UInt8 = 0
     private var lowest: UInt8 = 0x80
@@ -34,7 +30,9 @@ package struct UTF8Validator: Sendable {
             if missing == 0 {
                 offset += Self.countOfASCII(base + offset, limit: count - offset)
                 if offset == count { return true }
-                if offset >= 3, count - offset >= Self.shortestRun { return acceptRest(of: bytes, from: offset) }
+                if offset >= 3, count - offset >= Int(UTF8_BLOCK_BYTES) {
+                    return utf8_fits_predecessors(base + offset, count - offset) && acceptLastCharacter(of: bytes)
+                }
             }
             guard accept(base.load(fromByteOffset: offset, as: UInt8.self)) else { return false }
             offset += 1
@@ -42,45 +40,11 @@ package struct UTF8Validator: Sendable {
         return true
     }
 
-    /// Checks everything from the start of a character on, which three checked bytes precede.
-    private mutating func acceptRest(of bytes: UnsafeRawBufferPointer, from start: Int) -> Bool {
-        guard Self.fitsPredecessors(bytes, from: start) else { return false }
-        // The last character may be incomplete, and the next piece needs its state.
+    /// Checks the last character again: it may be incomplete, and the next piece needs its state.
+    private mutating func acceptLastCharacter(of bytes: UnsafeRawBufferPointer) -> Bool {
         var last = bytes.count - 1
         while bytes[last] & 0xC0 == 0x80 { last -= 1 }
         return bytes[last...].allSatisfy { accept($0) }
-    }
-
-    /// Whether each byte may follow the three before it, which is all that UTF-8 asks (Keiser and Lemire, "Validating
-    /// UTF-8 In Less Than One Instruction Per Byte", 2021).
-    ///
-    /// That needs no state, so 16 bytes are checked at a time. The last block overlaps the one before.
-    @inline(never)
-    private static func fitsPredecessors(_ bytes: UnsafeRawBufferPointer, from start: Int) -> Bool {
-        var errors = Mask(repeating: false)
-        let last = bytes.count - Block.scalarCount
-        for offset in stride(from: start, to: last, by: Block.scalarCount) {
-            errors = errors .| misfits(in: bytes, at: offset)
-        }
-        return !any(errors .| misfits(in: bytes, at: last))
-    }
-
-    @inline(__always)
-    private static func misfits(in bytes: UnsafeRawBufferPointer, at offset: Int) -> Mask {
-        func block(back distance: Int) -> Block {
-            bytes.loadUnaligned(fromByteOffset: offset &- distance, as: Block.self)
-        }
-        func all(_ byte: UInt8) -> Block { Block(repeating: byte) }
-        let (byte, before) = (block(back: 0), block(back: 1))
-        let isThirdOrFourth: Mask = (block(back: 2) .>= all(0xE0)) .| (block(back: 3) .>= all(0xF0))
-        let continues: Mask = (byte & all(0xC0)) .== all(0x80)
-        let isMisplaced: Mask = ((before .>= all(0xC0)) .| isThirdOrFourth) .^ continues
-        let isNoLead: Mask = ((byte & all(0xFE)) .== all(0xC0)) .| (byte .> all(0xF4))
-        let (belowA0, below90): (Mask, Mask) = (byte .< all(0xA0), byte .< all(0x90))
-        let isOverlong: Mask = ((before .== all(0xE0)) .& belowA0) .| ((before .== all(0xF0)) .& below90)
-        let isSurrogate: Mask = (before .== all(0xED)) .& .!belowA0
-        let isTooHigh: Mask = (before .== all(0xF4)) .& .!below90
-        return isMisplaced .| isNoLead .| isOverlong .| isSurrogate .| isTooHigh
     }
 
     private mutating func accept(_ byte: UInt8) -> Bool {

@@ -5,12 +5,13 @@ import PackageDescription
 ///
 /// Only debug builds check that accesses to a property do not overlap, since the checks cost a node 2 % of its
 /// instructions. Release builds find generic types by direct calls: to find them by name took two thirds of a node's start.
+/// Of the debugging information they keep the line tables, which is all that a profile or a stack trace needs.
 let strict: [SwiftSetting] = [
     .treatAllWarnings(as: .error),
     .unsafeFlags(
         [
             "-enforce-exclusivity=unchecked", "-Xfrontend",
-            "-disable-concrete-type-metadata-mangled-name-accessors",
+            "-disable-concrete-type-metadata-mangled-name-accessors", "-Xfrontend", "-gline-tables-only",
         ],
         .when(configuration: .release)
     ),
@@ -20,12 +21,26 @@ let strict: [SwiftSetting] = [
 /// memory. Debug builds stay dynamic, because the test bundle links against them.
 let standalone: [LinkerSetting] = [.unsafeFlags(["-static-executable", "-use-ld=lld"], .when(configuration: .release))]
 
-func library(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
-    .target(name: name, dependencies: dependencies, swiftSettings: strict)
+/// One run of the compiler for the whole module. Otherwise each of several runs expands the macros of the tests again.
+let inOnePiece: [SwiftSetting] = [
+    .unsafeFlags([
+        "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo", "-num-threads", "1",
+    ])
+]
+
+/// For code that runs once for each command, or waits for nodes. It compiles five times as fast, and every newcomer waits
+/// for the first build.
+let unoptimised = strict + [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
+
+/// For code whose tests save more time than the optimiser takes.
+let alwaysOptimised = strict + [.unsafeFlags(["-O"])] + inOnePiece
+
+func library(_ name: String, _ dependencies: [Target.Dependency] = [], settings: [SwiftSetting] = strict) -> Target {
+    .target(name: name, dependencies: dependencies, swiftSettings: settings)
 }
 
 func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-    .testTarget(name: name, dependencies: dependencies + ["TestSupport"], swiftSettings: strict)
+    .testTarget(name: name, dependencies: dependencies + ["TestSupport"], swiftSettings: strict + inOnePiece)
 }
 
 let package = Package(
@@ -60,8 +75,8 @@ let package = Package(
         library("ClusterConfig", ["JSON", "PlainText", "Signals", "Supervision", "YAML"]),
         library("ControlAPI", ["JSON", "Supervision"]),
         library("Wire", ["ControlAPI", "HTTP1", "Hashing", "JSON", "Time", "WebSocket"]),
-        library("Hunting", ["ControlAPI", "Hashing", "JSON", "Time"]),
-        library("Simulation", ["Gossip", "Hashing", "Time", "WebSocket"]),
+        library("Hunting", ["ControlAPI", "Hashing", "JSON", "Time"], settings: unoptimised),
+        library("Simulation", ["Gossip", "Hashing", "Time", "WebSocket"], settings: alwaysOptimised),
 
         // The page that shows a mesh in a browser.
         .target(name: "CPage", exclude: ["files"]),
@@ -86,6 +101,13 @@ let package = Package(
             ]
         ),
         library(
+            "ClusterClient",
+            [
+                "ClusterConfig", "ClusterFiles", "ControlAPI", "Gossip", "HTTP1", "Hashing", "JSON", "Matching", "Page",
+                "PlainText", "Posix", "Signals", "Simulation", "Supervision", "Time", "YAML",
+            ]
+        ),
+        library(
             "Measuring",
             ["ControlAPI", "EventLoop", "HTTP1", "Hashing", "JSON", "Posix", "Time", "Transport", "WebSocket"]
         ),
@@ -94,7 +116,8 @@ let package = Package(
             [
                 "ClusterConfig", "EventLoop", "HTTP1", "JSON", "Measuring", "PlainText", "Posix", "Time", "Transport",
                 "WebSocket",
-            ]
+            ],
+            settings: unoptimised
         ),
         library(
             "Workload",
@@ -122,12 +145,11 @@ let package = Package(
         .executableTarget(
             name: "Supervisor",
             dependencies: [
-                "BuiltInNode", "CExamples", "Checking", "ClusterConfig", "ClusterFiles", "ControlAPI", "Daemon",
-                "EventLoop", "Gossip", "HTTP1", "Hashing", "Hunting", "JSON", "Matching", "Measuring", "NodeWorker",
-                "Page", "PlainText", "Posix", "Relay", "Signals", "Simulation", "Supervision", "Time", "Transport",
-                "WebSocket", "Workload", "YAML",
+                "BuiltInNode", "CExamples", "Checking", "ClusterClient", "ClusterConfig", "ClusterFiles", "ControlAPI",
+                "Daemon", "EventLoop", "Gossip", "Hunting", "JSON", "Measuring", "NodeWorker", "PlainText", "Posix",
+                "Relay", "Simulation", "Supervision", "Time", "Transport", "WebSocket", "Workload",
             ],
-            swiftSettings: strict,
+            swiftSettings: unoptimised,
             linkerSettings: standalone
         ),
 
@@ -171,8 +193,8 @@ let package = Package(
         tests(
             "CommandLineTests",
             [
-                "Checking", "ClusterConfig", "ClusterFiles", "ControlAPI", "Gossip", "JSON", "Page", "Posix",
-                "Simulation", "Supervisor", "Time",
+                "Checking", "ClusterClient", "ClusterConfig", "ClusterFiles", "ControlAPI", "Gossip", "JSON", "Page",
+                "Posix", "Simulation", "Supervisor", "Time",
             ]
         ),
         tests(

@@ -1,5 +1,6 @@
 import Testing
 
+@testable import ClusterClient
 @testable import Supervisor
 
 @Suite struct ArgumentParserTests {

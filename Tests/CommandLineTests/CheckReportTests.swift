@@ -2,6 +2,7 @@ import Checking
 import JSON
 import Testing
 
+@testable import ClusterClient
 @testable import Supervisor
 
 @Suite("The report of check")

@@ -1,6 +1,7 @@
 import Foundation
 import Testing
 
+@testable import ClusterClient
 @testable import Supervisor
 
 @Suite struct CompletionScriptTests {

@@ -3,6 +3,7 @@ import Posix
 import Testing
 
 @testable import ClusterFiles
+@testable import ClusterClient
 @testable import Supervisor
 
 @Suite struct CrashDiagnosisTests {

@@ -2,6 +2,7 @@ import ControlAPI
 import Foundation
 import Testing
 
+@testable import ClusterClient
 @testable import Supervisor
 
 @Suite struct FaultVerbTests {

@@ -1,6 +1,7 @@
 import Posix
 import Testing
 
+@testable import ClusterClient
 @testable import Supervisor
 
 @Suite struct InputLinesTests {

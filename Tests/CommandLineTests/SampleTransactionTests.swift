@@ -2,6 +2,7 @@ import JSON
 import Posix
 import Testing
 
+@testable import ClusterClient
 @testable import Supervisor
 
 @Suite struct SampleTransactionTests {

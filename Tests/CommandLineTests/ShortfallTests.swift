@@ -2,6 +2,7 @@ import ControlAPI
 import Supervision
 import Testing
 
+@testable import ClusterClient
 @testable import Supervisor
 
 @Suite struct ShortfallTests {

@@ -2,6 +2,7 @@ import Simulation
 import Testing
 
 @testable import Gossip
+@testable import ClusterClient
 @testable import Supervisor
 
 @Suite struct SimulateTests {

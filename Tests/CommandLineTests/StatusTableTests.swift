@@ -3,6 +3,7 @@ import Posix
 import Supervision
 import Testing
 
+@testable import ClusterClient
 @testable import Supervisor
 
 /// What `status --watch` shows in a window that is too small for everything.

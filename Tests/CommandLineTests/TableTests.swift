@@ -1,6 +1,7 @@
 import ControlAPI
 import Testing
 
+@testable import ClusterClient
 @testable import Supervisor
 
 @Suite struct TableTests {

@@ -56,7 +56,7 @@ import Testing
     @Test func theFileKeepsTheNewestOnly() throws {
         try withPath { path in
             let log = EventLog(path)
-            let padding = String(repeating: "x", count: 4_000)
+            let padding = String(repeating: "x", count: 1_800)
             for number in 1...2_500 {
                 log.record(.supervisor, message: "\(number) \(padding)")
                 log.flush()

@@ -58,6 +58,9 @@ import Time
 @Suite struct SignalWatchTests {
     /// The signal goes to this thread only, which is the one that looks.
     @Test func aSignalIsNoticedAndDoesNothingElse() throws {
+        // A profiler starts the tests with this signal ignored.
+        let before = signal(SIGUSR2, SIG_DFL)
+        defer { signal(SIGUSR2, before) }
         let watch = try SignalWatch([.user2])
         #expect(try !Readable.wait(for: [watch.rawValue], until: .origin))
         pthread_kill(pthread_self(), SIGUSR2)

@@ -73,7 +73,12 @@ final class Node {
     /// - Returns: why the request was rejected, or nil.
     @discardableResult
     func handle(_ event: (inout NodeLifecycle) -> [LifecycleAction]) -> Refusal? {
-        let actions = event(&lifecycle)
+        carryOut(event(&lifecycle))
+    }
+
+    /// Actions cause further events, and inlining that recursion takes a sixth of the time to optimise this module.
+    @inline(never)
+    private func carryOut(_ actions: [LifecycleAction]) -> Refusal? {
         var refusal: Refusal?
         for action in actions {
             if case .refuse(let reason) = action { refusal = reason } else { carryOut(action) }

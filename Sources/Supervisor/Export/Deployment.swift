@@ -1,3 +1,4 @@
+import ClusterClient
 import ClusterConfig
 
 /// A cluster as it runs elsewhere: what the manifests of Kubernetes, Compose and systemd have in common.

@@ -1,3 +1,4 @@
+import ClusterClient
 import Hunting
 import Posix
 import Time

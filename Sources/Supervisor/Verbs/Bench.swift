@@ -1,3 +1,4 @@
+import ClusterClient
 import ControlAPI
 import JSON
 import Measuring

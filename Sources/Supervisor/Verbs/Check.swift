@@ -1,3 +1,4 @@
+import ClusterClient
 import Checking
 import ClusterConfig
 import ClusterFiles

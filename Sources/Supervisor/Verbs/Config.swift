@@ -1,3 +1,4 @@
+import ClusterClient
 import ClusterConfig
 import ClusterFiles
 import PlainText

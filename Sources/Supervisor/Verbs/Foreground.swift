@@ -1,3 +1,4 @@
+import ClusterClient
 import ClusterFiles
 import ControlAPI
 import Posix

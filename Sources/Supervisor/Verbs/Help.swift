@@ -1,3 +1,4 @@
+import ClusterClient
 import ControlAPI
 import JSON
 
@@ -12,7 +13,7 @@ extension Verb {
             let help = HelpText(invocation.console)
             let name = invocation.arguments.operands.first
             try invocation.console.print(
-                name.map { name throws(Failure) in help.text(of: try .named(name)) } ?? help.overview
+                name.map { name throws(Failure) in help.text(of: try .named(name, among: Verb.all)) } ?? help.overview
             )
         }
     )
@@ -40,8 +41,6 @@ struct HelpText {
     /// If the right column would be narrower, its text goes below the left one.
     private static let leastRightWidth = 28
 
-    static let usageLine = "supervisor [OPTION…] VERB …"
-
     private let style: Style
     private let width: Int
 
@@ -63,7 +62,7 @@ struct HelpText {
         ]
         return [
             wrapped("Runs a mesh of real node processes on this machine: start it, inspect it, break it, clean up."),
-            "\(style(.strong, "Usage:")) \(Self.usageLine)",
+            "\(style(.strong, "Usage:")) \(Verb.generalUsageLine)",
             section("Verbs:", Verb.all.filter { !$0.isHidden }.map { ($0.name, $0.summary) }), Self.nodes,
             section("Options of every verb:", CommandOption.global.map { ($0.synopsis, $0.summary) }),
             section("Exit codes:", ExitCode.allCases.map { ("\($0.rawValue)", $0.meaning) }),

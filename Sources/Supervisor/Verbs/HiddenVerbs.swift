@@ -1,3 +1,4 @@
+import ClusterClient
 import ClusterConfig
 import ClusterFiles
 import Daemon
@@ -7,34 +8,25 @@ import Relay
 extension Verb {
     /// What ``DaemonStart`` runs.
     static let daemon = Verb(
-        name: "daemon",
+        name: DaemonStart.verb,
         summary: "run the daemon of a cluster",
-        options: [readiness, stopping, replacing],
+        options: [DaemonStart.readiness, DaemonStart.stopping, DaemonStart.replacing],
         details: "`supervisor up` starts the daemon; you need not do so yourself.",
         examples: [("daemon", "in the foreground")],
         isHidden: true,
         run: { invocation throws(Failure) in
             let arguments = invocation.arguments
-            let readiness = try arguments.number(readiness, in: 3...1_023, of: invocation.verb)
-            let predecessor = try arguments.number(replacing, in: 1...Int(Int32.max), of: invocation.verb)
+            let readiness = try arguments.number(DaemonStart.readiness, in: 3...1_023, of: invocation.verb)
+            let predecessor = try arguments.number(DaemonStart.replacing, in: 1...Int(Int32.max), of: invocation.verb)
             let options = DaemonOptions(
                 directory: try invocation.exactLayout().directory,
                 configFile: arguments[.file],
-                isForStopping: arguments.has(stopping),
+                isForStopping: arguments.has(DaemonStart.stopping),
                 predecessor: predecessor.map(Int32.init),
                 readiness: readiness.map(Int32.init)
             )
             CurrentProcess.exit(DaemonProcess.run(options))
         }
-    )
-
-    static let replacing = CommandOption("replacing", value: "PID", "end this daemon, and take over its nodes")
-    static let stopping = CommandOption("stopping", "only stop the nodes that an earlier daemon has left")
-
-    private static let readiness = CommandOption(
-        "readiness",
-        value: "DESCRIPTOR",
-        "where to report that the daemon is ready, or why it failed"
     )
 
     /// What the daemon runs to relay connections between programs of the user's own.

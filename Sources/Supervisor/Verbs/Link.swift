@@ -1,3 +1,4 @@
+import ClusterClient
 import ClusterConfig
 import ControlAPI
 import Gossip
@@ -216,5 +217,14 @@ struct LinkEnds: Equatable {
         return from.names(outOf: all).flatMap { one in
             to.names(outOf: all).filter { $0 != one }.map { (one, $0) }
         }
+    }
+}
+
+extension ClusterStatus {
+    /// Returns a line for like faults of these links, without the partition.
+    func faultLines(between ends: LinkEnds) -> [String] {
+        let faulty = Set(mesh.faults.faultyLinks)
+        let pairs = ends.pairs(in: self).filter { faulty.contains(NodePair($0.0, $0.1)) }
+        return LinkReport(mesh.faults, pairs, among: nodes.count).lines
     }
 }

@@ -1,3 +1,4 @@
+import ClusterClient
 import ControlAPI
 import Posix
 import Supervision
@@ -149,9 +150,10 @@ struct WaitCondition: Equatable, Sendable {
     /// Returns a text for each node that has another state than the one waited for.
     private func mismatches(in status: ClusterStatus) -> [String] {
         guard let nodes else { return [] }
+        let states = Dictionary(status.nodes.map { ($0.name, $0.state) }) { first, _ in first }
         return nodes.names(outOf: status.nodes.map(\.name)).compactMap { name in
-            guard let node = status.nodes.first(where: { $0.name == name }) else { return "there is no \(name)" }
-            return node.state == state ? nil : "\(name) is \(node.state.rawValue), not \(state.rawValue)"
+            guard let found = states[name] else { return "there is no \(name)" }
+            return found == state ? nil : "\(name) is \(found.rawValue), not \(state.rawValue)"
         }
     }
 }

@@ -6,7 +6,7 @@ import Posix
 import Supervision
 import Testing
 
-@testable import Supervisor
+@testable import ClusterClient
 
 @Suite struct SavedRunTests {
     private static let mesh = MeshStatus(isFormed: true, isConverged: true, links: 0, linksExpected: 0)

@@ -3,7 +3,7 @@ import JSON
 @testable import Simulation
 import Testing
 
-@testable import Supervisor
+@testable import ClusterClient
 
 @Suite struct SimulatedRunTests {
     @Test func overlappingPartitionsMakeGroups() {

@@ -2,7 +2,7 @@ import ControlAPI
 import Supervision
 import Testing
 
-@testable import Supervisor
+@testable import ClusterClient
 
 @Suite struct TransactionSpreadTests {
     private static let id = "93a23971a914e5eacbf0a8d25154cda309c3c1c72fbb9914d47c60f3cb681588"

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Supervisor
+@testable import ClusterClient
 
 @Suite struct KeyReaderTests {
     private func keys(_ text: String) -> [Key] {

@@ -3,7 +3,7 @@ import Posix
 import Testing
 import Time
 
-@testable import Supervisor
+@testable import ClusterClient
 
 @Suite struct TopScreenTests {
     private func lines(_ state: TopState, _ columns: Int, _ rows: Int, colours: Bool = false) -> [String] {

@@ -3,7 +3,7 @@ import Supervision
 import Testing
 import Time
 
-@testable import Supervisor
+@testable import ClusterClient
 
 /// Returns a cluster of ready nodes, except for those whose states are given by number.
 func clusterStatus(of count: Int, _ states: [Int: NodeState] = [:]) -> ClusterStatus {

@@ -1,0 +1,173 @@
+import ClusterFiles
+import ControlAPI
+import Posix
+
+/// The exit codes of the command.
+package enum ExitCode: Int32, CaseIterable, Sendable {
+    case done = 0
+    case failed = 1
+    case usage = 2
+    case noCluster = 3
+    case configuration = 4
+    case timedOut = 5
+    case someOnly = 6
+    /// What a shell reports for a program that SIGINT has ended.
+    case interrupted = 130
+
+    /// The explanation in the help text.
+    package var meaning: String {
+        switch self {
+        case .done: "done"
+        case .failed: "failed"
+        case .usage: "wrong usage"
+        case .noCluster: "no cluster is running here"
+        case .configuration: "cluster.yaml or a template is wrong"
+        case .timedOut: "timed out"
+        case .someOnly: "done for some nodes only"
+        case .interrupted: "interrupted"
+        }
+    }
+}
+
+/// Why a command failed, and what to type next.
+package struct Failure: Error, Equatable, Sendable {
+    package let exitCode: ExitCode
+    /// What went wrong, and where; may have several lines.
+    package let message: String
+    /// What to type next.
+    package let advice: String?
+
+    package init(_ exitCode: ExitCode, _ message: String, advice: String? = nil) {
+        self.exitCode = exitCode
+        self.message = message
+        self.advice = advice
+    }
+
+    package init(_ error: SystemCallError) {
+        self.init(.failed, "\(error)")
+    }
+
+    /// The daemon's refusal of a request.
+    package init(_ error: APIError) {
+        switch error.code {
+        case .configuration: self.init(.configuration, error.message)
+        case .nodeNotFound: self.init(.failed, error.message, advice: Self.listNodes)
+        case .notFound: self = .oldDaemon
+        case .badRequest: self.init(.usage, error.message)
+        case .forbidden, .noSession, .methodNotAllowed, .conflict, .portInUse, .notStored, .rejected,
+            .unavailable, .internalError:
+            self.init(.failed, error.message)
+        }
+    }
+
+    /// Returns the same failure with another exit code.
+    func exiting(with code: ExitCode) -> Failure { Failure(code, message, advice: advice) }
+
+    static let replaceDaemon = "Replace the daemon, while the nodes keep running, with: supervisor up"
+    private static let listNodes = "List the nodes with: supervisor status"
+}
+
+extension Failure {
+    package static let interrupted = Failure(.interrupted, "interrupted")
+
+    static let oldDaemon = Failure(
+        .failed,
+        "the running daemon is of an earlier version, which cannot do this",
+        advice: replaceDaemon
+    )
+
+    /// A command line that cannot be parsed; `verb` is nil if the mistake comes before the verb.
+    package static func usage(_ message: String, of verb: Verb? = nil) -> Failure {
+        let advice =
+            verb.map { "Usage: \($0.usageLine)\nRead more with: supervisor \($0.name) --help" }
+            ?? "Usage: \(Verb.generalUsageLine)\nList the verbs with: supervisor help"
+        return Failure(.usage, message, advice: advice)
+    }
+
+    /// A path that is not UTF-8 fits neither into a JSON file nor into a node's settings.
+    ///
+    /// - Parameter kind: `directory` or `file`.
+    static func notUTF8(_ path: String, _ kind: String = "directory") -> Failure {
+        Failure(.failed, "the name of the \(kind) \(path) is not UTF-8", advice: "Rename it, or use another \(kind)")
+    }
+
+    package static func noNodes(_ names: [String]) -> Failure {
+        Failure(.failed, "there is no \(names.joined(separator: " or ")) in this cluster", advice: listNodes)
+    }
+
+    package static func noCluster(in directory: String) -> Failure {
+        Failure(.noCluster, "no cluster is running in \(directory)", advice: "Start one with: supervisor up 3")
+    }
+
+    /// Tells from the files that a daemon has left why none answers: it was killed, it kept the nodes' data, or there was none.
+    static func noDaemon(_ layout: Layout) -> Failure {
+        // A copy of a running cluster's directory contains the socket, too, but none of its nodes runs there.
+        let record = (try? StateFile.load(layout)) ?? nil
+        if layout.hasSocket, record?.isCopy(in: layout) != true { return .daemonGone(in: layout.directory) }
+        guard layout.hasState else { return .noCluster(in: layout.directory) }
+        return Failure(
+            .noCluster,
+            "no cluster is running in \(layout.directory); its nodes and their data are kept",
+            advice: "Start them again with: supervisor up\nDelete them with: supervisor down"
+        )
+    }
+
+    /// The daemon was killed and has left its socket behind.
+    static func daemonGone(in directory: String) -> Failure {
+        Failure(
+            .noCluster,
+            "the daemon of \(directory) was killed; its nodes may still be running",
+            advice: "Take them over with: supervisor up\nStop them with: supervisor down"
+        )
+    }
+
+    /// The daemon is running, but has closed the connection: it has too many clients, or this one reads too slowly.
+    static func disconnected(_ layout: Layout) -> Failure {
+        Failure(
+            .failed,
+            "the daemon of \(layout.directory) has closed the connection",
+            advice: "It may have too many clients: end some of those that follow it, then try again"
+        )
+    }
+
+    /// The daemon was still at work at the command's deadline.
+    static func unfinished(_ lack: String) -> Failure {
+        Failure(
+            .timedOut,
+            "timed out: \(lack)",
+            advice: "The daemon continues with this. See how far it is with: supervisor status"
+        )
+    }
+
+    /// The daemon is running, but did not answer before the command's deadline.
+    ///
+    /// - Parameters:
+    ///   - daemon: its process id, if known.
+    ///   - isStopped: whether a signal has suspended it.
+    static func daemonSilent(_ layout: Layout, _ daemon: Int32?, isStopped: Bool) -> Failure {
+        let subject = "the daemon of \(layout.directory)" + (daemon.map { " (process \($0))" } ?? "")
+        if isStopped, let daemon {
+            return Failure(
+                .timedOut,
+                "timed out: \(subject) is suspended",
+                advice: "Resume it with: kill -CONT \(daemon)"
+            )
+        }
+        return Failure(
+            .timedOut,
+            "timed out: \(subject) has not answered",
+            advice: "It may be busy: read \(layout.daemonLogPath), or wait longer with a larger --timeout"
+        )
+    }
+}
+
+/// Evaluates a system call and converts its error into a failure of the command.
+package func reporting<Result: ~Copyable>(
+    _ call: @autoclosure () throws(SystemCallError) -> Result
+) throws(Failure) -> Result {
+    do {
+        return try call()
+    } catch {
+        throw Failure(error)
+    }
+}

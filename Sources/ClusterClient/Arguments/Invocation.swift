@@ -1,0 +1,76 @@
+import ClusterConfig
+import ClusterFiles
+import Posix
+import Time
+
+/// A verb with its arguments.
+package struct Invocation: Sendable {
+    package let verb: Verb
+    package let arguments: ParsedArguments
+    package let console: Console
+    /// When the whole command times out; nil without `--timeout`.
+    package var deadline: Instant?
+
+    package init(verb: Verb, arguments: ParsedArguments, console: Console, deadline: Instant? = nil) {
+        self.verb = verb
+        self.arguments = arguments
+        self.console = console
+        self.deadline = deadline
+    }
+
+    /// When to stop waiting for nodes: at the command's deadline, or 30 s from now.
+    package func deadlineForNodes() -> Instant { deadline ?? MonotonicClock.now() + .seconds(30) }
+
+    /// When a command that follows something ends by itself: never without `--timeout`.
+    package var endOfFollowing: Instant { deadline ?? .distantFuture }
+
+    /// Tells the user that the command follows no longer, although the cluster goes on.
+    func noteEndOfFollowing() { console.note("the time of --timeout is over") }
+
+    /// Whether standard output gets JSON instead of text.
+    package var wantsJSON: Bool { arguments.has(.json) }
+
+    /// Returns the paths of the cluster that the user means: in the directory, or next to it.
+    package func layout() throws(Failure) -> Layout {
+        ClusterSearch(from: try exactLayout()).layout(looksDown: !arguments.has(.directory))
+    }
+
+    /// Returns the same, and names the cluster if it is not in the directory.
+    package func announcedLayout() throws(Failure) -> Layout {
+        let found = try layout()
+        if found != (try exactLayout()) { console.note("using the cluster in \(found.directory)") }
+        return found
+    }
+
+    /// Names the programs and configurations that lie in the cluster's directory, and that the plan does not use.
+    package func noteUnused(by plan: ClusterPlan, in layout: Layout) {
+        for note in ClusterSearch(from: layout).unused(by: plan) { console.note(note) }
+    }
+
+    /// Returns the paths in the very directory that `--directory` and `--file` select.
+    package func exactLayout() throws(Failure) -> Layout {
+        let typed = arguments[.directory] ?? "."
+        if typed.isEmpty { throw .usage("--directory takes the path of a directory, not \"\"", of: verb) }
+        let directory: String
+        let isFolder: Bool
+        do {
+            directory = try Directory.canonicalPath(typed)
+            isFolder = try FileInfo(at: directory).kind == .folder
+        } catch {
+            if error.isNotUTF8 { throw .notUTF8(error.subject) }
+            // Swift replaces the invalid bytes of an argument by this character.
+            if typed.contains("\u{FFFD}") { throw .notUTF8(typed) }
+            if error.isNoSuchPath { throw Failure(.failed, "there is no directory \(typed)") }
+            throw Failure(.failed, "cannot use the directory \(typed): \(error)")
+        }
+        guard isFolder else { throw Failure(.failed, "\(typed) is not a directory") }
+        if arguments[.file] == "" { throw .usage("--file takes the path of a file, not \"\"", of: verb) }
+        let layout = Layout(directory: directory, file: arguments[.file])
+        if let file = layout.file, file.contains("\u{FFFD}"),
+            try reporting(FileInfo.ifExists(at: layout.configFile)) == nil
+        {
+            throw .notUTF8(file, "file")
+        }
+        return layout
+    }
+}

@@ -1,0 +1,96 @@
+import ClusterConfig
+
+/// The nodes that a command line names.
+package enum NodeSelection: Equatable, Sendable {
+    case all
+    /// Without duplicates, in the order of the command line.
+    case names([String])
+
+    package init(_ invocation: Invocation) throws(Failure) {
+        try self.init(invocation.arguments.operands, of: invocation.verb)
+    }
+
+    /// Reads operands such as `node-3`, `3`, `2-4`, `1,3` or `all`.
+    package init(_ operands: [String], of verb: Verb) throws(Failure) {
+        var names: [String] = []
+        for operand in Self.lists(in: operands) {
+            let words = operand.split { $0 == "," || $0 == " " }.map(String.init)
+            for word in words.isEmpty ? [operand] : words {
+                if word == "all" {
+                    self = .all
+                    return
+                }
+                for name in try Self.names(word, of: verb, orAll: true) where !names.contains(name) {
+                    names.append(name)
+                }
+            }
+        }
+        self = .names(names)
+    }
+
+    /// Joins the words that the shell has made of a list with spaces at its commas, such as `1, 2`.
+    package static func lists(in operands: [String]) -> [String] {
+        operands.reduce(into: []) { lists, word in
+            if let last = lists.last, last.hasSuffix(",") || word.hasPrefix(",") {
+                lists[lists.count - 1] += word
+            } else {
+                lists.append(word)
+            }
+        }
+    }
+
+    /// Returns the full name of a node typed as `node-3` or `3`.
+    package static func name(_ text: String, of verb: Verb) throws(Failure) -> String {
+        guard let number = NodeName.number(in: text) else {
+            throw .usage("\"\(text)\" is not a node; expected node-3 or 3", of: verb)
+        }
+        return NodeName.name(of: number)
+    }
+
+    /// Returns the full names of one node, or of a range such as `2-4` or `node-2..node-4`.
+    ///
+    /// - Parameter all: whether the error mentions `all`.
+    package static func names(_ text: String, of verb: Verb, orAll all: Bool = false) throws(Failure) -> [String] {
+        if let number = NodeName.number(in: text) { return [NodeName.name(of: number)] }
+        guard let ends = ends(of: text) else {
+            throw .usage("\"\(text)\" is not a node; expected node-3, 3\(all ? ", 2-4 or all" : " or 2-4")", of: verb)
+        }
+        for end in [ends.first, ends.last] where NodeName.number(in: end) == nil {
+            throw .usage("\"\(text)\" names node \(end); nodes have the numbers 1 to 1000", of: verb)
+        }
+        guard let first = NodeName.number(in: ends.first), let last = NodeName.number(in: ends.last), first <= last
+        else { throw .usage("\"\(text)\" ends before it begins; write \(ends.last)-\(ends.first)", of: verb) }
+        return (first...last).map(NodeName.name)
+    }
+
+    /// Returns the digits on both sides of a range; nil if the text is none.
+    private static func ends(of text: String) -> (first: String, last: String)? {
+        let rest = withoutPrefix(text[...])
+        let first = rest.prefix(while: isDigit)
+        let separated = rest[first.endIndex...]
+        guard let separator = ["..", "-"].first(where: separated.hasPrefix) else { return nil }
+        let last = withoutPrefix(separated.dropFirst(separator.count))
+        guard !first.isEmpty, !last.isEmpty, last.allSatisfy(isDigit) else { return nil }
+        return (String(first), String(last))
+    }
+
+    private static func withoutPrefix(_ text: Substring) -> Substring {
+        text.hasPrefix("node-") ? text.dropFirst(5) : text
+    }
+
+    private static func isDigit(_ character: Character) -> Bool { ("0"..."9").contains(character) }
+
+    /// The named nodes; nil for all.
+    package var typedNames: [String]? {
+        if case .names(let names) = self { names } else { nil }
+    }
+
+    /// Returns the named nodes, whether they exist or not, or all of `nodes`.
+    package func names(outOf nodes: [String]) -> [String] { typedNames ?? nodes }
+
+    /// Returns the named nodes, or all nodes of the cluster.
+    package func names(in client: ControlClient) throws(Failure) -> [String] {
+        if let typedNames { return typedNames }
+        return try client.status().nodes.map(\.name)
+    }
+}

@@ -1,0 +1,200 @@
+import ClusterFiles
+import ControlAPI
+import HTTP1
+import JSON
+import Posix
+
+/// Sends requests to the daemon of a cluster, over one connection that is reopened when needed.
+package final class ControlClient {
+    /// Enough for the status of a full mesh of a thousand nodes.
+    static let limits = HTTPLimits(bodyBytes: 64 << 20)
+
+    package let layout: Layout
+    package let patience: Patience
+    private var connection: ControlConnection?
+    /// How many requests have no response yet.
+    private var unanswered = 0
+
+    /// Connects to the daemon.
+    ///
+    /// - Throws: ``ExitCode/noCluster`` if none is running.
+    package init(_ layout: Layout, _ patience: Patience) throws(Failure) {
+        self.layout = layout
+        self.patience = patience
+        connection = try ControlConnection(to: layout, limits: Self.limits, patience)
+    }
+
+    /// Connects to the daemon of the cluster that the command line selects.
+    package convenience init(_ invocation: Invocation) throws(Failure) {
+        let layout = try invocation.layout()
+        try self.init(layout, Patience(invocation, layout))
+    }
+
+    /// Returns the cluster's status.
+    ///
+    /// - Parameter patience: how long to wait for a fresh pool report of every node; nil to use the latest reports.
+    package func status(syncingFor patience: Duration? = nil) throws(Failure) -> ClusterStatus {
+        let bytes = try statusDocument(syncingFor: patience)
+        return try Self.read(ClusterStatus(parsing: bytes))
+    }
+
+    /// Returns the status as the daemon sent it, without the final newline.
+    package func statusDocument(syncingFor patience: Duration? = nil) throws(Failure) -> [UInt8] {
+        let target = "/v1/status" + (patience.map { "?sync=\($0.seconds)" } ?? "")
+        let lack = patience.map { _ in "some nodes have not reported their transactions" }
+        var bytes = try request("GET", target, lacking: lack)
+        while bytes.last == UInt8(ascii: "\n") { bytes.removeLast() }
+        return bytes
+    }
+
+    /// Starts nodes that are not running and creates missing ones; returns all of these.
+    ///
+    /// - Parameter updates: whether existing nodes get the files that have changed in the template.
+    package func addNodes(_ request: AddNodes, updates: Bool = false) throws(Failure) -> NodeNames {
+        do {
+            let target = "/v1/nodes?update=\(updates)"
+            let bytes = try self.request("POST", target, request.json, lacking: "the nodes are not created")
+            return try Self.read(NodeNames(parsing: bytes))
+        } catch let error where error.exitCode == .usage {
+            // The command line was right, but the cluster has no more numbers for nodes.
+            throw error.exiting(with: .failed)
+        }
+    }
+
+    /// Requests an operation on a node; ``answer(lacking:)`` then waits until it is done.
+    ///
+    /// - Parameter query: the operation's parameters, with a leading `?` if there are any.
+    package func begin(_ operation: Route.Operation, on node: String, query: String = "") throws(Failure) {
+        try send("POST", "/v1/nodes/\(node)/\(operation.rawValue)\(query)", body: [])
+    }
+
+    package func remove(_ node: String, keepsFolder: Bool, isForced: Bool) throws(Failure) {
+        _ = try request(
+            "DELETE",
+            "/v1/nodes/\(node)?keep=\(keepsFolder)&force=\(isForced)",
+            lacking: "\(node) has not exited"
+        )
+    }
+
+    /// Submits a transaction, and waits until it is stored.
+    ///
+    /// - Parameters:
+    ///   - transaction: JSON, which is sent unchanged so that no number loses a digit.
+    ///   - node: nil lets the daemon choose one.
+    func submit(_ transaction: [UInt8], to node: String?) throws(Failure) -> Receipt {
+        let bytes = try submit(transaction, at: "/v1/transactions", to: node)
+        return try Self.read(Receipt(FieldReader(parsing: bytes)))
+    }
+
+    /// Submits transactions of one line each, and returns their results in the same order.
+    ///
+    /// - Throws: ``Failure/oldDaemon`` if the daemon takes no batches.
+    func submit(batch: [[UInt8]], to node: String?) throws(Failure) -> [Result<Receipt, APIError>] {
+        let lines = Array(batch.joined(separator: [UInt8(ascii: "\n")]))
+        let bytes = try submit(lines, at: "/v1/transactions/batch", to: node)
+        return try Self.read(BatchReceipt(parsing: bytes)).results
+    }
+
+    private func submit(_ body: [UInt8], at path: String, to node: String?) throws(Failure) -> [UInt8] {
+        try send("POST", path + (node.map { "?node=\($0)" } ?? ""), body: body)
+        return try answer(lacking: "\(node ?? "the node") has not confirmed the transaction")
+    }
+
+    /// Throws if the daemon is of b6388ec, which would ignore later options without a word. It has the same version as
+    /// its successor, but no page.
+    package func requireLaterRelease() throws(Failure) {
+        _ = try pageAddress()
+    }
+
+    /// Replaces the faults, and returns the new ones as soon as they apply to all links. Throws if somebody has changed the
+    /// faults since they were read.
+    package func setFaults(_ faults: Faults) throws(Failure) -> Faults {
+        if !faults.areBasic { try requireLaterRelease() }
+        let bytes = try request("PUT", "/v1/faults", faults.json)
+        return try Self.read(Faults(parsing: bytes))
+    }
+
+    /// Returns the address of the page that shows the mesh.
+    package func pageAddress() throws(Failure) -> PageAddress {
+        let bytes = try request("GET", "/v1/ui")
+        return try Self.read(PageAddress(parsing: bytes))
+    }
+
+    /// Stops every node, then the daemon; returns when the nodes have exited.
+    package func down(keep: Bool) throws(Failure) -> DownResult {
+        let bytes = try request("POST", "/v1/down", DownRequest(keep: keep).json, lacking: "some nodes have not exited")
+        return try Self.read(DownResult(parsing: bytes))
+    }
+
+    /// Returns the daemon's process; nil if it has exited.
+    package func daemon() throws(Failure) -> ProcessHandle? {
+        guard let connection else { return nil }
+        return try reporting(connection.daemon())
+    }
+
+    private func request(
+        _ method: String,
+        _ target: String,
+        _ document: JSONValue? = nil,
+        lacking lack: String? = nil
+    ) throws(Failure) -> [UInt8] {
+        try send(method, target, body: document?.bytes())
+        return try answer(lacking: lack)
+    }
+
+    private func send(_ method: String, _ target: String, body: [UInt8]?) throws(Failure) {
+        if unanswered == 0, connection?.isClosed != false {
+            connection = try ControlConnection(to: layout, limits: Self.limits, patience)
+        }
+        guard let connection else { throw .disconnected(layout) }
+        try connection.send(method, target, body: body)
+        unanswered += 1
+    }
+
+    /// Waits for the response to the oldest request, and returns its body.
+    ///
+    /// - Parameter lack: what is missing until the daemon responds; nil if it should respond at once.
+    /// - Throws: the daemon's error, or ``ExitCode/timedOut``.
+    @discardableResult
+    package func answer(lacking lack: String? = nil) throws(Failure) -> [UInt8] {
+        precondition(unanswered > 0, "a response needs a request")
+        unanswered -= 1
+        // The response to an earlier request may have been the last one of the connection.
+        guard let connection else { throw .disconnected(layout) }
+        // After half a response the connection cannot be used again.
+        self.connection = nil
+        var head: HTTPResponseHead?
+        var answer: [UInt8] = []
+        while true {
+            switch try connection.next(lacking: lack) {
+            case .head(let next): head = next
+            case .body(let bytes): answer += bytes
+            case .end:
+                guard let head, head.status >= 200 else { continue }
+                if head.keepsAlive { self.connection = connection }
+                if head.status >= 300 { throw ControlClient.failure(head, answer) }
+                return answer
+            }
+        }
+    }
+
+    /// Returns the failure that an error response stands for.
+    static func failure(_ head: HTTPResponseHead, _ answer: [UInt8]) -> Failure {
+        guard let error = try? APIError(parsing: answer) else {
+            let text = String(decoding: answer, as: UTF8.self).split(separator: "\n").first.map { ": \($0)" } ?? ""
+            return Failure(.failed, "the daemon answered \(head.status) \(head.reason)\(text)")
+        }
+        return Failure(error)
+    }
+
+    /// Parses a document from the daemon.
+    package static func read<Document>(_ parse: @autoclosure () throws(DocumentError) -> Document) throws(Failure)
+        -> Document
+    {
+        do {
+            return try parse()
+        } catch {
+            throw Failure(.failed, "cannot parse the daemon's response: \(error)")
+        }
+    }
+}

@@ -1,0 +1,37 @@
+import ClusterFiles
+import HTTP1
+
+/// A request to the daemon whose response is collected while the command does other things.
+package final class PendingRequest {
+    private let connection: ControlConnection
+    private var head: HTTPResponseHead?
+    private var body: [UInt8] = []
+
+    /// Sends the request.
+    package init(_ method: String, _ target: String, body: [UInt8] = [], to layout: Layout, _ patience: Patience)
+        throws(Failure)
+    {
+        connection = try ControlConnection(to: layout, limits: ControlClient.limits, patience)
+        try connection.send(method, target, body: method == "GET" ? nil : body)
+    }
+
+    /// Readable when more of the response has arrived.
+    package var rawValue: Int32 { connection.rawValue }
+
+    /// Returns the body once the whole response has arrived, nil before.
+    ///
+    /// - Throws: the daemon's error.
+    package func response() throws(Failure) -> [UInt8]? {
+        while let part = try connection.next(until: .origin) {
+            switch part {
+            case .head(let next): head = next
+            case .body(let bytes): body += bytes
+            case .end:
+                guard let head, head.status >= 200 else { continue }
+                if head.status >= 300 { throw ControlClient.failure(head, body) }
+                return body
+            }
+        }
+        return nil
+    }
+}

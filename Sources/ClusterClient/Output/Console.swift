@@ -1,0 +1,174 @@
+import ControlAPI
+import JSON
+import Posix
+
+/// The output of a command: results go to standard output, everything else to standard error.
+package struct Console: Sendable {
+    /// The colours of standard output.
+    package let style: Style
+    /// The colours of standard error.
+    package let noteStyle: Style
+    package let isQuiet: Bool
+    /// Whether standard error is a terminal, so that nobody but the user reads it.
+    package let isPrivate: Bool
+    /// Whether standard error is a terminal that can redraw a line.
+    package let isInteractive: Bool
+    /// Whether standard output is a terminal that can redraw its window.
+    let isScreen: Bool
+
+    package init(environment: [String: String], arguments: ParsedArguments) {
+        let isPlain = environment["TERM"] == "dumb"
+        // https://no-color.org
+        let isColourless = isPlain || arguments.has(.noColor) || !(environment["NO_COLOR"] ?? "").isEmpty
+        let isOutputTerminal = Terminal.isTerminal(StandardStream.standardOutput.rawValue)
+        let isErrorTerminal = Terminal.isTerminal(StandardStream.standardError.rawValue)
+        style = Style(hasColours: isOutputTerminal && !isColourless)
+        noteStyle = Style(hasColours: isErrorTerminal && !isColourless)
+        isQuiet = arguments.has(.quiet)
+        isPrivate = isErrorTerminal
+        isInteractive = isErrorTerminal && !isPlain
+        isScreen = isOutputTerminal && !isPlain
+    }
+
+    /// The size of the terminal that standard output goes to; nil if there is none.
+    var window: Terminal.Size? {
+        isScreen ? Terminal.size(of: StandardStream.standardOutput.rawValue) : nil
+    }
+
+    /// The width of that terminal, in characters.
+    package var width: Int? { window?.columns }
+
+    /// Writes bytes to standard output.
+    package func write(_ bytes: some Sequence<UInt8>) throws(Failure) {
+        try reporting(StandardStream.standardOutput.write(Array(bytes)))
+    }
+
+    package func print(_ text: String) throws(Failure) {
+        try write((text + "\n").utf8)
+    }
+
+    package func print(_ document: JSONValue) throws(Failure) {
+        try write(document.bytes(.pretty) + [UInt8(ascii: "\n")])
+    }
+
+    /// Writes a line for people to standard error, unless the command is quiet.
+    package func note(_ text: String) {
+        if !isQuiet { say(ReadableText.harmless(text) + "\n") }
+    }
+
+    package func report(_ failure: Failure) {
+        let text = [failure.message, failure.advice].compactMap(\.self).joined(separator: "\n")
+        say(noteStyle(.bad, "supervisor:") + " " + ReadableText.harmless(text) + "\n")
+    }
+
+    /// Writes to standard error as it is.
+    package func say(_ text: String) {
+        // Without standard error there is nowhere to report the failure.
+        try? StandardStream.standardError.write(Array(text.utf8))
+    }
+}
+
+/// Colours text, if it goes to a terminal.
+package struct Style: Equatable, Sendable {
+    package enum Tone: String, Sendable {
+        case good = "32"
+        case caution = "33"
+        case bad = "31"
+        case faint = "2"
+        case strong = "1"
+        case cyan = "36"
+        case blue = "34"
+        case magenta = "35"
+        /// Exchanges the colours of text and background.
+        case inverse = "7"
+    }
+
+    let hasColours: Bool
+
+    package func callAsFunction(_ tone: Tone?, _ text: String) -> String {
+        guard hasColours, let tone, !text.isEmpty else { return text }
+        return "\u{1B}[\(tone.rawValue)m\(text)\u{1B}[0m"
+    }
+}
+
+/// A line of progress that a terminal redraws in place, and that nothing else gets to see.
+package struct LiveLine {
+    private let console: Console
+    private var shown = ""
+
+    package init(_ console: Console) {
+        self.console = console
+    }
+
+    package mutating func draw(_ text: String) {
+        guard console.isInteractive, !console.isQuiet, text != shown else { return }
+        console.say("\r\u{1B}[K" + text)
+        shown = text
+    }
+
+    package mutating func clear() {
+        if !shown.isEmpty { console.say("\r\u{1B}[K") }
+        shown = ""
+    }
+}
+
+package enum ProgressBar {
+    private static let width = 24
+
+    /// Returns a line such as `[########                ]  33 %  loading`.
+    ///
+    /// - Parameter share: from 0 to 1.
+    package static func text(_ share: Double, _ label: String) -> String {
+        let share = min(max(share, 0), 1)
+        let filled = Int(Double(width) * share)
+        let bar = String(repeating: "#", count: filled) + String(repeating: " ", count: width - filled)
+        let percent = String(Int(100 * share))
+        return "[\(bar)] " + String(repeating: " ", count: 3 - percent.count) + "\(percent) %  \(label)"
+    }
+}
+
+/// Text that changes: a terminal redraws it in place, other output gets one version below the other.
+struct Screen {
+    private let console: Console
+    private var isEmpty = true
+
+    init(_ console: Console) {
+        self.console = console
+    }
+
+    /// How many lines fit; nil for no limit. The last line of the window is for the cursor.
+    var lineLimit: Int? { console.window.map { $0.rows - 1 } }
+
+    /// Replaces the text. Cuts off what does not fit, because it would make the terminal scroll.
+    mutating func draw(_ text: String) throws(Failure) {
+        defer { isEmpty = false }
+        guard let window = console.window else { return try console.print(isEmpty ? text : "\n" + text) }
+        try console.write(((isEmpty ? "\u{1B}[2J" : "") + Self.frame(text, in: window)).utf8)
+    }
+
+    /// Returns the escape sequences that draw a text over the previous one. They clear the rest of each line after drawing it;
+    /// clearing the window first would flicker.
+    static func frame(_ text: String, in window: Terminal.Size) -> String {
+        let lines = text.split(separator: "\n", omittingEmptySubsequences: false).prefix(window.rows - 1)
+        return "\u{1B}[H" + lines.map { fit($0, in: window.columns) + "\n" }.joined() + "\u{1B}[J"
+    }
+
+    /// Cuts a line to the width of the window, but keeps all escape sequences, since the last one ends the colour.
+    static func fit(_ line: some StringProtocol, in columns: Int) -> String {
+        var text = ""
+        var count = 0
+        var isColour = false
+        for character in line {
+            if character == "\u{1B}" { isColour = true }
+            if isColour {
+                text.append(character)
+                if character == "m" { isColour = false }
+            } else if count < columns {
+                text.append(character)
+                count += 1
+            }
+        }
+        // After a full line the cursor is still on the last column, so clearing would erase a character.
+        return count < columns ? text + "\u{1B}[K" : text
+    }
+}

@@ -1,0 +1,66 @@
+import ControlAPI
+
+/// The faults of links, with like ones on one line: `1 – 2,3: down`, `1 – all: no fault`.
+package struct LinkReport {
+    /// In the order of the pairs.
+    package let lines: [String]
+
+    /// - Parameters:
+    ///   - pairs: the links to report, each in the direction in which to name its nodes.
+    ///   - count: the number of nodes in the cluster.
+    package init(_ faults: Faults, _ pairs: some Sequence<(String, String)>, among count: Int) {
+        let links = Self.links(faults, pairs)
+        let isEveryLink = links.reduce(0) { $0 + $1.others.count } == count * (count - 1) / 2
+        if isEveryLink, links.count > 1, let remark = links.first?.remark, remark.direction == .both,
+            links.allSatisfy({ $0.remark == remark })
+        {
+            lines = ["all – all: \(remark.text)"]
+        } else {
+            lines = links.map { $0.line(among: count) }
+        }
+    }
+
+    /// A fault that the links of one node with some others share.
+    private struct Links {
+        let one: String
+        let remark: LinkRemark
+        var others: [String] = []
+
+        func line(among count: Int) -> String {
+            let isWithAll = others.count > 1 && others.count == count - 1
+            let others = isWithAll ? "all" : others.map(Faults.short).joined(separator: ",")
+            switch remark.direction {
+            case .both: return "\(Faults.short(one)) – \(others): \(remark.text)"
+            case .forth: return "\(Faults.short(one)) → \(others): \(remark.text)"
+            case .back: return "\(others) → \(Faults.short(one)): \(remark.text)"
+            }
+        }
+    }
+
+    private static func links(_ faults: Faults, _ pairs: some Sequence<(String, String)>) -> [Links] {
+        var result: [Links] = []
+        var places: [String: [LinkRemark: Int]] = [:]
+        var seen: Set<NodePair> = []
+        for (one, other) in pairs where seen.insert(NodePair(one, other)).inserted {
+            let remarks = faults.remarks(on: one, other)
+            for remark in remarks.isEmpty ? [LinkRemark(.both, "no fault")] : remarks {
+                let place = places[one]?[remark] ?? result.count
+                if place == result.count {
+                    result.append(Links(one: one, remark: remark))
+                    places[one, default: [:]][remark] = place
+                }
+                result[place].others.append(other)
+            }
+        }
+        return result
+    }
+}
+
+extension ClusterStatus {
+    /// A line for the partition, and one for like faults of a node's links.
+    package var faultLines: [String] {
+        let faults = mesh.faults
+        let links = LinkReport(faults, faults.faultyLinks.map { ($0.first, $0.second) }, among: nodes.count)
+        return (faults.partitionLine.map { [$0] } ?? []) + links.lines
+    }
+}

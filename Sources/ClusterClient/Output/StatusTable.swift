@@ -1,0 +1,178 @@
+import ControlAPI
+import Supervision
+
+/// The cluster's status for people.
+struct StatusTable {
+    let status: ClusterStatus
+    let style: Style
+    /// The most characters in a line; nil for no limit.
+    let width: Int?
+    /// The wanted number of lines; nil for no limit. If it is too small for all nodes, those in trouble are shown first.
+    var lineLimit: Int?
+    /// Whether each named port has a column.
+    var showsNamedPorts = false
+    /// The nodes whose last exit needs no explanation below the table.
+    var explainedElsewhere: Set<String> = []
+
+    /// The table of nodes, a line about the mesh, and its faults.
+    var text: String {
+        guard !status.nodes.isEmpty else { return summary }
+        let notes = status.notes.flatMap { ReadableText.lines(of: $0, width: width ?? 120) }
+        let end = [summary] + faults + notes.map { style(.caution, $0) } + explanations
+        // Two lines are for the headings and the blank line below the nodes.
+        let shown = shownNodes(inLines: lineLimit.map { $0 - end.count - 2 })
+        let numbers = Set(shown.map(\.number))
+        let left = status.nodes.filter { !numbers.contains($0.number) }
+        if shown.isEmpty { return ([Self.count(left, "node")] + end).joined(separator: "\n") }
+        let rest = left.isEmpty ? [] : [style(.faint, Self.count(left, "more node"))]
+        return (lines(of: shown) + rest + [""] + end).joined(separator: "\n")
+    }
+
+    /// Returns the most urgent nodes that fit, by number.
+    private func shownNodes(inLines limit: Int?) -> [NodeStatus] {
+        guard let limit, limit < status.nodes.count else { return status.nodes }
+        // The last line is for the number of the others.
+        let urgent = status.nodes.sorted { ($0.state.urgency, $0.number) < ($1.state.urgency, $1.number) }
+        return urgent.prefix(max(0, limit - 1)).sorted { $0.number < $1.number }
+    }
+
+    /// `26 more nodes: 25 ready, 1 stopped`
+    private static func count(_ nodes: [NodeStatus], _ noun: String) -> String {
+        let states = NodeState.allCases.compactMap { state in
+            let count = nodes.count { $0.state == state }
+            return count == 0 ? nil : "\(count) \(state.rawValue)"
+        }
+        return "\(ReadableText.count(nodes.count, noun)): \(states.joined(separator: ", "))"
+    }
+
+    private func lines(of nodes: [NodeStatus]) -> [String] {
+        let names = showsNamedPorts ? nodes.first?.ports.sorted { $0.value < $1.value }.map(\.key) ?? [] : []
+        var table = Table(
+            [("NODE", .left), ("STATE", .left), ("PID", .right), ("PORT", .right)]
+                + names.map { ($0.uppercased(), .right) } + [
+                    ("PEERS", .right), ("TRANSACTIONS", .right), ("RESTARTS", .right), ("UPTIME", .right),
+                    ("MEMORY", .right), ("REMARKS", .left),
+                ]
+        )
+        for node in nodes { table.append(row(of: node, ports: names)) }
+        return table.lines(style, width: width, dispensable: ["MEMORY", "UPTIME", "PID", "PORT", "TRANSACTIONS"])
+    }
+
+    private func row(of node: NodeStatus, ports: [String]) -> [Table.Cell] {
+        [
+            Table.Cell(node.name, .strong),
+            Table.Cell(node.state.rawValue, node.state.tone),
+            Table.Cell(node.pid.map(String.init) ?? "-"),
+            Table.Cell(String(node.port)),
+        ] + ports.map { Table.Cell(node.ports[$0].map(String.init) ?? "-") } + [
+            Table.Cell(node.peers.map { String($0.count) } ?? "-"),
+            Table.Cell(node.transactions.map(String.init) ?? "-"),
+            Table.Cell(String(node.restarts), node.restarts > 0 ? .caution : nil),
+            Table.Cell(node.uptimeSeconds.map(ReadableText.duration) ?? "-"),
+            Table.Cell(node.memoryBytes.map(ReadableText.byteCount) ?? "-"),
+            Table.Cell(ReadableText.harmless(Self.remarks(on: node).joined(separator: ", "))),
+        ]
+    }
+
+    static func remarks(on node: NodeStatus) -> [String] {
+        var remarks: [String] = []
+        if !node.isPublic { remarks.append("private") }
+        if !node.speaksWebSocket { remarks.append("HTTP only") }
+        if let reason = node.reason {
+            remarks.append(reason)
+        } else if let exit = node.lastExit {
+            remarks.append("last exit: \(exit.cause.text)" + (exit.hung == nil ? "" : " after a hang"))
+        }
+        if let seconds = node.nextRestartSeconds {
+            remarks.append("next try in \(ReadableText.duration(seconds: seconds))")
+        }
+        return remarks
+    }
+
+    private var summary: String {
+        guard let daemon = status.supervisor else { return "\(status.name): " + style(.bad, "no daemon is running") }
+        return "\(status.name): \(mesh), daemon \(daemon.pid)"
+    }
+
+    /// A line for each fault, except the partition, which is in the summary.
+    private var faults: [String] {
+        let lines = status.faultLines.dropFirst(status.mesh.faults.partition.isEmpty ? 0 : 1)
+        let shown = lines.prefix(lineLimit.map { min($0 / 4, Self.mostFaults) } ?? Self.mostFaults).map {
+            "fault: " + style(.caution, $0)
+        }
+        return shown + (lines.count > shown.count ? ["and \(lines.count - shown.count) more faults"] : [])
+    }
+
+    private static let mostFaults = 20
+    private static let mostExplanations = 3
+
+    /// Why programs have ended, those in trouble first. The column of remarks is too narrow for it.
+    private var explanations: [String] {
+        let nodes = status.nodes.filter { !explainedElsewhere.contains($0.name) }
+            .sorted { ($0.state.urgency, $0.number) < ($1.state.urgency, $1.number) }
+        var seen: Set<String> = []
+        let distinct = nodes.compactMap(\.lastExit?.explanation).filter { seen.insert($0.summary).inserted }
+        return distinct.prefix(min((lineLimit ?? .max) / 8, Self.mostExplanations)).flatMap { explanation in
+            let names = nodes.filter { $0.lastExit?.explanation?.summary == explanation.summary }.map(\.name)
+            return [style(.caution, "last exit of \(ReadableText.few(names)):")] + explanation.lines.map { "    \($0)" }
+        }
+    }
+
+    private var mesh: String {
+        let progress = status.progress
+        if progress.ready == 1 { return style(.good, progress.readyText) }
+        let isUnknown = status.mesh.isConverged == nil || progress.isLinkless && status.hasUnknownPools
+        let pools = isUnknown ? ", pools unknown" : ""
+        if progress.isLinkless { return style(.good, progress.readyText) + ", \(progress.linksText)" + pools }
+        return state + pools + ", \(progress.linksText)"
+    }
+
+    private var state: String {
+        guard status.mesh.isFormed else {
+            return style(.caution, status.mesh.faults.partitionLine ?? "not formed")
+        }
+        let formed = status.mesh.isSparse ? "connected" : "formed"
+        return switch status.mesh.isConverged {
+        case true: style(.good, "\(formed) and converged")
+        case false: style(.good, formed) + ", not converged"
+        case nil: style(.good, formed)
+        }
+    }
+}
+
+extension StatusTable {
+    init(_ status: ClusterStatus, _ console: Console) {
+        self.init(status: status, style: console.style, width: console.width)
+    }
+}
+
+extension NodeState {
+    /// Nodes with a lower value are shown first if there is no room for all.
+    var urgency: Int {
+        switch self {
+        case .failed: 0
+        case .starting, .unready, .paused, .stopping, .backoff: 1
+        case .created, .stopped, .ready: 2
+        }
+    }
+
+    var tone: Style.Tone {
+        switch self {
+        case .ready: .good
+        case .starting, .unready, .paused, .stopping, .backoff: .caution
+        case .failed: .bad
+        case .created, .stopped: .faint
+        }
+    }
+}
+
+extension LastExit.Cause {
+    /// `code 1`, `SIGKILL`.
+    package var text: String {
+        switch self {
+        case .code(let code): "code \(code)"
+        case .signal(let name): "SIG\(name)"
+        case .unknown: "unknown"
+        }
+    }
+}

@@ -22,25 +22,26 @@ let strict: [SwiftSetting] = [
 let standalone: [LinkerSetting] = [.unsafeFlags(["-static-executable", "-use-ld=lld"], .when(configuration: .release))]
 
 /// One run of the compiler for the whole module. Otherwise each of several runs expands the macros of the tests again.
-let inOnePiece: [SwiftSetting] = [
-    .unsafeFlags([
-        "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo", "-num-threads", "1",
-    ])
-]
+let inOnePiece =
+    strict + [
+        .unsafeFlags([
+            "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo", "-num-threads", "1",
+        ])
+    ]
 
 /// For code that runs once for each command, or waits for nodes. It compiles five times as fast, and every newcomer waits
 /// for the first build.
 let unoptimised = strict + [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
 
 /// For code whose tests save more time than the optimiser takes.
-let alwaysOptimised = strict + [.unsafeFlags(["-O"])] + inOnePiece
+let alwaysOptimised = inOnePiece + [.unsafeFlags(["-O"])]
 
 func library(_ name: String, _ dependencies: [Target.Dependency] = [], settings: [SwiftSetting] = strict) -> Target {
     .target(name: name, dependencies: dependencies, swiftSettings: settings)
 }
 
-func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-    .testTarget(name: name, dependencies: dependencies + ["TestSupport"], swiftSettings: strict + inOnePiece)
+func tests(_ name: String, _ dependencies: [Target.Dependency], settings: [SwiftSetting] = inOnePiece) -> Target {
+    .testTarget(name: name, dependencies: dependencies + ["TestSupport"], swiftSettings: settings)
 }
 
 let package = Package(
@@ -195,7 +196,9 @@ let package = Package(
             [
                 "Checking", "ClusterClient", "ClusterConfig", "ClusterFiles", "ControlAPI", "Gossip", "JSON", "Page",
                 "Posix", "Simulation", "Supervisor", "Time",
-            ]
+            ],
+            // These compile last, and in one piece they would leave the other processors idle.
+            settings: strict
         ),
         tests(
             "DaemonTests",

@@ -278,7 +278,7 @@ struct PoolFile: ~Copyable {
         }
     }
 
-    /// Once this many bytes wait for synchronisation, it begins on the other thread without a pause.
+    /// The number of unsynchronised bytes that starts a background synchronisation early.
     static let burstBytes = 1 << 20
     /// Once this many bytes wait for synchronisation, the file is synchronised at once.
     private static let mostRecentBytes = 4 << 20

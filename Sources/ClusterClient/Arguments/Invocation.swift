@@ -35,7 +35,7 @@ package struct Invocation: Sendable {
         ClusterSearch(from: try exactLayout()).layout(looksDown: !arguments.has(.directory))
     }
 
-    /// Returns the same, and names the cluster if it is not in the directory.
+    /// Returns ``layout()``, and tells the user if the cluster is in another directory.
     package func announcedLayout() throws(Failure) -> Layout {
         let found = try layout()
         if found != (try exactLayout()) { console.note("using the cluster in \(found.directory)") }

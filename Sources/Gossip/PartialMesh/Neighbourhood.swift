@@ -47,7 +47,7 @@ struct Neighbourhood: Sendable {
     var shufflesAt = Instant.distantFuture
     /// When this node last insisted on a neighbourhood after a refusal. One such link is enough to rejoin a split mesh.
     var reunitedAt: Instant?
-    /// When this node asked to join, as long as it pauses for the walks that find it neighbours.
+    /// The time at which this node sent `join`; nil unless the node is waiting for walks.
     private var askedToJoinAt: Instant?
 
     /// Creates the state of a node that has no neighbours yet; nil in a full mesh.
@@ -164,7 +164,7 @@ struct Neighbourhood: Sendable {
         healsAt = now + limits.walkingTime
     }
 
-    /// Shortens that pause to fit the time of the answer, which shows how fast the mesh is. Walks can get lost.
+    /// Shortens the wait for walks if `join` was answered quickly. In a fast mesh, a late walk is probably lost.
     mutating func joinWasAnswered(now: Instant) {
         guard let askedToJoinAt else { return }
         healsAt = min(healsAt, now + (now - askedToJoinAt) * limits.walkingRoundTrips)

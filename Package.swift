@@ -1,20 +1,19 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// Every target: a warning is an error.
+/// The settings of every target. Warnings are errors only in `.ci/run`, so that a later compiler can still build this.
 ///
 /// Only debug builds check that accesses to a property do not overlap, since the checks cost a node 2 % of its
 /// instructions. Release builds find generic types by direct calls: to find them by name took two thirds of a node's start.
 /// Of the debugging information they keep the line tables, which is all that a profile or a stack trace needs.
-let strict: [SwiftSetting] = [
-    .treatAllWarnings(as: .error),
+let common: [SwiftSetting] = [
     .unsafeFlags(
         [
             "-enforce-exclusivity=unchecked", "-Xfrontend",
             "-disable-concrete-type-metadata-mangled-name-accessors", "-Xfrontend", "-gline-tables-only",
         ],
         .when(configuration: .release)
-    ),
+    )
 ]
 
 /// The release executables carry the Swift runtime and the C library: a node starts in half the time and touches less
@@ -23,7 +22,7 @@ let standalone: [LinkerSetting] = [.unsafeFlags(["-static-executable", "-use-ld=
 
 /// One run of the compiler for the whole module. Otherwise each of several runs expands the macros of the tests again.
 let inOnePiece =
-    strict + [
+    common + [
         .unsafeFlags([
             "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo", "-num-threads", "1",
         ])
@@ -31,12 +30,12 @@ let inOnePiece =
 
 /// For code that runs once for each command, or waits for nodes. It compiles five times as fast, and every newcomer waits
 /// for the first build.
-let unoptimised = strict + [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
+let unoptimised = common + [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
 
 /// For code whose tests save more time than the optimiser takes.
 let alwaysOptimised = inOnePiece + [.unsafeFlags(["-O"])]
 
-func library(_ name: String, _ dependencies: [Target.Dependency] = [], settings: [SwiftSetting] = strict) -> Target {
+func library(_ name: String, _ dependencies: [Target.Dependency] = [], settings: [SwiftSetting] = common) -> Target {
     .target(name: name, dependencies: dependencies, swiftSettings: settings)
 }
 
@@ -140,7 +139,7 @@ let package = Package(
         .executableTarget(
             name: "NodeWorker",
             dependencies: ["BuiltInNode", "Posix"],
-            swiftSettings: strict,
+            swiftSettings: common,
             linkerSettings: standalone
         ),
         .executableTarget(
@@ -159,12 +158,12 @@ let package = Package(
             name: "WebSocketEcho",
             dependencies: ["EventLoop", "HTTP1", "Posix", "Time", "Transport", "WebSocket"],
             path: "Examples/WebSocketEcho",
-            swiftSettings: strict,
+            swiftSettings: common,
             linkerSettings: standalone
         ),
 
         // What tests of several targets, and the fuzz targets, share.
-        .target(name: "TestSupport", dependencies: ["Hashing"], path: "Tests/Support", swiftSettings: strict),
+        .target(name: "TestSupport", dependencies: ["Hashing"], path: "Tests/Support", swiftSettings: common),
 
         tests("PosixTests", ["Posix", "Signals", "Time"]),
         tests("EventLoopTests", ["EventLoop", "Posix", "Signals", "Time"]),
@@ -198,7 +197,7 @@ let package = Package(
                 "Posix", "Simulation", "Supervisor", "Time",
             ],
             // These compile last, and in one piece they would leave the other processors idle.
-            settings: strict
+            settings: common
         ),
         tests(
             "DaemonTests",

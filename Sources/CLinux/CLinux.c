@@ -7,6 +7,7 @@
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/random.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -58,6 +59,10 @@ off_t linux_next_data(int file, off_t offset) {
 
 ssize_t linux_copy_range(int source, off_t offset, int target, size_t bytes) {
     return copy_file_range(source, &offset, target, NULL, bytes, 0);
+}
+
+ssize_t linux_send_file(int source, int target, size_t bytes) {
+    return sendfile(target, source, NULL, bytes);
 }
 
 int64_t linux_birth_milliseconds(const char *path) {

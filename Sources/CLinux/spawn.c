@@ -112,6 +112,8 @@ static int run_child(void *argument) {
     struct sigaction by_default = {.sa_handler = SIG_DFL};
     // Fails for the two that have no other action, and for those that the C library keeps.
     for (int number = 1; number < _NSIG; number++) sigaction(number, &by_default, NULL);
+    if (linux_enter_barrier(&wanted->barrier) != 0) return fail(start, "enter the write barrier for");
+    if (wanted->ends_with_parent && prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) != 0) return fail(start, "prctl");
     if (wanted->intercepts) intercept(start);
     if (set_up_descriptors(wanted) != 0) return fail(start, "dup2");
     if (chdir(wanted->directory) != 0) return fail(start, "chdir");

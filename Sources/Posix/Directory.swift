@@ -20,6 +20,11 @@ package enum Directory {
         try create(String(parent))
     }
 
+    /// Returns the path of an entry, without a double slash in the root folder.
+    package static func path(of name: String, in folder: String) -> String {
+        folder == "/" ? "/\(name)" : "\(folder)/\(name)"
+    }
+
     /// Returns the names in a folder, sorted, without `.` and `..`.
     package static func list(_ path: String) throws(SystemCallError) -> [String] {
         try names(in: File.open(path, .folder), path: path).map(\.text).sorted()
@@ -35,6 +40,38 @@ package enum Directory {
             throw SystemCallError("realpath", String(cString: resolved), code: EILSEQ)
         }
         return text
+    }
+
+    /// Returns the absolute path that a write to `path` would reach. Unlike ``canonicalPath(_:)``, it also resolves a path
+    /// whose last parts do not exist yet, and follows a link that leads to such a place.
+    package static func resolved(_ path: String) -> String { resolved(path, linksLeft: mostLinks) }
+
+    /// As many as the kernel follows (path_resolution(7)).
+    private static let mostLinks = 40
+
+    private static func resolved(_ path: String, linksLeft: Int) -> String {
+        if let whole = try? canonicalPath(path) { return whole }
+        let (parent, name) = File.split(path.droppingFinalSlashes)
+        guard parent != path else { return path }
+        let folder = resolved(parent, linksLeft: linksLeft)
+        if name == ".." { return File.split(folder).folder }
+        let place = name == "." ? folder : Self.path(of: name, in: folder)
+        guard linksLeft > 0, let target = try? linkTarget(place) else { return place }
+        return resolved(target.hasPrefix("/") ? target : "\(folder)/\(target)", linksLeft: linksLeft - 1)
+    }
+
+    /// Gives the owner of a folder the right to change it. Does nothing to a link, or to a folder of another user.
+    package static func makeWritable(_ path: String) {
+        makeWritable(path, in: AT_FDCWD)
+    }
+
+    fileprivate static func makeWritable(_ name: UnsafePointer<CChar>, in parent: Int32) {
+        var status = stat()
+        guard fstatat(parent, name, &status, AT_SYMLINK_NOFOLLOW) == 0, status.st_mode & S_IFMT == S_IFDIR,
+            status.st_mode & S_IRWXU != S_IRWXU
+        else { return }
+        // If this fails, the change that needed the right reports the error.
+        _ = fchmodat(parent, name, status.st_mode & 0o7777 | S_IRWXU, AT_SYMLINK_NOFOLLOW)
     }
 
     /// Creates a symbolic link.
@@ -93,7 +130,7 @@ struct FileName {
 }
 
 /// Deletes folders with everything under them. Symbolic links are deleted, never followed, and mounted file systems are
-/// left alone.
+/// left alone. Read-only folders, such as those of Go's module cache, are made writable first.
 ///
 /// Folders are opened one by one, by name (O_NOFOLLOW, RESOLVE_NO_XDEV), never by a whole path: whoever replaces a folder
 /// by a link meanwhile, or mounts something on it, cannot redirect the deletion.
@@ -117,6 +154,11 @@ package enum Tree {
         let parent = try File.open(parentPath, .folder)
         try deleteFolder(name, in: parent.rawValue, path: path, level: 0, last: last)
         return true
+    }
+
+    /// Deletes whatever has this path: a folder with everything under it, a file or a link.
+    package static func deleteAny(_ path: String) throws(SystemCallError) {
+        if try FileInfo.ifExists(at: path)?.kind == .folder { try delete(path) } else { try File.remove(path) }
     }
 
     /// Waits until a folder and everything under it is on the disk. Files that vanish meanwhile are passed over.
@@ -144,6 +186,7 @@ package enum Tree {
         last: String? = nil
     ) throws(SystemCallError) {
         if level > deepestLevel { throw SystemCallError("open", path, code: ELOOP) }
+        Directory.makeWritable(name, in: parent)
         try deleteContent(of: openFolder(name, in: parent, path: path), path: path, level: level, last: last)
         _ = try systemCall("rmdir", path) { unlinkat(parent, name, AT_REMOVEDIR) }
     }
@@ -229,6 +272,15 @@ enum MountPoints {
 }
 
 extension String {
+    /// Whether this path is the folder or lies below it. Compares the texts, so both have to be canonical.
+    package func isWithin(_ folder: String) -> Bool {
+        guard utf8.starts(with: folder.utf8) else { return false }
+        return folder == "/" || [nil, UInt8(ascii: "/")].contains(utf8.dropFirst(folder.utf8.count).first)
+    }
+
+    /// The same, without the folder itself.
+    package func isBelow(_ folder: String) -> Bool { self != folder && isWithin(folder) }
+
     /// `a/b//` as `a/b`; `/` stays.
     fileprivate var droppingFinalSlashes: String {
         var text = self[...]

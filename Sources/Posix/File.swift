@@ -16,6 +16,8 @@ package enum File {
         case creating
         /// Reads and writes a pipe, which may be named by a link in /proc.
         case pipe
+        /// Appends to an existing file, pipe or device, and follows links. Opening a pipe without a reader throws ENXIO.
+        case writingThrough
         /// Opens a folder.
         case folder
 
@@ -26,6 +28,7 @@ package enum File {
             case .appending: O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC
             case .creating: O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC
             case .pipe: O_RDWR | O_CLOEXEC
+            case .writingThrough: O_WRONLY | O_APPEND | O_NOCTTY | O_NONBLOCK | O_CLOEXEC
             case .folder: O_RDONLY | O_DIRECTORY | O_CLOEXEC
             }
         }
@@ -49,7 +52,7 @@ package enum File {
         }
         // Only opening must not wait. Programs get such files as their output, so writing has to block.
         let number = file.rawValue
-        if case .appending = access { _ = try systemCall("fcntl", path) { fcntl(number, F_SETFL, O_APPEND) } }
+        if flags & O_APPEND != 0 { _ = try systemCall("fcntl", path) { fcntl(number, F_SETFL, O_APPEND) } }
         return file
     }
 

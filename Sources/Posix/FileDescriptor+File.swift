@@ -169,6 +169,9 @@ extension FileDescriptor {
         return count < 0 ? nil : String(decoding: bytes[..<count], as: UTF8.self)
     }
 
+    /// Whether the file system has extended attributes for users.
+    package var supportsAttributes: Bool { fgetxattr(rawValue, "user.any", nil, 0) >= 0 || errno != EOPNOTSUPP }
+
     /// Sets an extended attribute.
     ///
     /// - Throws: EOPNOTSUPP if the file system has none.

@@ -33,7 +33,7 @@ package struct FileDescriptor: ~Copyable {
     /// Duplicates a descriptor that somebody else owns; the duplicate is closed on exec.
     ///
     /// - Parameter lowest: the lowest number that the duplicate may get.
-    static func duplicate(of number: Int32, atLeast lowest: Int32) throws(SystemCallError) -> FileDescriptor {
+    package static func duplicate(of number: Int32, atLeast lowest: Int32) throws(SystemCallError) -> FileDescriptor {
         FileDescriptor(
             owning: try systemCall("fcntl", "descriptor \(number)") { fcntl(number, F_DUPFD_CLOEXEC, lowest) }
         )

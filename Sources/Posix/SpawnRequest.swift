@@ -26,6 +26,12 @@ package struct SpawnRequest: Sendable {
     /// Descriptors that the child gets as 3, 4, 5 …. They must stay open until it is started.
     package var inherited: [Int32]
 
+    /// Keeps the child and its descendants from writing to some paths.
+    package var barrier: WriteBarrier?
+
+    /// Whether the kernel kills the child, but not its descendants, when the thread that starts it exits.
+    package var endsWithParent = false
+
     /// Where standard output and standard error go.
     package enum Output: Hashable, Sendable {
         case discard
@@ -111,6 +117,27 @@ extension SpawnRequest {
         return process
     }
 
+    /// Runs the program in place of this process, with its descriptors, its group and its terminal. Returns only if that fails.
+    package func replaceCurrentProcess() -> SpawnError {
+        do throws(SpawnError) {
+            try checkTexts()
+            let folder = try absoluteWorkingDirectory()
+            let executable = try ExecutableSearch(workingDirectory: folder, environment: environment).find(command)
+            guard chdir(folder) == 0 else { return .system(SystemCallError("chdir", folder)) }
+            let code = withCStrings([command] + arguments) { arguments in
+                withCStrings(variables) { variables in
+                    execve(executable, arguments, variables)
+                    return errno
+                }
+            }
+            return SpawnError(SystemCallError("execve", executable, code: code), starting: executable)
+        } catch {
+            return error
+        }
+    }
+
+    private var variables: [String] { environment.map { "\($0.key)=\($0.value)" }.sorted() }
+
     /// The values of `linux_spawn.intercepts`.
     private enum Interception: Int32 { case nothing, sockets, socketsAndSyncs }
 
@@ -127,11 +154,7 @@ extension SpawnRequest {
         do {
             return try start(executable, in: folder, intercepting: intercepting)
         } catch {
-            switch (error.call, error.code) {
-            case ("execve", ENOENT): throw .interpreterMissing(path: executable)
-            case ("execve", ENOEXEC), ("execve", EACCES): throw .notExecutable(path: executable)
-            default: throw .system(error)
-            }
+            throw SpawnError(error, starting: executable)
         }
     }
 
@@ -147,7 +170,6 @@ extension SpawnRequest {
                 [file.rawValue, file.rawValue]
             }
         let descriptors = [input.rawValue] + outputs + inherited
-        let variables = environment.map { "\($0.key)=\($0.value)" }.sorted()
         var spawned = linux_spawned()
         var step: UnsafePointer<CChar>?
         let code = withCStrings([command] + arguments) { arguments in
@@ -164,7 +186,9 @@ extension SpawnRequest {
                                 descriptor_count: Int32(descriptors.count),
                                 standing: standing.number,
                                 open_files: CurrentProcess.inheritedLimit,
-                                intercepts: intercepting.rawValue
+                                intercepts: intercepting.rawValue,
+                                barrier: barrier?.descriptors ?? WriteBarrier.noDescriptors,
+                                ends_with_parent: endsWithParent ? 1 : 0
                             )
                             return linux_spawn(&wanted, &spawned, &step)
                         }
@@ -232,7 +256,7 @@ extension SpawnRequest.Standing {
 }
 
 /// Lends texts as the NULL-terminated array of C strings that exec takes.
-private func withCStrings<Result>(
+func withCStrings<Result>(
     _ texts: [String],
     _ body: (UnsafePointer<UnsafeMutablePointer<CChar>?>) -> Result
 ) -> Result {
@@ -258,6 +282,15 @@ package enum SpawnError: Error, Equatable, Sendable {
     case invalidText(String)
     /// Another system call failed.
     case system(SystemCallError)
+
+    fileprivate init(_ error: SystemCallError, starting executable: String) {
+        self =
+            switch (error.call, error.code) {
+            case ("execve", ENOENT): .interpreterMissing(path: executable)
+            case ("execve", ENOEXEC), ("execve", EACCES): .notExecutable(path: executable)
+            default: .system(error)
+            }
+    }
 }
 
 extension SpawnError: CustomStringConvertible {

@@ -24,6 +24,9 @@ package struct SystemCallError: Error, Equatable, Sendable {
         SystemCallError(deed, subject, code: EMFILE)
     }
 
+    /// Returns the error for a file of ours that cannot be read as what it should be.
+    package static func damaged(_ path: String) -> SystemCallError { SystemCallError("read", path, code: EBADMSG) }
+
     /// Returns the same failure with a subject that users recognise: a URL instead of a descriptor.
     package func about(_ subject: String) -> SystemCallError {
         SystemCallError(call, subject, code: code)

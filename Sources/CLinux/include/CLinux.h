@@ -56,11 +56,39 @@ off_t linux_next_data(int file, off_t offset);
 /// copy_file_range(2) from an offset to the target's own position.
 ssize_t linux_copy_range(int source, off_t offset, int target, size_t bytes);
 
+/// sendfile(2) between the positions of two files.
+ssize_t linux_send_file(int source, int target, size_t bytes);
+
 /// statx(2) for the time when a file was made, in milliseconds since 1970; -1 if that is unknown.
 int64_t linux_birth_milliseconds(const char *path);
 
 /// The kernel function in which a system call waits, as /proc/PID/wchan would name it; NULL if it depends on more.
 const char *linux_waiting_function(long call);
+
+// Barriers, which keep a child from writing to some paths.
+
+/// The descriptors of a barrier, each -1 if it is not used, and closed on exec.
+struct linux_barrier {
+    /// A mount namespace, the root folder in it, and the user namespace that owns it.
+    int mounts;
+    int root;
+    int users;
+    /// A ruleset of landlock(7).
+    int ruleset;
+};
+
+/// Makes a mount namespace in which the `protected` paths are read-only, except for the `writable` ones within them. Both
+/// lists end with NULL. Returns 0 or an errno; the caller owns the descriptors in either case.
+int linux_make_mount_barrier(char *const *protected, char *const *writable, struct linux_barrier *barrier);
+
+/// Makes a ruleset that refuses all writes: a descriptor, or -1 and errno.
+int linux_make_ruleset(void);
+
+/// Allows writes to a file, or below a folder. Follows no link. 0, or -1 and errno.
+int linux_allow_writes(int ruleset, const char *path);
+
+/// Puts the calling process behind a barrier: 0, or -1 and errno. Changes its working directory.
+int linux_enter_barrier(const struct linux_barrier *barrier);
 
 // Starting a process.
 
@@ -88,6 +116,9 @@ struct linux_spawn {
     /// Whether connect(2) and listen(2) are intercepted, in the child and in its descendants. The child can gain no
     /// privileges then, so sudo does not work in it. With 2 instead of 1, fsync(2) and fdatasync(2) are intercepted, too.
     int intercepts;
+    struct linux_barrier barrier;
+    /// Whether the kernel kills the child when the calling thread exits.
+    int ends_with_parent;
 };
 
 /// A child with its descriptors, all of them closed on exec.

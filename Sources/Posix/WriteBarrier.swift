@@ -1,0 +1,107 @@
+import CLinux
+import Glibc
+
+/// Keeps child processes from changing some files and folders, without any privilege.
+package final class WriteBarrier: Sendable {
+    /// The two ways, the better one first.
+    package enum Kind: String, CaseIterable, Sendable {
+        /// Read-only mounts in a mount namespace. They refuse exactly what is protected, with EROFS, but Ubuntu 24.04 and
+        /// containers do not let users make namespaces.
+        case mounts
+        /// landlock(7), which refuses with EACCES. A right on a folder holds for everything below it, so the folders above
+        /// a protected path get no right: nothing can be created or deleted directly in them. Modes and times of files
+        /// are not protected.
+        case landlock
+    }
+
+    static let noDescriptors = linux_barrier(mounts: -1, root: -1, users: -1, ruleset: -1)
+
+    package let kind: Kind
+    let descriptors: linux_barrier
+    private let protected: [String]
+    private let writable: [String]
+
+    /// - Parameters:
+    ///   - protected: existing, canonical paths.
+    ///   - writable: existing, canonical paths within those, which stay writable.
+    /// - Throws: if this system does not offer the kind.
+    package init(_ kind: Kind, protecting protected: [String], except writable: [String]) throws(SystemCallError) {
+        var made = Self.noDescriptors
+        switch kind {
+        case .mounts:
+            let code = withCStrings(protected) { protected in
+                withCStrings(writable) { linux_make_mount_barrier(protected, $0, &made) }
+            }
+            guard code == 0 else {
+                Self.close(made)
+                throw SystemCallError("mount", protected.joined(separator: ", "), code: code)
+            }
+        case .landlock:
+            made.ruleset = try Self.ruleset(allowing: PathSurroundings(of: protected).siblings + writable).take()
+        }
+        self.kind = kind
+        self.protected = protected
+        self.writable = writable
+        descriptors = made
+    }
+
+    deinit { Self.close(descriptors) }
+
+    private static func close(_ barrier: linux_barrier) {
+        for number in [barrier.mounts, barrier.root, barrier.users, barrier.ruleset] where number >= 0 {
+            _ = FileDescriptor(owning: number)
+        }
+    }
+
+    private static func ruleset(allowing paths: [String]) throws(SystemCallError) -> FileDescriptor {
+        let ruleset = FileDescriptor(owning: try systemCall("landlock_create_ruleset", "writes", linux_make_ruleset))
+        let number = ruleset.rawValue
+        for path in paths {
+            do throws(SystemCallError) {
+                _ = try systemCall("landlock_add_rule", path) { linux_allow_writes(number, path) }
+            } catch let error where !error.isOutOfDescriptors && error.code != ENOMEM {
+                // A path that has vanished, or that we cannot reach, needs no right.
+            }
+        }
+        return ruleset
+    }
+
+    /// Whether a canonical path is protected.
+    package func protects(_ path: String) -> Bool {
+        protected.contains(where: path.isWithin) && !writable.contains(where: path.isWithin)
+    }
+
+    /// Whether nothing can be created directly in a folder, although it may not be protected itself.
+    package func refusesNewFiles(in folder: String) -> Bool {
+        protects(folder) || kind == .landlock && protected.contains { $0.isWithin(folder) }
+    }
+}
+
+/// The rest of the file system around some paths.
+package struct PathSurroundings {
+    /// The folders above the paths, each before those below it.
+    package let ancestors: [String]
+    /// The entries of these folders that lead to none of the paths.
+    package let siblings: [String]
+
+    /// - Parameters:
+    ///   - paths: canonical paths; those within another one are ignored.
+    ///   - mostEntries: the entries of a larger folder are left out.
+    package init(of paths: [String], mostEntries: Int = .max) {
+        var above: Set<String> = []
+        for var path in paths where !paths.contains(where: path.isBelow) {
+            while path != "/" {
+                path = File.split(path).folder
+                above.insert(path)
+            }
+        }
+        ancestors = above.sorted()
+        siblings = ancestors.flatMap { folder -> [String] in
+            // Some folders, such as /home, may be entered but not read.
+            guard let names = try? Directory.list(folder), names.count <= mostEntries else { return [] }
+            return names.map { Directory.path(of: $0, in: folder) }.filter {
+                !above.contains($0) && !paths.contains($0)
+            }
+        }
+    }
+}

@@ -23,7 +23,11 @@ package struct AddNodes: Equatable, Sendable {
     }
 
     package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
-        let fields = try FieldReader(parsing: bytes)
+        try self.init(try FieldReader(parsing: bytes))
+    }
+
+    package init(_ fields: FieldReader) throws(DocumentError) {
+        try fields.expect(["count", "up_to", "public"])
         if fields.has("up_to") {
             guard !fields.has("count") else {
                 throw .senseless(path: "up_to", problem: "cannot be combined with count")
@@ -48,26 +52,34 @@ package struct AddNodes: Equatable, Sendable {
 /// The response to requests about several nodes: the names of the affected ones.
 package struct NodeNames: Equatable, Sendable {
     package var names: [String]
-    /// Paths with a node's name that were skipped because the supervisor did not make them.
+    /// Paths with a node's name that were skipped because they are no part of the cluster.
     package var skipped: [String]
+    /// The nodes that run again in folders that `remove --keep` has left.
+    package var takenBack: [String]
 
-    package init(_ names: [String], skipped: [String] = []) {
+    package init(_ names: [String], skipped: [String] = [], takenBack: [String] = []) {
         self.names = names
         self.skipped = skipped
+        self.takenBack = takenBack
     }
 
     package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
         let fields = try FieldReader(parsing: bytes)
         names = try fields.strings("nodes")
         skipped = try fields.optional("skipped", fields.strings) ?? []
+        takenBack = try fields.optional("taken_back", fields.strings) ?? []
     }
 
     package var json: JSONValue {
-        ["nodes": .array(names.map(JSONValue.string)), "skipped": .array(skipped.map(JSONValue.string))]
+        var document: JSONObject = [
+            "nodes": .array(names.map(JSONValue.string)), "skipped": .array(skipped.map(JSONValue.string)),
+        ]
+        if !takenBack.isEmpty { document["taken_back"] = .array(takenBack.map(JSONValue.string)) }
+        return .object(document)
     }
 }
 
-/// The body of `POST /v1/down`: stop all nodes, then the daemon.
+/// The body of `POST /v1/down` and of `DELETE /v1/nodes/{name}`.
 package struct DownRequest: Equatable, Sendable {
     /// Whether to keep folders and data for the next `up`.
     package var keep: Bool
@@ -77,8 +89,10 @@ package struct DownRequest: Equatable, Sendable {
     }
 
     package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
-        let fields = try FieldReader(parsing: bytes)
-        keep = try fields.optional("keep", fields.bool) ?? false
+        let fields = try FieldReader(parsing: bytes, isStrict: true)
+        try fields.expect(["keep"])
+        // Null is refused as well: a script's unset variable must not delete the data.
+        keep = fields.json("keep") == nil ? false : try fields.bool("keep")
     }
 
     package var json: JSONValue { ["keep": .bool(keep)] }

@@ -18,24 +18,27 @@ package enum DocumentError: Error, Equatable, Sendable, CustomStringConvertible 
 }
 
 /// Reads the fields of a JSON object. Errors name the wrong field. Unknown fields are ignored, so that an older program
-/// understands a newer one.
+/// understands a newer one, unless the reader is strict.
 package struct FieldReader {
     private let value: JSONValue
     private let path: String
+    /// Whether ``expect(_:)`` refuses other fields, in this object and in those within it.
+    private let isStrict: Bool
 
     /// - Parameter path: the object's path in error messages; empty for a whole document.
-    package init(_ value: JSONValue, path: String = "") throws(DocumentError) {
+    package init(_ value: JSONValue, path: String = "", isStrict: Bool = false) throws(DocumentError) {
         guard case .object = value else {
             throw .badField(path: path.isEmpty ? "the document" : path, expected: "an object")
         }
         self.value = value
         self.path = path
+        self.isStrict = isStrict
     }
 
     /// Enough for a thousand nodes, each of which names all others.
     private static let limits = JSONLimits(bytes: 64 << 20, entries: 1 << 22)
 
-    package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
+    package init(parsing bytes: some Sequence<UInt8>, isStrict: Bool = false) throws(DocumentError) {
         let bytes = Array(bytes)
         let value: JSONValue
         do {
@@ -43,7 +46,7 @@ package struct FieldReader {
         } catch {
             throw .notJSON(error.description(in: bytes))
         }
-        try self.init(value)
+        try self.init(value, isStrict: isStrict)
     }
 
     /// The names of all fields.
@@ -57,8 +60,19 @@ package struct FieldReader {
     }
 
     package func bad(_ name: String, _ expected: String) -> DocumentError {
-        .badField(path: path.isEmpty ? name : "\(path).\(name)", expected: expected)
+        .badField(path: path(of: name), expected: expected)
     }
+
+    /// Names all fields that the object may have.
+    ///
+    /// - Throws: if the reader is strict and the object has another one.
+    package func expect(_ known: [String]) throws(DocumentError) {
+        guard isStrict, let other = names.first(where: { !known.contains($0) }) else { return }
+        let expected = known.isEmpty ? "none" : known.joined(separator: ", ")
+        throw .senseless(path: path(of: other), problem: "unknown member; expected \(expected)")
+    }
+
+    private func path(of name: String) -> String { path.isEmpty ? name : "\(path).\(name)" }
 
     // MARK: Required fields
 
@@ -101,7 +115,7 @@ package struct FieldReader {
 
     package func object(_ name: String) throws(DocumentError) -> FieldReader {
         guard let field = value[name] else { throw bad(name, "an object") }
-        return try FieldReader(field, path: path.isEmpty ? name : "\(path).\(name)")
+        return try FieldReader(field, path: path(of: name), isStrict: isStrict)
     }
 
     package func strings(_ name: String) throws(DocumentError) -> [String] {
@@ -128,10 +142,9 @@ package struct FieldReader {
 
     package func objects(_ name: String) throws(DocumentError) -> [FieldReader] {
         guard let elements = value[name]?.array else { throw bad(name, "an array of objects") }
-        let base = path.isEmpty ? name : "\(path).\(name)"
         var readers: [FieldReader] = []
         for (index, element) in elements.enumerated() {
-            readers.append(try FieldReader(element, path: "\(base)[\(index)]"))
+            readers.append(try FieldReader(element, path: "\(path(of: name))[\(index)]", isStrict: isStrict))
         }
         return readers
     }

@@ -5,13 +5,27 @@ package struct Route: Equatable, Sendable {
         case submitBatch, setFaults, heal, logs, messages, metrics, openAPI, link, page
         case reset, clock, disk
         case setTrap, releaseTrap
+        case nodes, faults, environment
+
+        /// Whether the operation deletes, replaces or stops something. Such a request is refused unless all of it is
+        /// understood, because the part that would be ignored may be the one that says "keep".
+        package var destroys: Bool {
+            switch self {
+            case .removeNode, .stop, .restart, .kill, .pause, .down, .reset, .setFaults, .heal, .clock, .disk,
+                .releaseTrap:
+                true
+            case .status, .node, .nodes, .faults, .environment, .addNodes, .start, .resume, .events, .submit,
+                .submitBatch, .logs, .messages, .metrics, .openAPI, .link, .page, .setTrap:
+                false
+            }
+        }
 
         /// Whether the page in a browser may request it.
         package var isForPage: Bool {
             switch self {
-            case .reset, .clock, .disk: false
+            case .reset, .clock, .disk, .environment: false
             case .status, .node, .addNodes, .removeNode, .start, .stop, .restart, .kill, .pause, .resume, .events,
-                .submit, .setFaults, .heal, .logs, .messages, .openAPI:
+                .submit, .setFaults, .heal, .logs, .messages, .openAPI, .nodes, .faults:
                 true
             case .setTrap, .releaseTrap, .submitBatch, .down, .metrics, .link, .page: false
             }
@@ -39,6 +53,8 @@ package struct Route: Equatable, Sendable {
     package static let all: [Route] = [
         Route(.status, "GET", "/v1/status", "The cluster, its mesh and its nodes."),
         Route(.node, "GET", "/v1/nodes/{name}", "One node."),
+        Route(.nodes, "GET", "/v1/nodes", "All nodes."),
+        Route(.environment, "GET", "/v1/nodes/{name}/environment", "The folder and the variables of a node's program."),
         Route(.addNodes, "POST", "/v1/nodes", "Start missing nodes, or make new ones."),
         Route(.removeNode, "DELETE", "/v1/nodes/{name}", "Stop a node and delete its folder, unless keep=true."),
         Route(.start, "POST", "/v1/nodes/{name}/start", "Start a node that does not run."),
@@ -60,11 +76,12 @@ package struct Route: Equatable, Sendable {
         Route(.messages, "GET", "/v1/messages", "The messages between nodes, as server-sent events."),
         Route(.submit, "POST", "/v1/transactions", "Submit a transaction to a node of the mesh."),
         Route(.submitBatch, "POST", "/v1/transactions/batch", "Submit several transactions, one a line."),
+        Route(.faults, "GET", "/v1/faults", "The faults of the mesh."),
         Route(.setFaults, "PUT", "/v1/faults", "Replace the faults of the mesh by these."),
         Route(.heal, "DELETE", "/v1/faults", "Take every fault away."),
         Route(.setTrap, "POST", "/v1/traps/{name}", "Wait for a message between nodes, and hold it."),
         Route(.releaseTrap, "DELETE", "/v1/traps/{name}", "Let the held message go on, or stop waiting for one."),
-        Route(.down, "POST", "/v1/down", "Stop every node, then the daemon."),
+        Route(.down, "POST", "/v1/down", "Stop every node and the daemon, and delete the folders unless keep=true."),
         Route(.page, "GET", "/v1/ui", "The address of the page that shows the mesh in a browser."),
         Route(.metrics, "GET", "/metrics", "Figures in Prometheus' text format."),
         Route(.openAPI, "GET", "/v1/openapi.json", "This description."),

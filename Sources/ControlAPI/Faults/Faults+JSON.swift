@@ -11,6 +11,7 @@ extension Faults {
 
     package init(_ fields: FieldReader) throws(DocumentError) {
         self.init()
+        try fields.expect(["partition", "partition_silent", "down", "down_silent", "links", "seed", "revision"])
         revision = try fields.optional("revision") { name throws(DocumentError) in
             try fields.integer(name, in: 0...Int.max)
         }
@@ -33,6 +34,7 @@ extension Faults {
     }
 
     private mutating func readLink(_ link: FieldReader, _ fields: FieldReader) throws(DocumentError) {
+        try link.expect(["from", "to", "delay_seconds", "loss", "retransmits", "bytes_per_second", "drop"])
         let sender = try link.string("from")
         let receiver = try link.string("to")
         let impairment = try LinkImpairment(link)
@@ -91,6 +93,7 @@ extension LinkImpairment {
     private static func drops(_ fields: FieldReader) throws(DocumentError) -> [MessageDrop] {
         var drops: [MessageDrop] = []
         for drop in try fields.optional("drop", fields.objects) ?? [] {
+            try drop.expect(["type", "first"])
             let type = try drop.string("type")
             guard (1...MessageDrop.longestType).contains(type.utf8.count), !drops.contains(where: { $0.type == type })
             else { throw drop.bad("type", "1 to \(MessageDrop.longestType) bytes, each type once") }

@@ -25,6 +25,11 @@ struct OpenAPIAnswer {
 
 /// The description of each operation.
 extension Route.Operation {
+    /// The names of the parameters in the query.
+    package var queryNames: [String] {
+        parameters.filter { $0["in"] == "query" }.compactMap { $0["name"]?.string }
+    }
+
     /// The parameters in the query and header.
     var parameters: [JSONValue] {
         let flag: JSONValue = ["type": "boolean", "default": false]
@@ -46,6 +51,8 @@ extension Route.Operation {
                 OpenAPI.parameter("keep", in: "query", "Whether the folder stays.", flag),
                 OpenAPI.parameter("force", in: "query", "Whether a failing hook `removed` is ignored.", flag),
             ]
+        case .down:
+            return [OpenAPI.parameter("keep", in: "query", "Whether the folders stay.", flag)]
         case .kill:
             let summary = "For how many seconds the node has no process; then it is restarted."
             return [OpenAPI.parameter("for", in: "query", summary, seconds)]
@@ -78,20 +85,24 @@ extension Route.Operation {
                 OpenAPI.parameter("Last-Event-ID", in: "header", "The same, and stronger.", cursor),
                 OpenAPI.parameter("follow", in: "query", "Whether to go on with what happens.", follow),
             ] + (self == .events ? [OpenAPI.parameter("messages", in: "query", summary, cursor)] : [])
-        case .node, .stop, .pause, .resume, .down, .setFaults, .heal, .releaseTrap, .metrics, .openAPI, .link, .page:
+        case .node, .stop, .pause, .resume, .setFaults, .heal, .releaseTrap, .metrics, .openAPI, .link, .page, .nodes,
+            .faults, .environment:
             return []
         }
     }
 
+    /// Whether the request's body is a JSON document.
+    package var takesDocument: Bool { requestSchema != nil }
+
     /// The schema of the request's body, if that is one JSON document.
     var requestSchema: (name: String, isRequired: Bool)? {
         switch self {
-        case .reset, .clock, .disk: nil
+        case .reset, .clock, .disk, .nodes, .faults, .environment: nil
         case .addNodes: ("AddNodes", false)
         case .submit: ("Transaction", true)
         case .setFaults: ("Faults", true)
-        case .down: ("DownRequest", false)
-        case .status, .node, .removeNode, .start, .stop, .restart, .kill, .pause, .resume, .events, .logs, .messages,
+        case .down, .removeNode: ("DownRequest", false)
+        case .status, .node, .start, .stop, .restart, .kill, .pause, .resume, .events, .logs, .messages,
             .submitBatch, .heal, .setTrap, .releaseTrap, .metrics, .openAPI, .link, .page:
             nil
         }
@@ -101,6 +112,8 @@ extension Route.Operation {
         switch self {
         case .status: .json("Status", "The status.")
         case .node: .json("Node", "The node.")
+        case .nodes: .json("Nodes", "The nodes, ordered by number.")
+        case .environment: .json("NodeSurroundings", "What the node's next process would start with.")
         case .start, .stop, .restart, .kill, .pause, .resume, .clock, .disk: .json("Node", "The node, once it is so.")
         case .reset: .json("ResetResult", "The new nodes are ready.")
         case .addNodes: .json("NodeNames", "The nodes that are being started.")
@@ -114,7 +127,7 @@ extension Route.Operation {
         case .logs: .text("application/x-ndjson", "A LogLine a line.")
         case .submit: .json("Submitted", "The transaction is stored.")
         case .submitBatch: .json("SubmittedBatch", "Each transaction is stored or refused.")
-        case .setFaults, .heal: .json("Faults", "The faults that hold now.")
+        case .faults, .setFaults, .heal: .json("Faults", "The faults that hold now.")
         case .setTrap: .json("HeldMessage", "The message is held.")
         case .releaseTrap: .json("ReleasedTrap", "Whether the trap was set.")
         case .down: .json("DownResult", "All is stopped.")
@@ -132,20 +145,21 @@ extension Route.Operation {
 
     private var ownErrors: [APIError.Code] {
         switch self {
-        case .metrics, .openAPI, .link, .page, .releaseTrap: []
+        case .metrics, .openAPI, .link, .page, .nodes, .faults: []
+        case .environment: [.nodeNotFound, .configuration]
         case .node: [.nodeNotFound]
         case .addNodes: [.badRequest, .conflict, .portInUse, .configuration, .internalError]
         case .removeNode: [.badRequest, .nodeNotFound, .conflict]
         case .start, .restart: [.badRequest, .nodeNotFound, .conflict, .configuration]
-        case .stop, .pause, .resume: [.nodeNotFound, .conflict]
+        case .resume: [.nodeNotFound, .conflict]
         case .reset: [.badRequest, .conflict, .configuration, .internalError]
-        case .kill, .clock, .disk, .setTrap: [.badRequest, .nodeNotFound, .conflict]
-        case .status, .events, .down, .submitBatch: [.badRequest]
+        case .stop, .pause, .kill, .clock, .disk, .setTrap: [.badRequest, .nodeNotFound, .conflict]
+        case .status, .events, .down, .submitBatch, .releaseTrap: [.badRequest]
         case .messages: [.badRequest, .conflict]
         case .logs: [.badRequest, .nodeNotFound, .internalError]
         case .submit: [.badRequest, .rejected, .nodeNotFound, .notStored]
         case .setFaults: [.badRequest, .nodeNotFound, .conflict, .internalError]
-        case .heal: [.internalError]
+        case .heal: [.badRequest, .internalError]
         }
     }
 }

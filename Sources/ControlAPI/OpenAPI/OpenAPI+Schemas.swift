@@ -10,7 +10,14 @@ extension OpenAPI {
             "FaultyLink": faultyLink,
             "HeldMessage": object(["from": text, "to": text, "type": text]), "ReleasedTrap": object(["released": flag]),
             "Node": node, "LastExit": lastExit, "NodeState": words(NodeState.allCases.map(\.rawValue)),
-            "NodeNames": object(["nodes": list(text), "skipped": list(text)], optional: ["skipped"]),
+            "Nodes": object(["nodes": list(reference("Node"))]),
+            "NodeSurroundings": object([
+                "directory": text, "variables": ["type": "object", "additionalProperties": text],
+            ]),
+            "NodeNames": object(
+                ["nodes": list(text), "skipped": list(text), "taken_back": list(text)],
+                optional: ["skipped", "taken_back"]
+            ),
             "AddNodes": addNodes,
             "DownRequest": object(["keep": flag], optional: ["keep"]),
             "DownResult": object(

@@ -7,35 +7,75 @@ import Transport
 struct ControlRequest {
     let head: HTTPRequestHead
     let body: [UInt8]
+    /// Whether parts that the operation does not know are refused instead of ignored.
+    private let isStrict: Bool
 
-    init(_ request: IncomingRequest) {
+    /// - Throws: if the operation destroys something, and the request has a part that the operation does not take.
+    init(_ request: IncomingRequest, for operation: Route.Operation) throws(APIError) {
         head = request.head
         body = request.body
+        // With `update`, a start replaces the nodes' files.
+        let updates = [.start, .addNodes].contains(operation) && !["false", "0", nil].contains(head.query("update"))
+        isStrict = operation.destroys || updates
+        guard isStrict else { return }
+        try checkQuery(allowing: operation.queryNames)
+        if !operation.takesDocument { try checkEmptyBody(of: operation) }
+    }
+
+    private func checkQuery(allowing names: [String]) throws(APIError) {
+        guard let items = head.queryItems else { throw Self.refusal("the query is not valid percent-encoded UTF-8") }
+        for (name, value) in items {
+            guard names.contains(name) else {
+                let expected = names.isEmpty ? "none" : names.joined(separator: ", ")
+                throw Self.refusal("unknown parameter \"\(name)\" in the query; expected \(expected)")
+            }
+            if name != "keep", value != head.query(name) { throw Self.refusal("the query has two values for \(name)") }
+        }
+    }
+
+    /// Accepts `{}` and `null` too, which many clients send with every request.
+    private func checkEmptyBody(of operation: Route.Operation) throws(APIError) {
+        let text = body.filter { !" \t\r\n".utf8.contains($0) }
+        if ["", "{}", "null"].contains(where: { $0.utf8.elementsEqual(text) }) { return }
+        let names = operation.queryNames
+        let place = names.isEmpty ? "and no parameters" : "only \(names.joined(separator: ", ")) in the query"
+        throw Self.refusal("this route takes no body, \(place)")
+    }
+
+    private static func refusal(_ problem: String) -> APIError {
+        APIError(.badRequest, "\(problem); nothing was changed")
     }
 
     /// An empty body asks for one node.
     func addNodes() throws(APIError) -> AddNodes {
         if body.isEmpty { return AddNodes(.more(1)) }
-        return try document { () throws(DocumentError) in try AddNodes(parsing: body) }
+        return try document { () throws(DocumentError) in try AddNodes(FieldReader(parsing: body, isStrict: isStrict)) }
     }
 
-    /// An empty body asks for everything to be deleted.
-    func down() throws(APIError) -> DownRequest {
-        if body.isEmpty { return DownRequest(keep: false) }
-        return try document { () throws(DocumentError) in try DownRequest(parsing: body) }
+    /// Whether the request asks to keep folders, in the query or in the body. One such word outweighs all others.
+    func keeps() throws(APIError) -> Bool {
+        var answers = try (head.queryItems ?? []).filter { $0.name == "keep" }.map(Self.flag)
+        if !body.isEmpty {
+            answers.append(try document { () throws(DocumentError) in try DownRequest(parsing: body) }.keep)
+        }
+        return answers.contains(true)
     }
 
     func faults() throws(APIError) -> Faults {
-        try document { () throws(DocumentError) in try Faults(parsing: body) }
+        try document { () throws(DocumentError) in try Faults(FieldReader(parsing: body, isStrict: isStrict)) }
     }
 
     /// Returns a boolean query parameter.
     func flag(_ name: String, default fallback: Bool = false) throws(APIError) -> Bool {
-        switch head.query(name) {
-        case nil: return fallback
+        guard let text = head.query(name) else { return fallback }
+        return try Self.flag((name, text))
+    }
+
+    private static func flag(_ item: (name: String, value: String)) throws(APIError) -> Bool {
+        switch item.value {
         case "true", "1", "": return true
         case "false", "0": return false
-        case let text?: throw APIError(.badRequest, "\(name) is \"\(text)\"; expected true or false")
+        default: throw APIError(.badRequest, "\(item.name) is \"\(item.value)\"; expected true or false")
         }
     }
 

@@ -96,9 +96,9 @@ extension ControlServer {
 
     func remove(_ node: Node, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
         if cluster.ending != nil { throw .goingDown }
-        // Once any request asks to keep the folder, later ones cannot delete it.
-        if try request.flag("keep") { node.keepsFolder = true }
         let isForced = try request.flag("force")
+        // Once any request asks to keep the folder, later ones cannot delete it.
+        if try request.keeps() { node.keepsFolder = true }
         cluster.hooks.remove(node) { [cluster] problem in
             if cluster.ending != nil { return reply(.failure(.goingDown)) }
             if cluster.node(node.name) !== node {

@@ -55,7 +55,7 @@ final class ControlServer: ConnectionDelegate {
             } else {
                 client = try authorise(request, connection)
             }
-            try route(ControlRequest(request), from: client, on: connection, reply)
+            try route(request, from: client, on: connection, reply)
         } catch {
             reply.fail(error.error, fields: error.fields, endingConnection: error.endsConnection)
         }
@@ -105,7 +105,7 @@ final class ControlServer: ConnectionDelegate {
 
     /// - Parameter client: the process at the control socket; nil for the page.
     private func route(
-        _ request: ControlRequest,
+        _ request: IncomingRequest,
         from client: Int32?,
         on connection: Connection,
         _ reply: Reply
@@ -113,7 +113,7 @@ final class ControlServer: ConnectionDelegate {
         guard let path = request.head.path else { throw RequestRefusal(.badRequest, "invalid path") }
         switch Route.match(method: request.head.method, path: path) {
         case .unknown:
-            throw RequestRefusal(.notFound, "unknown path \(path)")
+            throw RequestRefusal(.notFound, "unknown path \(path); GET /v1/openapi.json lists all")
         case .wrongMethod(let allowed):
             let methods = allowed.joined(separator: ", ")
             throw RequestRefusal(
@@ -125,6 +125,7 @@ final class ControlServer: ConnectionDelegate {
             throw RequestRefusal(.forbidden, "\(path) is for the control socket only")
         case .operation(let operation, let name):
             do throws(APIError) {
+                let request = try ControlRequest(request, for: operation)
                 try perform(operation, name ?? "", request, from: client, on: connection, reply)
             } catch {
                 throw RequestRefusal(error)
@@ -146,6 +147,8 @@ final class ControlServer: ConnectionDelegate {
             let node = try findNode(name)
             node.lookAtMemory(now: cluster.loop.now)
             reply(.success(node.status(now: cluster.loop.now).json))
+        case .nodes: reply(.success(["nodes": .array(cluster.status().nodes.map(\.json))]))
+        case .environment: reply(.success(try findNode(name).surroundings().json))
         case .addNodes: add(try request.addNodes(), updates: try request.flag("update"), reply)
         case .removeNode: try remove(try findNode(name), request, reply)
         case .start, .stop, .restart, .kill, .pause, .resume:
@@ -159,13 +162,12 @@ final class ControlServer: ConnectionDelegate {
         case .logs: try logStreams.begin(request, on: connection)
         case .submit: submit(request.body, to: request.head.query("node")) { reply($0.map(\.json)) }
         case .submitBatch: try submitBatch(request, reply)
+        case .faults: reply(.success(cluster.faults.json))
         case .setFaults: try setFaults(request, reply)
         case .heal: try heal(reply)
         case .setTrap: try setTrap(name, request, on: connection, reply)
         case .releaseTrap: releaseTrap(name, reply)
-        case .down:
-            let keepsData = try request.down().keep
-            goDown(keepingData: keepsData) { reply(.success($0.json)) }
+        case .down: goDown(keepingData: try request.keeps()) { reply(.success($0.json)) }
         case .metrics: reply.send(Metrics.text(of: cluster, logReaders: logStreams.count), type: Metrics.contentType)
         case .openAPI: reply(.success(OpenAPI.document))
         case .page: reply(.success(page.document.json))

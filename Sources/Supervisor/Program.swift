@@ -25,12 +25,12 @@ enum Program {
         _ console: Console,
         since start: Instant
     ) throws(Failure) -> ExitCode {
-        let help = HelpText(console)
-        if arguments.has(.help) {
-            try console.print(verb.map(help.text) ?? help.overview)
-            return .done
-        }
-        if arguments.has(.version) {
+        if arguments.has(.help) { return try explain(verb, arguments, console) }
+        if let typed = arguments[.version] {
+            if let verb, verb.name != Verb.version.name {
+                let hint = ForeignOption.hint(for: typed, after: verb) ?? "type one of them"
+                throw .usage("\(typed) prints the version, so it cannot go with \(verb.name); \(hint)", of: verb)
+            }
             try Verb.version.run(Invocation(verb: .version, arguments: arguments, console: console))
             return .done
         }
@@ -41,18 +41,55 @@ enum Program {
         }
         try verb.check(arguments)
         let deadline = try arguments.duration(.timeout, of: verb).map { start + $0 }
-        try verb.run(Invocation(verb: verb, arguments: arguments, console: console, deadline: deadline))
+        let invocation = Invocation(verb: verb, arguments: arguments, console: console, deadline: deadline)
+        if verb.destroys { try invocation.refuseIgnoredParts() }
+        try verb.run(invocation)
         return .done
+    }
+
+    /// Prints the help.
+    ///
+    /// - Throws: if the command line also asks for work, since exit code 0 would tell a script that it was done.
+    private static func explain(
+        _ verb: Verb?,
+        _ arguments: ParsedArguments,
+        _ console: Console
+    ) throws(Failure) -> ExitCode {
+        let help = HelpText(console)
+        try console.print(verb.map(help.text) ?? help.overview)
+        guard let verb, verb.name != Verb.help.name, let typed = arguments[.help] else { return .done }
+        // `hunt again --help` is a plain question, while -h may have been meant as a host.
+        let partsOfName = typed == "--help" ? verb.literalOperands : []
+        if arguments.operands.allSatisfy(partsOfName.contains), arguments.hasOnly([.help, .directory, .file, .noColor])
+        {
+            return .done
+        }
+        throw Failure(
+            .usage,
+            "\(verb.name) has not run, because \(typed) asks for its help",
+            advice: "Leave out \(typed)"
+        )
     }
 }
 
 extension Verb {
-    /// All verbs, in the order of the help text.
-    static let all: [Verb] = [
-        .initialise, .config, .checkNode, .hunt, .up, .ui, .lesson, .add, .remove, .down, .status, .top, .start, .stop,
-        .restart, .kill,
-        .pause, .resume, .restore, .attach,
-        .logs, .events, .messages, .record, .send, .wait, .partition, .heal, .link, .bench, .simulate, .export,
-        .completions, .help, .version, .daemon, .rotateLog, .syncFolders, .copyTerminal, .wire, .guardTerminal,
+    /// The verbs that people type, in the order of the help text.
+    static let groups: [(title: String, verbs: [Verb])] = [
+        ("Run a cluster", [.up, .add, .status, .down, .remove, .wait, .initialise, .config]),
+        ("Watch it", [.ui, .top, .logs, .events, .messages, .record, .lesson]),
+        ("Work with nodes", [.send, .exec, .attach, .start, .stop, .restart, .restore]),
+        ("Break it", [.kill, .pause, .resume, .partition, .link, .heal]),
+        ("Test and measure", [.checkNode, .hunt, .bench, .simulate]),
+        ("Other verbs", [.export, .completions, .help, .version]),
     ]
+
+    static let all: [Verb] =
+        groups.flatMap(\.verbs) + [.daemon, .rotateLog, .syncFolders, .copyTerminal, .wire, .guardTerminal]
+
+    /// Whether the verb deletes, replaces or stops something in the user's cluster.
+    fileprivate var destroys: Bool {
+        [Verb.down, .remove, .stop, .restart, .kill, .pause, .restore, .partition, .link, .heal].contains {
+            $0.name == name
+        }
+    }
 }

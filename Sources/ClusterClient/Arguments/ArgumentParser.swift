@@ -4,7 +4,7 @@ import ClusterConfig
 ///
 /// Global options may come before or after the verb, a verb's own options only after it. Values are written `--name=value`,
 /// `--name value`, `-nVALUE` or `-n VALUE`, and letters may be joined. After `--` every word is an operand. So is a negative
-/// number, which then gets an error about the number instead of "unknown option".
+/// number, which then gets an error about the number instead of "unknown option", and the command that a verb runs.
 package struct ArgumentParser {
     private let verbs: [Verb]
     private var verb: Verb?
@@ -26,6 +26,10 @@ package struct ArgumentParser {
                 for operand in rest { try parser.takeOperand(operand) }
                 break
             }
+            if parser.hasReachedCommand {
+                parser.arguments.operands += [word] + rest
+                break
+            }
             if word.hasPrefix("--") {
                 try parser.takeLong(word.dropFirst(2), &rest)
             } else if word.hasPrefix("-"), word != "-", Double(word) == nil {
@@ -36,6 +40,8 @@ package struct ArgumentParser {
         }
         return (parser.verb, parser.arguments)
     }
+
+    private var hasReachedCommand: Bool { verb?.takesCommand == true && !arguments.operands.isEmpty }
 
     private mutating func takeOperand(_ word: String) throws(Failure) {
         if verb == nil {
@@ -48,7 +54,7 @@ package struct ArgumentParser {
     private mutating func takeLong(_ text: Substring, _ rest: inout ArraySlice<String>) throws(Failure) {
         let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
         let name = String(parts.first ?? "")
-        guard let option = known.first(where: { $0.name == name }) else { throw unknownOption(name) }
+        guard let option = known.first(where: { $0.name == name }) else { throw unknownOption("--\(name)") }
         let inline = parts.count == 2 ? String(parts[1]) : nil
         if option.value == nil, inline != nil { throw .usage("--\(name) takes no value", of: verb) }
         try take(option, "--\(name)", inline, &rest)
@@ -57,9 +63,7 @@ package struct ArgumentParser {
     private mutating func takeLetters(_ letters: Substring, _ rest: inout ArraySlice<String>) throws(Failure) {
         var letters = letters
         while let letter = letters.popFirst() {
-            guard let option = known.first(where: { $0.letter == letter }) else {
-                throw .usage("unknown option -\(letter)", of: verb)
-            }
+            guard let option = known.first(where: { $0.letter == letter }) else { throw unknownOption("-\(letter)") }
             let inline = option.value == nil || letters.isEmpty ? nil : String(letters)
             try take(option, "-\(letter)", inline, &rest)
             if inline != nil { return }
@@ -72,21 +76,29 @@ package struct ArgumentParser {
         _ inline: String?,
         _ rest: inout ArraySlice<String>
     ) throws(Failure) {
-        guard let placeholder = option.value else { return arguments.set(option, to: "") }
+        guard let placeholder = option.value else { return arguments.set(option, to: typed) }
         guard let value = inline ?? rest.popFirst() else {
             throw .usage("\(typed) needs a value: \(placeholder)", of: verb)
+        }
+        // After `--file $UNSET --keep`, the option --keep would be taken for the path.
+        if inline == nil, ["FILE", "DIR"].contains(placeholder), known.contains(where: { $0.isSpelled(value) }) {
+            throw .usage("\(typed) needs a \(placeholder), but \(value) is an option", of: verb)
         }
         arguments.set(option, to: value)
     }
 
     private var known: [CommandOption] { (verb?.options ?? []) + CommandOption.global }
 
-    private func unknownOption(_ name: String) -> Failure {
-        if verb == nil, verbs.contains(where: { verb in verb.options.contains { $0.name == name } }) {
-            return .usage("--\(name) must come after the verb")
+    /// - Parameter typed: the option with its dashes.
+    private func unknownOption(_ typed: String) -> Failure {
+        if let hint = ForeignOption.hint(for: typed, after: verb) {
+            return .usage("unknown option \(typed); \(hint)", of: verb)
         }
-        let suggestion = NearestName.find(name, in: known.map(\.name)).map { "; did you mean --\($0)?" } ?? ""
-        return .usage("unknown option --\(name)\(suggestion)", of: verb)
+        if verb == nil, verbs.contains(where: { verb in verb.options.contains { $0.isSpelled(typed) } }) {
+            return .usage("\(typed) must come after the verb")
+        }
+        let nearest = typed.hasPrefix("--") ? NearestName.find(String(typed.dropFirst(2)), in: known.map(\.name)) : nil
+        return .usage("unknown option \(typed)" + (nearest.map { "; did you mean --\($0)?" } ?? ""), of: verb)
     }
 }
 
@@ -94,15 +106,23 @@ package struct ArgumentParser {
 package struct ParsedArguments: Equatable, Sendable {
     package var operands: [String] = []
     private var values: [String: String] = [:]
+    /// The name of an option that was given twice, with different values.
+    package private(set) var contradicted: String?
 
     package init() {}
 
     /// Stores an option; the last one wins.
-    mutating func set(_ option: CommandOption, to value: String) { values[option.name] = value }
+    mutating func set(_ option: CommandOption, to value: String) {
+        let earlier = values.updateValue(value, forKey: option.name)
+        if option.value != nil, let earlier, earlier != value { contradicted = option.name }
+    }
+
+    /// Whether there is no option besides these.
+    package func hasOnly(_ options: [CommandOption]) -> Bool { values.keys.allSatisfy(options.map(\.name).contains) }
 
     package func has(_ option: CommandOption) -> Bool { values[option.name] != nil }
 
-    /// The value of an option as it was typed.
+    /// The value of an option as it was typed; of an option without a value, its spelling, such as `-h`.
     package subscript(option: CommandOption) -> String? { values[option.name] }
 
     package func duration(_ option: CommandOption, of verb: Verb) throws(Failure) -> Duration? {

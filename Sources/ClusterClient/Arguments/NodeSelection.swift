@@ -12,20 +12,20 @@ package enum NodeSelection: Equatable, Sendable {
 
     /// Reads operands such as `node-3`, `3`, `2-4`, `1,3` or `all`.
     package init(_ operands: [String], of verb: Verb) throws(Failure) {
-        var names: [String] = []
+        var (names, isAll): ([String], Bool) = ([], false)
         for operand in Self.lists(in: operands) {
             let words = operand.split { $0 == "," || $0 == " " }.map(String.init)
             for word in words.isEmpty ? [operand] : words {
                 if word == "all" {
-                    self = .all
-                    return
+                    isAll = true
+                    continue
                 }
                 for name in try Self.names(word, of: verb, orAll: true) where !names.contains(name) {
                     names.append(name)
                 }
             }
         }
-        self = .names(names)
+        self = isAll ? .all : .names(names)
     }
 
     /// Joins the words that the shell has made of a list with spaces at its commas, such as `1, 2`.

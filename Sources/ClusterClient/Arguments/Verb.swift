@@ -52,6 +52,14 @@ package struct Verb: Sendable {
         ["supervisor", name, operands, "[OPTION…]"].filter { !$0.isEmpty }.joined(separator: " ")
     }
 
+    /// Whether the words after the first operand are a command, whose options are not ours.
+    package var takesCommand: Bool { operands.hasSuffix("COMMAND…") }
+
+    /// The words that may stand as the first operand, such as `again`. Placeholders are in capitals.
+    package var literalOperands: [String] {
+        operands.split { !$0.isLetter && $0 != "." }.filter { $0.allSatisfy(\.isLowercase) }.map(String.init)
+    }
+
     /// Throws if there are too few or too many operands.
     package func check(_ arguments: ParsedArguments) throws(Failure) {
         let typed = arguments.operands
@@ -75,7 +83,8 @@ package struct Verb: Sendable {
         "freeze": "pause", "info": "status", "inspect": "status", "isolate": "partition", "launch": "up",
         "list": "status", "ls": "status", "nodes": "status", "open": "ui", "quit": "down", "reload": "restart",
         "repair": "heal", "run": "up", "scale": "up", "show": "status", "shutdown": "down", "split": "partition",
-        "submit": "send", "suspend": "pause", "tail": "logs", "unpause": "resume", "watch": "top",
+        "sh": "exec", "shell": "exec", "ssh": "exec", "submit": "send", "suspend": "pause", "tail": "logs",
+        "unpause": "resume", "watch": "top",
     ]
 }
 
@@ -105,19 +114,27 @@ package struct CommandOption: Equatable, Sendable {
         self.summary = summary
     }
 
+    /// Whether a word is the option, in its long or its short form.
+    func isSpelled(_ word: String) -> Bool { word == "--\(name)" || word == letter.map { "-\($0)" } }
+
     /// `-n, --lines COUNT`.
     package var synopsis: String {
         (letter.map { "-\($0), " } ?? "    ") + "--\(name)" + (value.map { " \($0)" } ?? "")
     }
 
-    static let directory = CommandOption("directory", letter: "C", value: "DIR", "the cluster's directory (this one)")
+    package static let directory = CommandOption(
+        "directory",
+        letter: "C",
+        value: "DIR",
+        "the cluster's directory (this one)"
+    )
     package static let file = CommandOption("file", value: "FILE", "the configuration (cluster.yaml)")
     static let json = CommandOption("json", "print JSON")
     static let quiet = CommandOption("quiet", letter: "q", "print only results and errors")
-    static let noColor = CommandOption("no-color", "print without colours, as with NO_COLOR=1")
+    package static let noColor = CommandOption("no-color", "print without colours, as with NO_COLOR=1")
     package static let timeout = CommandOption("timeout", value: "TIME", "give up after this time, such as 2m")
     package static let help = CommandOption("help", letter: "h", "explain the verb")
-    package static let version = CommandOption("version", letter: "v", "print the version")
+    package static let version = CommandOption("version", letter: "v", "print the version; takes no verb")
 
     /// The options of every verb.
     package static let global = [directory, file, json, quiet, noColor, timeout, help, version]

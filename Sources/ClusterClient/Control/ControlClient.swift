@@ -114,6 +114,12 @@ package final class ControlClient {
         return try Self.read(Faults(parsing: bytes))
     }
 
+    /// Returns the folder and the variables of a node's program.
+    package func surroundings(of node: String) throws(Failure) -> NodeSurroundings {
+        let bytes = try request("GET", "/v1/nodes/\(node)/environment")
+        return try Self.read(NodeSurroundings(parsing: bytes))
+    }
+
     /// Returns the address of the page that shows the mesh.
     package func pageAddress() throws(Failure) -> PageAddress {
         let bytes = try request("GET", "/v1/ui")

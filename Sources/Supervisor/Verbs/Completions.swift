@@ -55,16 +55,15 @@ extension CommandOption {
 
 extension Verb {
     var takesNodes: Bool { operands.contains("NODE") }
+    var takesOneNode: Bool { operands == "NODE" || takesCommand }
 
     /// The possible operands.
     var candidates: Candidates {
-        if takesNodes { return .nodes(besides: ["all"]) }
+        if takesNodes { return .nodes(besides: takesOneNode ? [] : ["all"]) }
         if operands.contains("GROUP") { return .nodes(besides: []) }
         if operands.contains("FILE") { return .files }
         if operands.contains("VERB") { return .words(Verb.all.filter { !$0.isHidden }.map(\.name)) }
-        // Placeholders are in capitals; small letters are literal words.
-        let isLiteral = operands.contains("|") || !operands.isEmpty && operands.allSatisfy(\.isLowercase)
-        return .words(isLiteral ? operands.split(separator: "|").map(String.init) : [])
+        return .words(literalOperands)
     }
 }
 

@@ -60,14 +60,21 @@ struct HelpText {
             ("supervisor up 3", "three linked nodes on the ports 4001 to 4003"),
             ("supervisor help up", "all about a verb"),
         ]
-        return [
+        let beginning = [
             wrapped("Runs a mesh of real node processes on this machine: start it, inspect it, break it, clean up."),
             "\(style(.strong, "Usage:")) \(Verb.generalUsageLine)",
-            section("Verbs:", Verb.all.filter { !$0.isHidden }.map { ($0.name, $0.summary) }), Self.nodes,
+        ]
+        let longestName = Verb.groups.flatMap(\.verbs).map(\.name.count).max() ?? 0
+        let verbs = Verb.groups.map { title, verbs in
+            section("\(title):", verbs.map { ($0.name, $0.summary) }, leftWidth: longestName)
+        }
+        let end = [
+            Self.nodes,
             section("Options of every verb:", CommandOption.global.map { ($0.synopsis, $0.summary) }),
             section("Exit codes:", ExitCode.allCases.map { ("\($0.rawValue)", $0.meaning) }),
             section("Examples:", examples),
-        ].joined(separator: "\n\n")
+        ]
+        return (beginning + verbs + end).joined(separator: "\n\n")
     }
 
     /// Returns the help of one verb, with its options and examples.
@@ -76,7 +83,7 @@ struct HelpText {
         var sections = [wrapped(summary + "."), "\(style(.strong, "Usage:")) \(verb.usageLine)"]
         if !verb.aliases.isEmpty { sections[1] += "\nAlso: " + verb.aliases.joined(separator: ", ") }
         sections += verb.details.split(separator: "\n\n").map(wrapped)
-        if verb.takesNodes { sections.append(Self.nodes) }
+        if verb.takesNodes, !verb.takesOneNode { sections.append(Self.nodes) }
         if !verb.options.isEmpty {
             sections.append(section("Options:", verb.options.map { ($0.synopsis, $0.summary) }))
         }
@@ -93,8 +100,10 @@ struct HelpText {
     }
 
     /// Returns a title above two columns. If the left column is too wide, each right text goes below its left one.
-    private func section(_ title: String, _ rows: [(left: String, right: String)]) -> String {
-        let leftWidth = rows.map(\.left.count).max() ?? 0
+    ///
+    /// - Parameter leftWidth: aligns several sections; by default the width of the longest left text.
+    private func section(_ title: String, _ rows: [(left: String, right: String)], leftWidth: Int? = nil) -> String {
+        let leftWidth = leftWidth ?? rows.map(\.left.count).max() ?? 0
         let start = Self.indent + leftWidth + Self.gap
         let longest = rows.map(\.right.count).max() ?? 0
         let isStacked = width - start < min(longest, Self.leastRightWidth)

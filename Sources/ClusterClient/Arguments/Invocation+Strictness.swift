@@ -1,0 +1,35 @@
+import ClusterFiles
+import Posix
+
+/// The additional checks of a verb that deletes, replaces or stops something.
+extension Invocation {
+    /// Throws if the verb would pass over a part of the command line, and so might hit something that the user did not mean.
+    package func refuseIgnoredParts() throws(Failure) {
+        if let name = arguments.contradicted {
+            throw .usage("--\(name) has two different values; nothing was changed", of: verb)
+        }
+        guard let typed = arguments[.file] else { return }
+        let layout = try layout()
+        guard try !isConfiguration(of: layout) else { return }
+        throw Failure(
+            .usage,
+            "--file \(typed) is not the configuration of the cluster in \(layout.directory); nothing was changed",
+            advice: "Leave out --file to mean this cluster, or name the directory of another one with -C DIR"
+        )
+    }
+
+    /// Whether `--file` can be the file with which the cluster was started. Only a running daemon knows it for sure.
+    private func isConfiguration(of layout: Layout) throws(Failure) -> Bool {
+        guard layout.hasState else { return true }
+        let named = Directory.resolved(layout.configFile)
+        if let pid = layout.lockHolder, let words = (try? ProcessStart(of: pid))?.arguments,
+            words.contains(DaemonStart.verb)
+        {
+            let file = words.drop { $0 != "--file" }.dropFirst().first
+            return Directory.resolved(Layout(directory: layout.directory, file: file).configFile) == named
+        }
+        let beside = Layout(directory: File.split(named).folder)
+        return try reporting(FileInfo.ifExists(at: named)) != nil
+            && (beside.directory == layout.directory || !beside.hasState)
+    }
+}

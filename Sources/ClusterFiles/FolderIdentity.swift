@@ -26,6 +26,25 @@ package enum FolderIdentity: Equatable, Sendable {
         return .id(id)
     }
 
+    /// Notes in a folder of ours that its node was removed, and the folder kept.
+    package func markAsKept(_ folder: String) throws(SystemCallError) {
+        guard case .id(let id) = self else { return }
+        try File.replace("\(folder)/\(Self.fileName)", with: Array("\(id)\n\(Self.keptNote(for: folder))\n".utf8))
+    }
+
+    /// Whether a folder has the note of ``markAsKept(_:)``. A copy under another name does not count.
+    package static func isKept(_ folder: String) -> Bool {
+        guard (try? FileInfo(at: folder))?.kind == .folder,
+            let bytes = try? File.read("\(folder)/\(fileName)", limitInBytes: limitInBytes)
+        else { return false }
+        return bytes.split(separator: UInt8(ascii: "\n")).dropFirst().first?.elementsEqual(keptNote(for: folder).utf8)
+            == true
+    }
+
+    private static func keptNote(for folder: String) -> String {
+        "This folder was kept as \(File.split(folder).name). `supervisor up` can take it back; then `down` deletes it."
+    }
+
     /// Returns the id in a folder, or nil if there is none that we may read.
     ///
     /// - Throws: if the file cannot be read now, for example because no descriptors are left. That says nothing about

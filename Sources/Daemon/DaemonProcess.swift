@@ -115,12 +115,12 @@ private struct RunningDaemon {
             try server.transport.writeRest(until: MonotonicClock.now() + Self.patienceWithReaders)
         }
         signals.cancel()
-        if isOrphaned, let root = cluster.temporaryRoot { DaemonLog.noting(root.delete) }
+        if isOrphaned, let root = cluster.copy?.root { DaemonLog.noting(root.delete) }
     }
 
     /// Runs an action when the command that has made this temporary cluster is gone.
     private func whenOwnerExits(_ action: @escaping () -> Void) throws(SystemCallError) {
-        guard let root = cluster.temporaryRoot else { return }
+        guard let root = cluster.copy?.root else { return }
         if let owner = try root.owner() {
             // The loop keeps the source.
             _ = try ChildExitSource(owner, loop: loop) { _ in action() }

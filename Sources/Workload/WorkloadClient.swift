@@ -12,11 +12,20 @@ package final class WorkloadClient {
     private let plan: HuntPlan
     private let nodes: [NodeSettings]
     private let layout: Layout
+    private let enclosure: Enclosure?
     private let transport: Transport
     private let gossip: GossipClient
     private var exchanges: [UInt64: Exchange] = [:]
 
-    package init(_ plan: HuntPlan, nodes: [NodeSettings], in layout: Layout, _ transport: Transport) {
+    /// - Parameter enclosure: that of the copy, to which the commands belong like its nodes.
+    package init(
+        _ plan: HuntPlan,
+        nodes: [NodeSettings],
+        in layout: Layout,
+        _ transport: Transport,
+        enclosure: Enclosure? = nil
+    ) {
+        self.enclosure = enclosure
         self.plan = plan
         self.nodes = nodes
         self.layout = layout
@@ -134,11 +143,20 @@ package final class WorkloadClient {
         _ exchange: Exchange,
         meaning: @escaping (NodeCommand.Result) -> NodeAnswer
     ) {
-        let environment = CurrentProcess.environment().merging(variables) { _, own in own }
+        var environment = CurrentProcess.environment().merging(variables) { _, own in own }
+        // By the marker the daemon ends what a command leaves behind, also after this process was killed.
+        environment[ProcessMarker.variable] = layout.commandMarker(of: "client")
+        var request = SpawnRequest(
+            command: command[0],
+            arguments: Array(command.dropFirst()),
+            environment: environment,
+            workingDirectory: layout.directory
+        )
+        enclosure?.enclose(&request)
         exchange.isSent = true
         let running = NodeCommand(
-            command,
-            like: SpawnRequest(command: command[0], environment: environment, workingDirectory: layout.directory),
+            [request.command] + request.arguments,
+            like: request,
             timeout: timeout,
             loop: transport.loop,
             report: { [transport] in transport.report("\($0)") },

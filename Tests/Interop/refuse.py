@@ -10,7 +10,7 @@ import platform
 import struct
 import sys
 
-NUMBERS = {"pidfd_open": 434, "close_range": 436, "pidfd_getfd": 438} | {
+NUMBERS = {"pidfd_open": 434, "close_range": 436, "pidfd_getfd": 438, "landlock_create_ruleset": 444} | {
     "x86_64": {"seccomp": 317, "unshare": 272, "fallocate": 285, "inotify_init1": 294, "inotify_add_watch": 254},
     "aarch64": {"seccomp": 277, "unshare": 97, "fallocate": 47, "inotify_init1": 26, "inotify_add_watch": 27},
 }[platform.machine()]

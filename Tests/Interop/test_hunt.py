@@ -89,11 +89,11 @@ def test_the_mend_of_the_guide_mends_the_example(folder):
     assert not hunt(folder, "again", "--times", 2)["broken"]
 
 
-def test_data_outside_the_folder_of_a_node_stops_the_hunt(folder):
+def test_data_outside_the_directory_of_the_cluster_stops_the_hunt(folder):
     run(folder, "init", "--example", "backup")
-    (folder / "data").mkdir()
+    (folder.parent / "data").mkdir()
     program = folder / "node.py"
-    program.write_text(program.read_text().replace('"values.txt"', '"../data/" + os.environ["NUMBER"]'))
+    program.write_text(program.read_text().replace('"values.txt"', '"../../data/" + os.environ["NUMBER"]'))
     result = run(folder, "hunt")
     assert result.returncode == 4 and "a new cluster already holds v1" in result.stderr
 

@@ -39,11 +39,11 @@ package enum Record {
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let arguments = invocation.arguments
-        let file = try RunFile(arguments.operands[0], replaces: arguments.has(RunFile.force))
+        let layout = try invocation.layout()
+        let file = try RunFile(arguments.operands[0], beside: layout, replaces: arguments.has(RunFile.force))
         let start = try arguments.duration(last, of: invocation.verb).map { span in
             Timestamp(milliseconds: Timestamp.now().milliseconds - span.nanoseconds / 1_000_000)
         }
-        let layout = try invocation.layout()
         // The cluster may be gone, with its directory, when the file is written.
         let configuration = PublicConfiguration.text(in: layout)
         // Each log takes several descriptors.

@@ -1,34 +1,24 @@
+import ClusterFiles
 import Page
 import Posix
 
 /// The file that a run is saved in.
 package struct RunFile {
     package static let force = CommandOption("force", "replace the file if it exists")
+    /// Only the owner may read what nodes and logs say.
+    private static let mode: UInt32 = 0o600
 
-    let path: String
+    private let file: OutputFile
+    var path: String { file.path }
 
     /// Checks the file before anything is recorded.
     ///
     /// - Parameter replaces: whether it may exist.
-    package init(_ path: String, replaces: Bool) throws(Failure) {
-        self.path = path
-        if let file = try reporting(FileInfo.ifExists(at: path, followingLinks: true)) {
-            switch file.kind {
-            case .folder: throw Failure(.failed, "\(path) is a folder", advice: "Name a file in it: \(path)/run.html")
-            case .special: throw Failure(.failed, "\(path) is not a file, but a pipe or a device")
-            case .regular, .symbolicLink: break
-            }
-            if !replaces {
-                throw Failure(
-                    .failed,
-                    "\(path) exists",
-                    advice: "Choose another name, or replace the file with --force"
-                )
-            }
-        }
-        let folder = path.lastIndex(of: "/").map { $0 == path.startIndex ? "/" : String(path[..<$0]) } ?? "."
-        guard try reporting(FileInfo.ifExists(at: folder, followingLinks: true))?.kind == .folder else {
-            throw Failure(.failed, "there is no folder \(folder) to save \(path) in")
+    package init(_ path: String, beside layout: Layout, replaces: Bool) throws(Failure) {
+        file = try OutputFile(path, beside: layout)
+        if file.existing?.kind == .special { throw Failure(.failed, "\(path) is not a file, but a pipe or a device") }
+        if file.existing != nil, !replaces {
+            throw Failure(.failed, "\(path) exists", advice: "Choose another name, or replace the file with --force")
         }
     }
 
@@ -37,8 +27,12 @@ package struct RunFile {
     /// - Returns: the size of the file.
     package func write(_ run: [UInt8]) throws(Failure) -> Int {
         let page = SavedPage.html(of: run)
-        // Only the owner may read what nodes and logs say.
-        try reporting(File.replace(path, with: page, mode: 0o600))
+        try file.write(page, mode: Self.mode)
         return page.count
+    }
+
+    /// Writes the page at a path that the supervisor has chosen itself. A link there is replaced, not followed.
+    package static func replace(_ path: String, with run: [UInt8]) throws(Failure) {
+        try reporting(File.replace(path, with: SavedPage.html(of: run), mode: mode))
     }
 }

@@ -67,11 +67,14 @@ package struct NodeTemplate: Equatable, Sendable {
 
     /// Whether the supervisor writes the node's output to a file of this name, has rotated it there, or has noted there when
     /// it grew.
-    package static func isLog(_ path: String) -> Bool {
-        if path.hasPrefix(".node.log.times") || path.hasPrefix("..node.log.times.") { return true }
-        guard path.hasPrefix("node.log") else { return false }
-        let ending = path.dropFirst("node.log".count)
-        return ["", ".part"].contains(ending) || ending.first == "." && Int(ending.dropFirst()) != nil
+    package static func isLog(_ path: String) -> Bool { isFile(path, ofLog: "node.log") }
+
+    /// The same for a log of any name. `node.log.20260131` is the user's: no rotation counts so far.
+    package static func isFile(_ name: String, ofLog log: String) -> Bool {
+        if [log, "\(log).part", ".\(log).times"].contains(name) { return true }
+        if name.hasPrefix("..\(log).times.") { return name.hasSuffix(".tmp") }
+        guard name.hasPrefix("\(log)."), let number = Int(name.dropFirst(log.count + 1)) else { return false }
+        return (1...ConfigLimits.rotatedLogs.upperBound).contains(number) && name == "\(log).\(number)"
     }
 
     /// Whether the name is that of a program's source, and not of data that the program might write.

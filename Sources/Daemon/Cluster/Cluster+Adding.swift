@@ -54,7 +54,7 @@ extension Cluster {
 
     /// Writes the folders to the disk after the mesh has formed, because the disk's work would slow that down.
     func synchronise(_ nodes: [Node]) {
-        if nodes.isEmpty || temporaryRoot != nil { return }
+        if nodes.isEmpty || copy != nil { return }
         folderSync.add(nodes.map { layout.nodePath($0.name) })
         once({ [unowned self] in isComplete }, orAfter: Self.patienceWithMesh, then: folderSync.begin)
     }

@@ -26,7 +26,11 @@ extension Cluster {
     /// Deletes the folder of a removed node, whose process has exited, then forgets the node.
     func finishRemoval(of node: Node) {
         logKeeper.forget(layout.logPath(of: node.name), isToBeDeleted: !node.keepsFolder)
-        if !node.keepsFolder { node.leftBehind = deleteFolder(of: node).problem }
+        if node.keepsFolder {
+            DaemonLog.noting { () throws(SystemCallError) in try folders.markAsKept(node.name, node.folder) }
+        } else {
+            node.leftBehind = deleteFolder(of: node).problem
+        }
         forget(node)
         events.record(.nodeRemoved, node: node.name, message: "\(node.name): removed")
     }
@@ -55,12 +59,18 @@ extension Cluster {
         return ending?.isOver == true
     }
 
-    private func beginWithStrays() -> Remains {
-        let strays = Remains(
+    /// Returns the processes that have left their node's group, or that hooks and clients have left behind. Asking whether
+    /// any is left kills them.
+    func strays() -> Remains {
+        Remains(
             loop: loop,
             find: { [layout] () throws(SystemCallError) in try ProcessMarker.strays(of: layout) },
             emptied: { [unowned self] in meshChanged() }
         )
+    }
+
+    private func beginWithStrays() -> Remains {
+        let strays = strays()
         ending?.strays = strays
         loop.schedule(after: Self.patienceWithStrays) { [weak self] in
             guard let self, ending?.isOver == false else { return }
@@ -76,6 +86,7 @@ extension Cluster {
         if let result = ending?.result { return result }
         let keepsData = ending?.keepsData ?? true
         folderSync.end(areToBeDeleted: !keepsData)
+        if let copy { DaemonLog.noting(copy.removeSharedMemory) }
         var result = DownResult(stopped: ending?.stopped ?? [], left: [])
         if !keepsData {
             result.failed = clearLeftovers()
@@ -135,7 +146,7 @@ extension Cluster {
         return names.filter { NodeName.number(in: $0) != nil && $0.hasPrefix("node-") }.sorted()
             .map { layout.nodePath($0) }
             .filter { path in !named.contains { $0.hasPrefix("\(path):") } }
-            .map { $0 == original ? "\($0): your own node" : "\($0): not made by the supervisor" }
+            .map { $0 == original ? "\($0): your own node" : "\($0): \(FolderOrigin(of: $0).text)" }
     }
 
     /// The result of deleting a node's folder; `problem` is the path and the reason why it remains.

@@ -40,7 +40,7 @@ final class Cluster {
     /// Set while the cluster is going down; no node is started then.
     var ending: Ending?
     /// Nil unless the cluster ends with the command that made it. Then nothing has to survive a power cut.
-    let temporaryRoot: TemporaryRoot?
+    let copy: TemporaryCopy?
     var isResetting = false
     /// Whether the cluster is temporary and has been reset. Its nodes are ready as soon as they listen, and are never killed
     /// for being late or silent, which faults make them.
@@ -79,7 +79,7 @@ final class Cluster {
         self.setup = setup
         self.transport = transport
         loop = transport.loop
-        temporaryRoot = try TemporaryRoot(around: layout)
+        copy = try TemporaryCopy(of: layout)
         let plan = setup.plan
         formation = ClusterFormation(isPartial: plan.mesh.topology == .partial || plan.expectedLinks == .connected)
         messages = MessageLog(loop)

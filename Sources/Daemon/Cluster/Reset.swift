@@ -25,14 +25,20 @@ struct Reset {
         try checkFolders()
         let template = try cluster.currentTemplate()
         cluster.isResetting = true
-        cluster.isHunted = cluster.temporaryRoot != nil
+        cluster.isHunted = cluster.copy != nil
         cluster.hooks.cancel(because: "the cluster is being reset")
         for node in cluster.nodes {
             node.handle { $0.stopRequested(at: cluster.loop.now) }
-            if node.lifecycle.policy.stop.signal != .kill { node.handle { $0.killRequested(at: cluster.loop.now) } }
+            // A copy decides itself whether its nodes need their stop signal.
+            if cluster.copy == nil { node.handle { $0.killRequested(at: cluster.loop.now) } }
         }
-        wait(Self.patience, for: { cluster.nodes.allSatisfy(\.lifecycle.isAtRest) }) { () throws(APIError) in
-            try heal(beforeRenewingFrom: template)
+        let limit = Self.patience + cluster.setup.plan.lifecycle.stop.timeout
+        wait(limit, for: { cluster.nodes.allSatisfy(\.lifecycle.isAtRest) }) {
+            let strays = cluster.strays()
+            wait(Self.patience, for: strays.isEmpty) { () throws(APIError) in
+                strays.cancel()
+                try heal(beforeRenewingFrom: template)
+            }
         }
     }
 
@@ -60,6 +66,7 @@ struct Reset {
             throw APIError(.conflict, "\(node.name) has not exited, or another request has started it")
         }
         try checkFolders()
+        try onDisk(cluster.copy?.restore())
         let all = cluster.nodes.map(\.settings)
         for node in cluster.nodes {
             let files = try template.render(cluster.setup.plan.values(of: node.settings, among: all))

@@ -41,13 +41,9 @@ struct NodeFolders {
     /// Replaces everything in a node's folder with `files`. The id stays, so the folder is known as ours at every moment.
     func renew(_ name: String, _ files: [NodeFile]) throws(SystemCallError) {
         let path = layout.nodePath(name)
+        Directory.makeWritable(path)
         for entry in try Directory.list(path) where entry != FolderIdentity.fileName {
-            let place = "\(path)/\(entry)"
-            if try FileInfo.ifExists(at: place)?.kind == .folder {
-                try Tree.delete(place)
-            } else {
-                try File.remove(place)
-            }
+            try Tree.deleteAny("\(path)/\(entry)")
         }
         try fill(path, with: files)
     }
@@ -102,12 +98,14 @@ struct NodeFolders {
         let path = layout.nodePath(name)
         guard try FileInfo.ifExists(at: path) != nil else { return .deleted }
         if identity == .original {
-            for file in try Directory.list(path) where NodeTemplate.isLog(file) { try File.remove("\(path)/\(file)") }
+            for file in try OwnLogFiles(of: layout.logPath(of: name)).paths { try File.remove(file) }
             return .deleted
         }
         guard try isOurs(name, identity) else { return .foreign }
         let discarded = layout.discardedNodePath(name)
         try deleteLeftover(discarded)
+        // Moving a folder changes its entry `..`.
+        Directory.makeWritable(path)
         do {
             try File.rename(path, to: discarded)
         } catch let error where error.isBusy {
@@ -120,6 +118,11 @@ struct NodeFolders {
         }
         try deleteLeftover(discarded)
         return .deleted
+    }
+
+    /// Notes in the folder of a removed node that it was kept, so that a later `up` can take it back.
+    func markAsKept(_ name: String, _ identity: FolderIdentity) throws(SystemCallError) {
+        if try isOurs(name, identity) { try identity.markAsKept(layout.nodePath(name)) }
     }
 
     /// Deletes a folder under `.supervisor/`. Its id goes last, so that the rest of an interrupted deletion is still

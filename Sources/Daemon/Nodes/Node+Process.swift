@@ -44,7 +44,7 @@ extension Node {
     private func spawnRequest() throws(TemplateError) -> SpawnRequest {
         let (settings, layout) = (try cluster.settings(of: self), cluster.layout)
         let marker = layout.marker(of: name)
-        return SpawnRequest(
+        var request = SpawnRequest(
             command: program.command,
             arguments: program.arguments + settings.program.command.dropFirst(),
             environment: cluster.environment.variables(of: settings, with: driver.environment, marker: marker),
@@ -55,6 +55,8 @@ extension Node {
             // group ends, the kernel sends that group SIGHUP (POSIX.1-2017, _Exit).
             standing: .sessionLeader
         )
+        cluster.copy?.enclosure.enclose(&request)
+        return request
     }
 
     /// Runs a hook or a readiness check, with the working directory and the environment of the node's program.
@@ -67,7 +69,7 @@ extension Node {
             request.environment[ProcessMarker.variable] = cluster.layout.commandMarker(of: name)
             request.takesInput = false
             return NodeCommand(
-                filled,
+                filled.map { cluster.copy?.enclosure.redirected($0) ?? $0 },
                 like: request,
                 timeout: timeout,
                 loop: loop,
@@ -131,7 +133,7 @@ extension Node {
 
     func signalGroup(_ signal: Signal, _ id: SpawnID) {
         guard let process, process.spawn == id else { return }
-        process.signalGroup(signal)
+        process.signalGroup(cluster.copy?.substitute(for: signal, to: process.pid) ?? signal)
     }
 
     func killGroup(_ id: SpawnID) {

@@ -11,10 +11,7 @@ import Posix
 import Supervision
 
 /// A mesh in a temporary directory, to try a program without touching the user's cluster.
-///
-/// Programs find their files by relative paths, and their modules by searching upwards: for node_modules, package.json,
-/// go.mod or a Cargo workspace. So the temporary directory repeats the whole path to the user's own, with links to
-/// everything else on each level. Only a program that writes outside its node's folder reaches the user's files.
+/// ``Enclosure`` has the map of the parts that keep it apart.
 struct TemporaryMesh {
     private enum Purpose: String { case check, hunt }
 
@@ -22,12 +19,16 @@ struct TemporaryMesh {
     static let nodeCount = 3
     private static let mostAttempts = 200
     private static let pauseInMicroseconds: UInt32 = 5_000
-    private static let mostEntries = 10_000
     private static let knownPeersFile = "known-peers.json"
     private static let largestFileInBytes = 1 << 20
 
+    static let copy = CommandOption("copy", value: "PATHS", "copy these files or folders whole, such as data,target")
+
     let layout: Layout
     let plan: ClusterPlan
+    let enclosure: Enclosure
+    /// The user's files that the directory has.
+    private(set) var contents: CopyContents
     /// What the first node has in the user's own cluster.
     private(set) var original: NodeControl.Original
     /// Contains the cluster's directory and the template.
@@ -36,41 +37,75 @@ struct TemporaryMesh {
     private let purpose: Purpose
 
     /// Creates the directory for three nodes with the program of the user's plan; nothing runs in it yet.
-    init(for plan: ClusterPlan, in layout: Layout) throws(Failure) {
+    ///
+    /// - Parameter wholes: the paths of `--copy`.
+    init(for plan: ClusterPlan, in layout: Layout, copyingWhole wholes: [String] = []) throws(Failure) {
         var own = ClusterPlan()
         own.name = "check"
         own.nodes = Self.nodeCount
         own.wire = .off
         own.worker = plan.worker
         own.lists = plan.lists
-        try self.init(own, .check, from: plan, in: layout)
+        own.lifecycle.stop = plan.lifecycle.stop
+        try self.init(own, .check, from: plan, in: layout, CopyContents(of: layout, own, copyingWhole: wholes))
     }
 
     /// Creates the directory for a copy of the user's whole cluster, without its pools; nothing runs in it yet.
-    init(forHunting plan: ClusterPlan, in layout: Layout) throws(Failure) {
+    ///
+    /// - Parameter first: another copy of the same hunt, whose files this one gets even if the user's have changed since.
+    init(
+        forHunting plan: ClusterPlan,
+        in layout: Layout,
+        copyingWhole wholes: [String] = [],
+        like first: TemporaryMesh? = nil
+    ) throws(Failure) {
         var own = plan
         if own.wire != .off { own.wire = .all }
-        try self.init(own, .hunt, from: plan, in: layout)
+        let contents = first?.contents ?? CopyContents(of: layout, plan, copyingWhole: wholes)
+        try self.init(own, .hunt, from: plan, in: layout, contents, snapshot: first?.enclosure.snapshot)
     }
 
-    private init(_ own: ClusterPlan, _ purpose: Purpose, from plan: ClusterPlan, in layout: Layout) throws(Failure) {
+    private init(
+        _ own: ClusterPlan,
+        _ purpose: Purpose,
+        from plan: ClusterPlan,
+        in layout: Layout,
+        _ contents: CopyContents,
+        snapshot: String? = nil
+    ) throws(Failure) {
         self.purpose = purpose
+        self.contents = contents
         ports = try PortClaim(for: own)
-        root = try reporting(TemporaryRoot(for: purpose.rawValue))
-        self.layout = Layout(directory: "\(root.path)/mesh" + (layout.directory == "/" ? "" : layout.directory))
+        let root = try reporting(TemporaryRoot(for: purpose.rawValue))
+        self.root = root
+        do {
+            enclosure = try Enclosure(in: root.path, around: contents)
+        } catch {
+            try reporting(root.delete())
+            throw Failure(error)
+        }
+        self.layout = Layout(directory: enclosure.mirror + (layout.directory == "/" ? "" : layout.directory))
         // The name decides whether links stay links.
         let template = "\(root.path)/\(plan.original == nil ? "template" : "node-1")"
         self.plan = Self.plan(for: own, basePort: ports.basePort, template: template)
         original = NodeControl.Original(port: plan.node(1).port, knownPeers: nil)
         do {
-            try linkFolders(above: layout)
-            try reporting(Directory.create(self.layout.directory))
-            try linkFiles(of: layout)
+            try copyFiles(of: layout, like: snapshot)
             try reporting(File.create(self.layout.configFile, with: Array(self.plan.yaml.utf8)))
             try copyTemplate(of: plan, in: layout)
         } catch {
             try delete()
             throw error
+        }
+    }
+
+    /// Returns the canonical paths that `--copy` names.
+    static func wholePaths(_ invocation: Invocation) throws(Failure) -> [String] {
+        try (invocation.arguments[copy]?.split(separator: ",") ?? []).map { path throws(Failure) in
+            guard let whole = try? Directory.canonicalPath(String(path)) else {
+                throw .usage("--copy names \(path), which does not exist", of: invocation.verb)
+            }
+            return whole
         }
     }
 
@@ -92,38 +127,19 @@ struct TemporaryMesh {
         own.lifecycle.restart = .always
         own.lifecycle.backoff = Backoff(initial: .milliseconds(20), factor: 1, max: .milliseconds(100))
         own.lifecycle.limit = IntensityLimit(count: 1_000, within: .seconds(1))
-        own.lifecycle.stop = StopPolicy(signal: .kill)
         return own
     }
 
     // MARK: The files
 
-    private func linkFolders(above user: Layout) throws(Failure) {
-        var folder = ""
-        for next in user.directory.split(separator: "/") {
-            try reporting(Directory.create("\(root.path)/mesh\(folder)"))
-            // Some folders, such as /home, may be entered but not read. Neither these nor huge ones are a project's.
-            let names = (try? Directory.list("\(folder)/")) ?? []
-            if names.count <= Self.mostEntries {
-                try link(names.filter { $0 != next }, from: folder, to: "\(root.path)/mesh\(folder)")
-            }
-            folder += "/\(next)"
+    private mutating func copyFiles(of user: Layout, like snapshot: String?) throws(Failure) {
+        do {
+            try contents.takeSnapshot(in: enclosure.snapshot, like: snapshot)
+            try contents.write(to: enclosure.mirror, from: enclosure.snapshot)
+        } catch {
+            let advice = error.isDiskFull ? "Make room, or name a folder on another disk in TMPDIR" : nil
+            throw Failure(.failed, "cannot copy \(user.directory): \(error)", advice: advice)
         }
-    }
-
-    private func linkFiles(of user: Layout) throws(Failure) {
-        let names = try reporting(Directory.list(user.directory)).filter { name in
-            let isNode = name.hasPrefix("node-") && NodeName.number(in: name) != nil
-            return !isNode && name != "cluster.yaml" && "\(user.directory)/\(name)" != user.stateFolder
-        }
-        try link(names, from: user.directory, to: layout.directory)
-    }
-
-    private func link(_ names: [String], from folder: String, to own: String) throws(Failure) {
-        guard names.count <= Self.mostEntries else {
-            throw Failure(.failed, "\(folder) has \(names.count) entries; the limit is \(Self.mostEntries)")
-        }
-        for name in names { try reporting(Directory.createLink("\(own)/\(name)", to: "\(folder)/\(name)")) }
     }
 
     /// Creates the template from that of the user. Its known peers are nodes of the temporary mesh.

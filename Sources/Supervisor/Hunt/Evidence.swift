@@ -103,6 +103,6 @@ struct StoryFile {
     func save(_ evidence: Evidence) throws(Failure) {
         try reporting(Directory.createParents(of: historyPath))
         try reporting(File.replace(historyPath, with: evidence.history.json.bytes(.pretty)))
-        _ = try RunFile(pagePath, replaces: true).write(evidence.run)
+        try RunFile.replace(pagePath, with: evidence.run)
     }
 }

@@ -10,14 +10,14 @@ extension Verb {
         summary: "find the faults under which a program breaks its promise",
         operands: "[again [STORY…]]",
         operandCount: 0...Int.max,
-        options: Hunt.searchOptions + Hunt.againOptions + [Hunt.clusters, Hunt.junit],
+        options: Hunt.searchOptions + Hunt.againOptions + [Hunt.clusters, Hunt.junit, TemporaryMesh.copy],
         details: """
             Runs temporary copies of your cluster through many short lives, in which clients write while nodes die, links break
             and messages come late. The first life that breaks a promise is shrunk to a short story, and saved in the folder
-            hunt. `hunt again` runs saved stories. Exits with code 1 if a promise is broken. Your own nodes stay as they are.
+            hunt. `hunt again` runs saved stories. Exits with code 1 if a promise is broken. Your own nodes and files stay as they are.
 
             Programs that speak HANDSHAKE and TRANSACTION need no file. For others, hunt.yaml has three lines, such as
-            `write: {http: PUT /kv/{value}}`, `read: {http: GET /kv}` and `keep: acknowledged`.
+            `write: {http: "PUT /kv/{value}"}`, `read: {http: GET /kv}` and `keep: acknowledged`.
             """,
         examples: [
             ("hunt", "search for two minutes"),
@@ -46,10 +46,15 @@ final class Hunt {
     private var style: Style { invocation.console.style }
     private var line: LiveLine
     private var report = HuntReport()
+    private let junitFile: OutputFile?
 
     private init(_ invocation: Invocation) throws(Failure) {
         setup = try HuntSetup(invocation)
         line = LiveLine(invocation.console)
+        let layout = setup.layout
+        junitFile = try invocation.arguments[Self.junit].map { path throws(Failure) in
+            try OutputFile(path, beside: layout)
+        }
     }
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
@@ -227,9 +232,7 @@ final class Hunt {
         if report.stories.isEmpty, report.lives > 0 { try print(report.summary) }
         for note in report.notes { invocation.console.note(note) }
         if invocation.wantsJSON { try invocation.console.print(report.json) }
-        if let path = invocation.arguments[Self.junit] {
-            try reporting(File.replace(path, with: Array(report.junit.utf8)))
-        }
+        try junitFile?.write(Array(report.junit.utf8), mode: junitFile?.existing?.mode ?? 0o644)
         let broken = report.stories.filter { $0.trial.breaches > 0 }.map(\.file)
         guard let first = broken.first else { return }
         if let reason = report.interruption { invocation.console.note("the hunt has ended early: \(reason)") }

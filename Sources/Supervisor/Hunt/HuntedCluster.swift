@@ -21,14 +21,19 @@ final class HuntedCluster {
     var nodes: ClosedRange<Int> { 1...mesh.plan.nodes }
 
     /// Creates the files; nothing runs yet.
-    init(_ setup: HuntSetup, _ transport: Transport, _ signals: SignalWatch) throws(Failure) {
-        mesh = try TemporaryMesh(forHunting: setup.cluster, in: setup.layout)
+    ///
+    /// - Parameter first: the hunt's first cluster; nil for that one.
+    init(_ setup: HuntSetup, like first: HuntedCluster?, _ transport: Transport, _ signals: SignalWatch) throws(Failure)
+    {
+        let wholes = try TemporaryMesh.wholePaths(setup.invocation)
+        mesh = try TemporaryMesh(forHunting: setup.cluster, in: setup.layout, copyingWhole: wholes, like: first?.mesh)
         plan = setup.plan
         loop = transport.loop
         let console = setup.invocation.console
         patience = Patience(setup.invocation, mesh.layout, signals)
         control = ControlQueue(mesh.layout, patience, loop)
-        client = WorkloadClient(plan, nodes: (1...mesh.plan.nodes).map(mesh.node), in: mesh.layout, transport)
+        let nodes = (1...mesh.plan.nodes).map(mesh.node)
+        client = WorkloadClient(plan, nodes: nodes, in: mesh.layout, transport, enclosure: mesh.enclosure)
         // Neither Ctrl-C nor --timeout may separate us from a daemon that is just starting or stopping.
         daemon = DaemonStart(mesh.layout, console, Patience(mesh.layout, console, until: nil))
     }

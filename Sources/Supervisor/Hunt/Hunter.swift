@@ -36,6 +36,7 @@ final class Hunter {
     private var longestLull = Duration.zero
     private var lives = 0
     private var failedStarts = 0
+    private var hasNotedRefusal = false
 
     /// Calls `body` with a hunter, whose clusters are gone afterwards in any case.
     static func with<Value>(_ setup: HuntSetup, _ body: (Hunter) throws(Failure) -> Value) throws(Failure) -> Value {
@@ -90,7 +91,8 @@ final class Hunter {
     }
 
     private func addCluster() throws(Failure) {
-        let cluster = try HuntedCluster(setup, transport, signals)
+        let cluster = try HuntedCluster(setup, like: clusters.first, transport, signals)
+        if clusters.isEmpty, let warning = cluster.mesh.missingProtection { setup.invocation.console.note(warning) }
         clusters.append(cluster)
         try cluster.start()
     }
@@ -144,6 +146,7 @@ final class Hunter {
     }
 
     private func verdict(on life: Life) throws(Failure) -> Breach? {
+        try checkForRefusedWrite(in: life)
         var breach = try life.result?.get()
         lives += 1
         if breach == nil { longestLull = max(longestLull, life.longestLull) }
@@ -157,6 +160,22 @@ final class Hunter {
             breach = Breach.ofOneSender(of: type, per: member, in: messages) ?? breach
         }
         return breach
+    }
+
+    /// Searches the first life, and each that has gone wrong. A program that could not write its files would be accused of
+    /// losing them.
+    private func checkForRefusedWrite(in life: Life) throws(Failure) {
+        let problem: String? =
+            switch life.result {
+            case .failure(let failure): failure.message
+            case .success(let breach): breach?.text
+            case nil: nil
+            }
+        let mesh = life.cluster.mesh
+        guard lives == 0 || problem != nil, let refusal = mesh.refusedWrite(besidesLogs: problem ?? "") else { return }
+        if problem != nil, let failure = mesh.failure(of: refusal) { throw failure }
+        if !hasNotedRefusal { setup.invocation.console.note(mesh.note(on: refusal)) }
+        hasNotedRefusal = true
     }
 
     /// Gives a story several lives, each with the whole time to settle.

@@ -63,7 +63,7 @@ enum Simulate {
         if !options.isChaos, options.settings.natives > mostRecorded {
             throw .usage("--record shows at most \(mostRecorded) nodes", of: invocation.verb)
         }
-        return try RunFile(path, replaces: invocation.arguments.has(RunFile.force))
+        return try RunFile(path, beside: try invocation.layout(), replaces: invocation.arguments.has(RunFile.force))
     }
 
     /// Runs one seed, and calls `show` before each step.

@@ -11,10 +11,10 @@ extension Verb {
     static let checkNode = Verb(
         name: "check",
         summary: "check a node program against the rules of the protocol",
-        options: [Check.address, Check.only, Check.list],
+        options: [Check.address, Check.only, Check.list, TemporaryMesh.copy],
         details: """
             Runs the program of cluster.yaml in up to three nodes of a temporary mesh, on free ports, and plays their clients and
-            peers. Your own nodes stay as they are. For each rule that the program breaks it prints what was sent,
+            peers. Your own nodes and files stay as they are. For each rule that the program breaks it prints what was sent,
             expected and received, and a hint at the usual cause. Exits with code 1 if a rule is broken.
             """,
         examples: [
@@ -113,8 +113,9 @@ enum Check {
         _ report: @escaping (Rule) -> Void
     ) throws(Failure) -> [Verdict] {
         let interruption = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
-        let mesh = try TemporaryMesh(for: plan, in: layout)
-        let result: Result<[Verdict], Failure>
+        let mesh = try TemporaryMesh(for: plan, in: layout, copyingWhole: try TemporaryMesh.wholePaths(invocation))
+        if let warning = mesh.missingProtection { invocation.console.note(warning) }
+        var result: Result<[Verdict], Failure>
         // Neither Ctrl-C nor --timeout may separate us from a daemon that is just starting or stopping.
         let start = DaemonStart(mesh.layout, invocation.console, Patience(mesh.layout, invocation.console, until: nil))
         do throws(Failure) {
@@ -123,6 +124,14 @@ enum Check {
             result = .success(try MeshCheck(mesh, client, until: invocation.deadline, report: report).run(rules))
         } catch {
             result = .failure(error)
+        }
+        if let refusal = mesh.refusedWrite(besidesLogs: "") {
+            let isBroken = (try? result.get())?.contains(where: \.isBroken) == true
+            if isBroken, let failure = mesh.failure(of: refusal) {
+                result = .failure(failure)
+            } else {
+                invocation.console.note(mesh.note(on: refusal))
+            }
         }
         // There may be no daemon any more: it exits by itself if it cannot create its first nodes.
         if let daemon = try start.answeringDaemon() { _ = try Down.stop(daemon.client, keep: false) }

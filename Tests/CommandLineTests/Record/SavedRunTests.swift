@@ -146,11 +146,11 @@ import Testing
     @Test func nothingIsReplacedUnasked() throws {
         try withTemporaryFolder { folder in
             let path = "\(folder)/run.html"
-            _ = try RunFile(path, replaces: false).write(Array("{}".utf8))
-            #expect(throws: Failure.self) { try RunFile(path, replaces: false) }
-            _ = try RunFile(path, replaces: true)
+            _ = try RunFile(path, beside: Layout(directory: folder), replaces: false).write(Array("{}".utf8))
+            #expect(throws: Failure.self) { try RunFile(path, beside: Layout(directory: folder), replaces: false) }
+            _ = try RunFile(path, beside: Layout(directory: folder), replaces: true)
             for wrong in [folder, "\(folder)/none/run.html", "/dev/null"] {
-                #expect(throws: Failure.self) { try RunFile(wrong, replaces: true) }
+                #expect(throws: Failure.self) { try RunFile(wrong, beside: Layout(directory: folder), replaces: true) }
             }
         }
     }

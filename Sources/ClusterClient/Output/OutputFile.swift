@@ -1,0 +1,101 @@
+import ClusterConfig
+import ClusterFiles
+import Glibc
+import Posix
+
+/// A path that the user has told a command to write. It is checked before the work begins.
+///
+/// It never replaces a file of a cluster. Links are followed, and pipes and devices get the bytes as from a shell's `>`.
+package struct OutputFile {
+    /// The path as the user has typed it.
+    package let path: String
+    /// What is there now; nil if nothing is.
+    package let existing: FileInfo?
+    private let target: String
+
+    /// - Parameter layout: the cluster of the command, which need not exist.
+    package init(_ path: String, beside layout: Layout) throws(Failure) {
+        if path.isEmpty { throw Failure(.usage, "the name of the file to write is empty") }
+        self.path = path
+        target = Directory.resolved(path)
+        existing = try reporting(FileInfo.ifExists(at: path, followingLinks: true))
+        if existing?.kind == .folder || path.hasSuffix("/") {
+            throw Failure(.failed, "\(path) is a folder", advice: "Name a file in it")
+        }
+        if let role = role(in: layout) {
+            throw Failure(.usage, "\(path) is \(role); nothing was written", advice: "Name another file")
+        }
+        let folder = File.split(target).folder
+        if !isStream, try reporting(FileInfo.ifExists(at: folder))?.kind != .folder {
+            throw Failure(.failed, "there is no folder \(folder) to save \(path) in", advice: "Create it first")
+        }
+        for place in (existing == nil ? [] : [path]) + (isStream ? [] : [folder]) where access(place, W_OK) != 0 {
+            throw Failure(.failed, "cannot save \(path): \(SystemCallError("write to", place))")
+        }
+    }
+
+    /// Writes the bytes. If the disk is full, what a regular file held before stays.
+    ///
+    /// - Parameter mode: the permissions of a regular file.
+    package func write(_ bytes: [UInt8], mode: UInt32) throws(Failure) {
+        guard isStream else { return try reporting(File.replace(target, with: bytes, mode: mode)) }
+        do throws(SystemCallError) {
+            let file =
+                if let descriptor { try FileDescriptor.duplicate(of: descriptor, atLeast: 0) } else {
+                    try File.open(path, .writingThrough)
+                }
+            try file.writeAll(bytes)
+        } catch {
+            throw Failure(error.about(path))
+        }
+    }
+
+    /// Whether the bytes go to whatever is there, instead of replacing it.
+    private var isStream: Bool { existing?.kind == .special || descriptor != nil }
+
+    /// The descriptor of this process that the path stands for, as /dev/stdout does. Replacing its file would cut off
+    /// whatever else is written there.
+    private var descriptor: Int32? {
+        guard let existing else { return nil }
+        let (folder, name) = File.split(path)
+        let named = ["/dev/fd", "/proc/self/fd"].contains(folder) ? Int32(name) : nil
+        return named
+            ?? [STDOUT_FILENO, STDERR_FILENO].first {
+                (try? FileInfo(at: "/proc/self/fd/\($0)", followingLinks: true))?.identity == existing.identity
+            }
+    }
+
+    /// Returns what the file is to a cluster; nil if it is none of its files.
+    private func role(in layout: Layout) -> String? {
+        let (folder, name) = File.split(target)
+        let names = [name, File.split(path).name]
+        if names.contains(where: ["cluster.yaml", "hunt.yaml"].contains)
+            || target == Directory.resolved(layout.configFile)
+        {
+            return "the configuration of a cluster"
+        }
+        if names.contains(where: { $0.hasSuffix(".story") }) { return "a story of the hunt" }
+        if folder.split(separator: "/").contains(".supervisor") { return "in the folder of a daemon" }
+        guard let existing, existing.kind == .regular else { return nil }
+        if name.hasSuffix(".html") || name.hasSuffix(".json"), Self.exists("\(target.dropLast(".html".count)).story") {
+            return "the page or the history of a story"
+        }
+        if Self.isInNode(folder) { return "a file of a node" }
+        // A configuration with mistakes names no files.
+        let plan = (try? ClusterPlan.load(layout)) ?? ClusterPlan()
+        if target.isWithin(Directory.resolved(layout.path(of: plan.template))) {
+            return "a file of the nodes' template"
+        }
+        let words = plan.nodeWords.map { $0.hasPrefix("/") ? $0 : "\(layout.nodePath("node-1"))/\($0)" }
+        if words.contains(where: { Directory.resolved($0) == target }) { return "named in the cluster's configuration" }
+        return NodeTemplate.isCode(name) || name == ".env" ? "a part of a program" : nil
+    }
+
+    /// Whether a folder is that of a node, or lies in one. Both files are missing only in a node-1 of the user's own.
+    private static func isInNode(_ folder: String) -> Bool {
+        [NodeTemplate.idFile, NodeTemplate.filesRecord].contains { exists("\(folder)/\($0)") }
+            || folder != "/" && isInNode(File.split(folder).folder)
+    }
+
+    private static func exists(_ path: String) -> Bool { (try? FileInfo(at: path)) != nil }
+}

@@ -1,0 +1,82 @@
+import Posix
+
+/// The files of a copy as they were before any node ran. It undoes what a life has changed outside the nodes' folders.
+///
+/// A copied file has the time of its original, so every write shows in its metadata, and an unchanged file costs one lstat.
+package struct CopyBaseline {
+    private struct Entry {
+        let path: String
+        var info: FileInfo
+        var target: String?
+        var children: [Entry] = []
+    }
+
+    private let enclosure: Enclosure
+    private let directory: String
+    private var top: [Entry] = []
+
+    /// Looks at the files as they are now.
+    package init(of enclosure: Enclosure, _ layout: Layout) throws(SystemCallError) {
+        self.enclosure = enclosure
+        directory = layout.directory
+        top = [try scan(enclosure.mirror), try scan(enclosure.temporaryFolder)]
+    }
+
+    /// Deletes new files, and replaces changed and deleted ones by those of the snapshot. No process of the copy may run.
+    package mutating func restore() throws(SystemCallError) {
+        var entries = top
+        for index in entries.indices { try restore(&entries[index]) }
+        top = entries
+    }
+
+    private func scan(_ path: String) throws(SystemCallError) -> Entry {
+        var entry = Entry(path: path, info: try FileInfo(at: path))
+        if entry.info.kind == .symbolicLink { entry.target = try Directory.linkTarget(path) }
+        if entry.info.kind == .folder { entry.children = try contents(of: path).map(scan) }
+        return entry
+    }
+
+    /// Returns the paths in a folder, without what the daemon renews itself and without the caches of compilers.
+    private func contents(of folder: String) throws(SystemCallError) -> [String] {
+        try Directory.list(folder).filter { name in
+            if folder == directory, CopyContents.isClustersOwn(name) || name == "cluster.yaml" { return false }
+            // The tag is that of the Cache Directory Tagging Specification, which Cargo follows.
+            return !CopyContents.cacheNames.contains(name)
+                && (try? FileInfo(at: "\(folder)/\(name)/CACHEDIR.TAG")) == nil
+        }.map { "\(folder)/\($0)" }
+    }
+
+    private func restore(_ entry: inout Entry) throws(SystemCallError) {
+        let found = try FileInfo.ifExists(at: entry.path)
+        if entry.info.kind == .folder { return try restoreFolder(&entry, found) }
+        if found == entry.info { return }
+        // An unchanged folder may be read-only.
+        Directory.makeWritable(File.split(entry.path).folder)
+        try Tree.deleteAny(entry.path)
+        if let target = entry.target {
+            try Directory.createLink(entry.path, to: target)
+        } else {
+            try File.copy(enclosure.snapshot + entry.path.dropFirst(enclosure.mirror.count), to: entry.path)
+        }
+        entry.info = try FileInfo(at: entry.path)
+    }
+
+    private func restoreFolder(_ folder: inout Entry, _ found: FileInfo?) throws(SystemCallError) {
+        let isChanged = found != folder.info
+        if found?.kind != .folder {
+            try File.remove(folder.path)
+            try Directory.create(folder.path)
+        } else if isChanged {
+            Directory.makeWritable(folder.path)
+            let known = Set(folder.children.map(\.path))
+            for path in try contents(of: folder.path) where !known.contains(path) { try Tree.deleteAny(path) }
+        }
+        // A link cannot change unless its folder does.
+        for index in folder.children.indices where isChanged || folder.children[index].target == nil {
+            try restore(&folder.children[index])
+        }
+        if !isChanged, try FileInfo(at: folder.path) == folder.info { return }
+        try File.setMetadata(of: folder.path, like: folder.info)
+        folder.info = try FileInfo(at: folder.path)
+    }
+}

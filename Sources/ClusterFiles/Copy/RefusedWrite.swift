@@ -1,0 +1,57 @@
+import ControlAPI
+import Glibc
+import Posix
+
+/// A write that the barrier of a copy has refused.
+///
+/// The kernel tells only the program, so this is read from what the program prints: the text of the error, and a path on the
+/// same line.
+package struct RefusedWrite: Equatable, Sendable {
+    private static let longestQuote = 300
+    private static let phrases: [WriteBarrier.Kind: [String]] = [
+        .mounts: ["read-only file system", "erofs", "readonly database"],
+        .landlock: ["permission denied", "eacces", "accessdenied", "readonly database"],
+    ]
+
+    /// Who has printed the line, such as `node-2`.
+    package let writer: String
+    package let line: String
+    /// The user's file; nil if the line names none, so that the error may have another cause.
+    package let path: String?
+
+    /// Returns the first refusal with a path, or else the first without one; nil if the lines tell of none.
+    ///
+    /// - Parameter folder: where relative paths begin.
+    package init?(in lines: [String], of writer: String, workingIn folder: String, behind barrier: WriteBarrier) {
+        let phrases = Self.phrases[barrier.kind] ?? []
+        let suspects = lines.filter { line in phrases.contains { line.lowercased().contains($0) } }
+            .map { line in (line: line, paths: Self.paths(in: line, from: folder)) }
+        let certain = suspects.lazy.compactMap { line, paths in
+            paths.first { Self.isRefused($0, by: barrier) }.map { (line, Optional($0)) }
+        }
+        // A line that names another file is about something else.
+        let vague = suspects.first { !$0.line.contains("/") }.map { ($0.line, String?.none) }
+        guard let (line, path) = certain.first(where: { _ in true }) ?? vague else { return nil }
+        self.writer = writer
+        self.line = ReadableText.onOneLine(String(line.drop(while: \.isWhitespace).prefix(Self.longestQuote)))
+        self.path = path
+    }
+
+    /// Returns everything in a line that could be a path. Quoted ones come first, since they may contain blanks.
+    private static func paths(in line: String, from folder: String) -> [String] {
+        let quoted = line.split { "'\"`‘’".contains($0) }.dropFirst()
+        let words = line.split { $0.isWhitespace || "'\"`‘’:,()[]=".contains($0) }
+        return (quoted + words).map { Directory.resolved($0.hasPrefix("/") ? String($0) : "\(folder)/\($0)") }
+    }
+
+    private static func isRefused(_ path: String, by barrier: WriteBarrier) -> Bool {
+        let folder = File.split(path).folder
+        // Tools do without the caches that they keep among their libraries.
+        if path.split(separator: "/").map(String.init).contains(where: CopyContents.cacheNames.contains) {
+            return false
+        }
+        if barrier.protects(path) { return true }
+        // A word such as /values is more often the path of a URL than that of a file.
+        return folder != "/" && barrier.refusesNewFiles(in: folder) && access(folder, W_OK) == 0
+    }
+}

@@ -1,0 +1,21 @@
+/// Where a folder comes from that has a node's name, but is no part of the cluster.
+package enum FolderOrigin: Equatable, Sendable {
+    /// `remove --keep` has left it.
+    case kept
+    /// It has an id that the state file lacks.
+    case unrecorded
+    case user
+
+    package init(of folder: String) {
+        let hasID = (try? FolderIdentity.read(in: folder)) != nil
+        self = FolderIdentity.isKept(folder) ? .kept : hasID ? .unrecorded : .user
+    }
+
+    package var text: String {
+        switch self {
+        case .kept: "kept by `remove --keep`"
+        case .unrecorded: "a copy of a node's folder, or left from an earlier cluster"
+        case .user: "not made by the supervisor"
+        }
+    }
+}

@@ -1,0 +1,3 @@
+base_port: 17600
+name: kept
+nodes: 2

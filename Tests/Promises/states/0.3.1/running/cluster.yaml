@@ -1,0 +1,3 @@
+base_port: 16600
+name: kept
+nodes: 2

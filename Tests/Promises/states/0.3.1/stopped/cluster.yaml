@@ -1,0 +1,3 @@
+base_port: 15600
+name: kept
+nodes: 2

@@ -75,7 +75,7 @@ let package = Package(
         library("ClusterConfig", ["JSON", "PlainText", "Signals", "Supervision", "YAML"]),
         library("ControlAPI", ["JSON", "Supervision"]),
         library("Wire", ["ControlAPI", "HTTP1", "Hashing", "JSON", "Time", "WebSocket"]),
-        library("Hunting", ["ControlAPI", "Hashing", "JSON", "Time"], settings: unoptimised),
+        library("Hunting", ["ClusterConfig", "ControlAPI", "Hashing", "JSON", "Time"], settings: unoptimised),
         library("Simulation", ["Gossip", "Hashing", "Time", "WebSocket"], settings: alwaysOptimised),
 
         // The page that shows a mesh in a browser.
@@ -146,8 +146,8 @@ let package = Package(
             name: "Supervisor",
             dependencies: [
                 "BuiltInNode", "CExamples", "Checking", "ClusterClient", "ClusterConfig", "ClusterFiles", "ControlAPI",
-                "Daemon", "EventLoop", "Gossip", "Hunting", "JSON", "Measuring", "NodeWorker", "PlainText", "Posix",
-                "Relay", "Simulation", "Supervision", "Time", "Transport", "WebSocket", "Workload",
+                "Daemon", "EventLoop", "Gossip", "Hashing", "Hunting", "JSON", "Measuring", "NodeWorker", "PlainText",
+                "Posix", "Relay", "Simulation", "Supervision", "Time", "Transport", "WebSocket", "Workload",
             ],
             swiftSettings: unoptimised,
             linkerSettings: standalone

@@ -48,10 +48,10 @@ package struct YAMLEntry: Equatable, Sendable {
 extension YAMLNode {
     /// Parses a document.
     ///
-    /// The language is a strict subset of YAML 1.2.2: block and flow collections, plain scalars of one line, quoted and
-    /// block scalars, comments, one leading `---`, and all of JSON. The other features of YAML (anchors, aliases, tags,
-    /// merge keys, complex keys, directives, several documents) are refused with an error that names them. An empty
-    /// document is an empty plain scalar.
+    /// The language is a strict subset of YAML 1.2.2: block and flow collections, plain, quoted and block scalars,
+    /// anchors and aliases of values, comments, `---` and `...` around the document, and all of JSON. The other features
+    /// of YAML (tags, merge keys, complex keys, directives, several documents) are refused with an error that names them.
+    /// An empty document is an empty plain scalar.
     ///
     /// - Parameters:
     ///   - bytes: the text in any form that `TextDecoder` knows.
@@ -150,6 +150,13 @@ extension YAMLScalar {
             return "'\(text)' is octal to some readers and decimal to others; write it without the leading zero"
         }
         return nil
+    }
+
+    /// Whether the scalar is a number that YAML 1.1 reads as a string, such as `1e3` or `0o17`. Libraries for that version
+    /// drop the quotes around it.
+    package var isNumberOnlySinceYAML12: Bool {
+        guard style == .plain, number != nil, !text.hasPrefix("0x") else { return false }
+        return text.hasPrefix("0o") || text.lowercased().contains("e") && !text.contains(".")
     }
 
     private var number: Value? {

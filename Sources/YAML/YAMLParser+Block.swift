@@ -5,7 +5,9 @@ extension YAMLParser {
     /// - Parameter parent: the indentation of the block that the value belongs to, -1 at the root.
     mutating func blockNode(inside parent: Int) throws(YAMLError) -> YAMLNode {
         if cursor.isAtIndicator("-") { return try blockSequence() }
-        guard !isAtCollectionOrBlockScalar else { return try inlineValue(inside: parent) }
+        guard !isAtCollectionOrBlockScalar, cursor.byte != UInt8(ascii: "*") else {
+            return try inlineValue(inside: parent)
+        }
         let start = cursor.position
         let scalar = try scalar(inside: parent)
         guard cursor.isAtIndicator(":") else {
@@ -36,6 +38,7 @@ extension YAMLParser {
         case UInt8(ascii: "|"), UInt8(ascii: ">"):
             try count(at: start)
             return YAMLNode(.scalar(try blockScalar(inside: parent)), at: start)
+        case UInt8(ascii: "*"): value = try alias()
         default:
             if cursor.isAtIndicator("-") { throw error("a list cannot begin on the line of its key") }
             try count(at: start)
@@ -78,6 +81,11 @@ extension YAMLParser {
     private mutating func mappingValue(indent: Int) throws(YAMLError) -> YAMLNode {
         let afterColon = cursor.position
         try skipSeparation()
+        let anchor = try anchor()
+        return remember(try mappingValue(indent: indent, after: afterColon), as: anchor)
+    }
+
+    private mutating func mappingValue(indent: Int, after afterColon: YAMLPosition) throws(YAMLError) -> YAMLNode {
         guard cursor.isAtLineEnd || cursor.byte == UInt8(ascii: "#") else { return try inlineValue(inside: indent) }
         try skipBlankLines()
         if isAtContent, cursor.position.indent > indent { return try blockNode(inside: indent) }
@@ -102,7 +110,19 @@ extension YAMLParser {
     private mutating func sequenceItem(indent: Int) throws(YAMLError) -> YAMLNode {
         let afterDash = cursor.position
         try skipSeparation()
-        guard cursor.isAtLineEnd || cursor.byte == UInt8(ascii: "#") else { return try blockNode(inside: indent) }
+        let anchor = try anchor()
+        return remember(try sequenceItem(indent: indent, after: afterDash, hasAnchor: anchor != nil), as: anchor)
+    }
+
+    private mutating func sequenceItem(
+        indent: Int,
+        after afterDash: YAMLPosition,
+        hasAnchor: Bool
+    ) throws(YAMLError) -> YAMLNode {
+        guard cursor.isAtLineEnd || cursor.byte == UInt8(ascii: "#") else {
+            // In `- &a key: value` the anchor would belong to the key.
+            return hasAnchor ? try inlineValue(inside: indent) : try blockNode(inside: indent)
+        }
         try skipBlankLines()
         if isAtContent, cursor.position.indent > indent { return try blockNode(inside: indent) }
         try count(at: afterDash)
@@ -117,7 +137,7 @@ extension YAMLParser {
         guard found <= indent else {
             throw error(
                 "this line is indented by \(found), the block that it follows by \(indent); "
-                    + "values of several lines must be quoted, or written with | or >"
+                    + "align it, or write a value of several lines with | or >"
             )
         }
         return found == indent

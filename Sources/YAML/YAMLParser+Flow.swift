@@ -4,7 +4,14 @@ import PlainText
 extension YAMLParser {
     /// Parses the value at the cursor, which is inside brackets or an opening bracket.
     mutating func flowNode() throws(YAMLError) -> YAMLNode {
+        guard let anchor = try anchor() else { return try flowValue() }
+        try skipFlowBlanks()
+        return remember(try flowValue(), as: anchor)
+    }
+
+    private mutating func flowValue() throws(YAMLError) -> YAMLNode {
         switch cursor.byte {
+        case UInt8(ascii: "*"): return try alias()
         case UInt8(ascii: "["): return try flowSequence()
         case UInt8(ascii: "{") where placeholderLength == nil: return try flowMapping()
         default:
@@ -123,7 +130,7 @@ extension YAMLParser {
         switch cursor.byte {
         case UInt8(ascii: "\""): try doubleQuoted(inside: nil)
         case UInt8(ascii: "'"): try singleQuoted(inside: nil)
-        default: try plain(inFlow: true)
+        default: try plain(inside: nil)
         }
     }
 }

@@ -1,4 +1,4 @@
-/// Plain scalars (YAML 1.2.2, chapter 7.3.3), which have no quotes and fit on one line.
+/// Plain scalars (YAML 1.2.2, chapter 7.3.3), which have no quotes. Libraries fold long ones into several lines.
 extension YAMLParser {
     /// Parses a plain or quoted scalar outside brackets, and skips the blanks behind it.
     mutating func scalar(inside parent: Int) throws(YAMLError) -> YAMLScalar {
@@ -6,7 +6,7 @@ extension YAMLParser {
         switch cursor.byte {
         case UInt8(ascii: "\""): scalar = try doubleQuoted(inside: parent)
         case UInt8(ascii: "'"): scalar = try singleQuoted(inside: parent)
-        default: return try plain(inFlow: false)
+        default: return try plain(inside: parent)
         }
         let isAdjacentColon = cursor.byte == UInt8(ascii: ":") && !cursor.isSeparator(ahead: 1)
         if isAdjacentColon { throw error("a space is expected after ':'") }
@@ -14,15 +14,45 @@ extension YAMLParser {
         return scalar
     }
 
-    mutating func plain(inFlow: Bool) throws(YAMLError) -> YAMLScalar {
+    /// - Parameter parent: the indentation that further lines must exceed, nil inside brackets.
+    mutating func plain(inside parent: Int?) throws(YAMLError) -> YAMLScalar {
+        let inFlow = parent == nil
         if placeholderLength == nil, let problem = problemWithFirstCharacter(inFlow: inFlow) { throw error(problem) }
+        var text = plainLine(inFlow: inFlow)
+        // Inside brackets, a comment in the style of JavaScript would swallow the next item.
+        if inFlow, text.hasPrefix("//") || text.hasPrefix("/*") { return YAMLScalar(text, style: .plain) }
+        while let line = continuation(inside: parent) { text += line }
+        return YAMLScalar(text, style: .plain)
+    }
+
+    /// Parses the next line of a plain scalar, and returns it behind its folded line breaks; nil if the scalar ends here.
+    private mutating func continuation(inside parent: Int?) -> String? {
+        let end = cursor
+        var (breaks, indent) = (0, 0)
+        while cursor.byte == .lineFeed {
+            cursor.advance()
+            breaks += 1
+            indent = cursor.skip { $0 == .space }
+        }
+        if breaks > 0, indent > parent ?? -1, !cursor.isAtDocumentMarker, cursor.byte != .tab {
+            let line = plainLine(inFlow: parent == nil)
+            // A line with a key is more likely indented wrongly, or lacks a comma; the caller reports that.
+            if !line.isEmpty, cursor.byte != UInt8(ascii: ":") {
+                return (breaks == 1 ? " " : String(repeating: "\n", count: breaks - 1)) + line
+            }
+        }
+        cursor = end
+        return nil
+    }
+
+    private mutating func plainLine(inFlow: Bool) -> String {
         let start = cursor.offset
         var end = start
         while let byte = cursor.byte, placeholderLength != nil || !endsPlain(byte, inFlow: inFlow) {
             for _ in 0..<(placeholderLength ?? 1) { cursor.advance() }
             if !byte.isBlank { end = cursor.offset }
         }
-        return YAMLScalar(cursor.text(start..<end), style: .plain)
+        return cursor.text(start..<end)
     }
 
     /// The length of the `{word}` at the cursor; nil if there is none, or none is allowed.
@@ -55,8 +85,8 @@ extension YAMLParser {
     private func problemWithFirstCharacter(inFlow: Bool) -> String? {
         guard let byte = cursor.byte else { return "a value is expected before the end of the document" }
         switch byte {
-        case UInt8(ascii: "&"): return "anchors (&) are not supported; quote a value that begins with &"
-        case UInt8(ascii: "*"): return "aliases (*) are not supported; quote a value that begins with *"
+        case UInt8(ascii: "&"): return "an anchor (&) has to follow a key or a dash; quote a value that begins with &"
+        case UInt8(ascii: "*"): return "an alias (*) cannot be a key; quote a value that begins with *"
         case UInt8(ascii: "!"): return "tags (!) are not supported; quote a value that begins with !"
         case UInt8(ascii: "%"): return "% is for directives, which are not supported; quote a value that begins with it"
         case UInt8(ascii: "@"), UInt8(ascii: "`"): return "@ and ` are reserved; quote a value that begins with them"

@@ -1,10 +1,14 @@
 /// Parses a validated document by recursive descent. The extensions hold the grammar: block collections, flow
-/// collections and scalars.
+/// collections, scalars and anchors.
 struct YAMLParser {
     var cursor: YAMLCursor
     let limits: YAMLLimits
     /// Whether plain scalars inside brackets may contain `{word}`.
     var allowsPlaceholders = false
+    /// The value of each anchor so far.
+    var anchors: [String: YAMLNode] = [:]
+    /// The length of all texts that aliases have repeated.
+    var copiedBytes = 0
     private var depth = 0
     private var nodes = 0
 
@@ -22,11 +26,17 @@ struct YAMLParser {
         if cursor.isAtDocumentMarker { throw documentMarkerError() }
         let root = try blockNode(inside: -1)
         try skipBlankLines()
-        if cursor.isAtDocumentMarker { throw documentMarkerError() }
-        guard cursor.isAtEnd else {
-            throw error("this line belongs to no block above; values of several lines must be quoted")
-        }
+        if cursor.isAtDocumentMarker { try skipDocumentEnd() }
+        guard cursor.isAtEnd else { throw error("this line belongs to no block above; check its indentation") }
         return root
+    }
+
+    private mutating func skipDocumentEnd() throws(YAMLError) {
+        let refusal = documentMarkerError()
+        guard cursor.byte == UInt8(ascii: ".") else { throw refusal }
+        cursor.skip { $0 == UInt8(ascii: ".") }
+        try skipBlankLines()
+        guard cursor.isAtEnd else { throw refusal }
     }
 
     private mutating func skipDocumentStart() throws(YAMLError) {
@@ -34,8 +44,8 @@ struct YAMLParser {
         let marker = cursor.position
         cursor.skip { $0 == UInt8(ascii: "-") }
         cursor.skip(while: \.isBlank)
-        guard cursor.isAtLineEnd || cursor.byte == UInt8(ascii: "#") else {
-            throw YAMLError("nothing may follow --- on its line", at: marker)
+        guard cursor.isAtLineEnd || cursor.byte == UInt8(ascii: "#") || cursor.byte == UInt8(ascii: "{") else {
+            throw YAMLError("nothing may follow --- on its line, except a mapping in braces", at: marker)
         }
         try skipBlankLines()
     }
@@ -47,7 +57,7 @@ struct YAMLParser {
     func documentMarkerError() -> YAMLError {
         cursor.byte == UInt8(ascii: "-")
             ? error("several documents (---) are not supported")
-            : error("the end of document marker (...) is not supported")
+            : error("the end of document marker (...) has to follow the last value")
     }
 
     /// Counts a node against the limit.

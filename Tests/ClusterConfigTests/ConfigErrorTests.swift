@@ -17,7 +17,7 @@ struct ConfigErrorTests {
             ("nodes:3", "1:1", "expected a mapping with keys, such as 'name: …' (write a space after ':')"),
             ("restart: always", "1:10", "restart is a string; expected a mapping with keys, such as 'policy: …'"),
             ("a: 1\na: 2", "2:1", "duplicate key 'a', first given at 1:1"),
-            ("a: &x 1", "1:4", "anchors (&) are not supported"),
+            ("a: !x 1", "1:4", "tags (!) are not supported"),
             ("nodes: 0", "1:8", "nodes is '0'; expected a whole number from 1 to 1000"),
             ("nodes: 1001", "1:8", "from 1 to 1000"),
             ("nodes: -1", "1:8", "from 1 to 1000"),

@@ -51,7 +51,7 @@ BAD_CONFIGS = {
     "unknown signal": ("stop: {signal: NOPE}\n", ["cluster.yaml:2", "NOPE"]),
     "out of range": ("nodes: 100000\n", ["cluster.yaml:2", "100000"]),
     "tab": ("restart:\n\tpolicy: always\n", ["cluster.yaml:3:1", "tab"]),
-    "anchor": ("name: &a mesh\n", ["cluster.yaml:2:7", "anchor"]),
+    "anchor": ("&a name: mesh\n", ["cluster.yaml:2:1", "anchor"]),
     "alias": ("name: *a\n", ["cluster.yaml:2:7", "alias"]),
     "tag": ("name: !!str mesh\n", ["cluster.yaml:2:7", "tag"]),
     "several documents": ("---\nname: b\n", ["cluster.yaml:2:1", "document"]),

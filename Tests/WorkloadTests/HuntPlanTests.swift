@@ -29,7 +29,13 @@ struct HuntPlanTests {
         #expect(plan.read?.rules.answer(toStatus: 200, body: #"{"v1":"a","v2":"b"}"#).values == ["v1", "v2"])
     }
 
+    @Test func yesAndNoMayBeSpeltAsBooleans() throws {
+        let plan = try huntPlan("write: {line: 'SET {value}', true: ^OK, false: ^ERR}\nread: {http: GET /}")
+        #expect(["OK", "ERR"].map { plan.write?.rules.answer(toMessage: $0)?.outcome } == [.yes, .no])
+    }
+
     @Test(arguments: [
+        ("write: {line: '{value}', yes: a, true: b}", "write has both 'yes' and 'true'"),
         ("keep: all", "hunt.yaml:1:7: keep is 'all'"),
         ("keep: register", "needs write and read"),
         ("keys: 2", "needs {key}"),

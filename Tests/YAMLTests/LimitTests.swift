@@ -37,9 +37,13 @@ struct LimitTests {
         #expect(try error(in: String(repeating: "k", count: 1025) + ": 1").message.contains("1024 bytes"))
     }
 
-    @Test func aBombOfAliasesIsRefusedAtItsFirstAnchor() throws {
-        let source = "a: &a [x, x]\nb: &b [*a, *a]\nc: &c [*b, *b]\n"
-        #expect(try error(in: source).position == YAMLPosition(line: 1, column: 4))
+    @Test func aliasesCountAsCopies() throws {
+        let doubled = "- &0 [x]\n" + (1...30).map { "- &\($0) [*\($0 - 1), *\($0 - 1)]\n" }.joined()
+        #expect(try error(in: doubled).message.contains("more than 100000 values"))
+        let nested = "- &0 [x]\n" + (1...40).map { "- &\($0) [*\($0 - 1)]\n" }.joined()
+        #expect(try error(in: nested).message.contains("nested more than 32 deep"))
+        let long = "- &a " + String(repeating: "x", count: 400_000) + "\n- [*a, *a, *a]"
+        #expect(try error(in: long).description == "2:12: the aliases stand for more than 1048576 bytes")
     }
 
     private static let sample = """

@@ -186,8 +186,8 @@ extension ConfigSection {
         var access = PageAccess()
         guard let node = node("ui") else { return (basePort, access) }
         if case .scalar(let scalar) = node.content, scalar.resolved != .null {
-            if scalar.text == "off" { return (nil, access) }
-            if scalar.text != "on" {
+            if scalar.word == "off" { return (nil, access) }
+            if scalar.word != "on" {
                 let expected = "expected on, off or a port such as {port: 8080}"
                 problems.report("ui is '\(scalar.text.abridged)'; \(expected)", at: node.position)
             }

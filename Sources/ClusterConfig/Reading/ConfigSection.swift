@@ -32,16 +32,28 @@ package struct ConfigSection {
 
     /// Reports unknown keys, and a value that is not a mapping. A section without a value counts as an empty mapping: it
     /// is what remains when all its lines are commented out.
+    ///
+    /// The keys `yes` and `no` may be spelt `true` and `false`, as libraries for YAML 1.1 write them back.
     package init(_ node: YAMLNode, path: String = "", keys: [String], problems: ConfigProblems) {
         self.path = path
         self.problems = problems
         position = node.position
-        guard let entries = node.entries else {
+        guard var entries = node.entries else {
             values = [:]
             let subject = path.isEmpty ? "the file" : path
             let expected = "expected a mapping with keys, such as '\(keys.first ?? ""): …'"
             problems.report("\(subject) is \(node.kind); \(expected)\(node.spaceHint)", at: node.position)
             return
+        }
+        for (key, spelling) in [("yes", "true"), ("no", "false")] where keys.contains(key) {
+            guard let index = entries.firstIndex(where: { $0.key == spelling }) else { continue }
+            if node[key] != nil {
+                problems.report(
+                    "\(path) has both '\(key)' and '\(spelling)'; delete one",
+                    at: entries[index].keyPosition
+                )
+            }
+            entries[index].key = key
         }
         for entry in entries where !keys.contains(entry.key) {
             let place = path.isEmpty ? "" : " in \(path)"
@@ -198,8 +210,8 @@ extension ConfigValueKind<String> {
         Self(
             expectation: expectation,
             parse: { scalar in
-                guard case .string(let text) = scalar.resolved, isValid(text) else { return nil }
-                return text
+                let isString = scalar.resolved == .string(scalar.text) || scalar.isNumberOnlySinceYAML12
+                return isString && isValid(scalar.text) ? scalar.text : nil
             },
             hint: { scalar in
                 switch scalar.resolved {
@@ -221,9 +233,17 @@ extension ConfigValueKind<String> {
 extension ConfigValueKind where Value: CaseIterable & RawRepresentable, Value.RawValue == String {
     static var oneOf: Self {
         let names = Value.allCases.map(\.rawValue).joined(separator: ", ")
-        return Self(expectation: "one of \(names)") { scalar in
-            guard case .string(let text) = scalar.resolved else { return nil }
-            return Value(rawValue: text)
+        return Self(expectation: "one of \(names)") { $0.word.flatMap(Value.init) }
+    }
+}
+
+extension YAMLScalar {
+    /// The text of a value that is one of a few words. Libraries for YAML 1.1 write `on` and `off` back as booleans.
+    var word: String? {
+        switch resolved {
+        case .string(let text): text
+        case .boolean(let isOn): isOn ? "on" : "off"
+        case .null, .integer, .float, .outOfRange: nil
         }
     }
 }

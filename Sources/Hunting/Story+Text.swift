@@ -1,3 +1,4 @@
+import ClusterConfig
 import ControlAPI
 
 /// A mistake in the text of a story.
@@ -39,7 +40,7 @@ extension Story {
     }
 
     private mutating func read(_ line: inout StoryLine) throws(StoryError) {
-        let at = try line.number(in: Self.times, unit: "ms")
+        let at = try line.milliseconds(in: Self.times)
         if let kind = Fault.Kind.allCases.first(where: { line.skip($0.rawValue) }) {
             return faults.append(try Fault(kind, at: at, &line))
         }
@@ -81,10 +82,15 @@ extension Fault {
         while let role = line.role(ofMessage: true) { roles.append(role) }
         if let (unit, range) = kind.measure {
             guard line.skip("by") else { throw line.expected("one of the \(line.nodes) nodes, or \"by\"") }
-            amount = try line.number(in: range, unit: unit)
+            amount =
+                switch unit {
+                case "ms": try line.milliseconds(in: range)
+                case "s": try line.seconds(in: range)
+                default: try line.number(in: range, unit: unit)
+                }
         }
         guard line.skip("for") else { throw line.expected("one of the \(line.nodes) nodes, or \"for\"") }
-        length = try line.number(in: 1...Story.times.upperBound, unit: "ms")
+        length = try line.milliseconds(in: 1...Story.times.upperBound)
         guard kind.roleCounts(among: line.nodes).contains(roles.count) else {
             throw line.mistake("\(kind.rawValue) cannot name \(ReadableText.count(roles.count, "node"))")
         }
@@ -153,6 +159,36 @@ private struct StoryLine {
         else { throw expected("\(prefix)\(range.lowerBound)\(unit) to \(prefix)\(range.upperBound)\(unit)") }
         words.removeFirst()
         return number
+    }
+
+    /// Reads a duration, and rounds it up to whole milliseconds.
+    mutating func milliseconds(in range: ClosedRange<Int>) throws(StoryError) -> Milliseconds {
+        let millisecond = Duration.milliseconds(1).attoseconds
+        guard let exact = duration?.attoseconds, exact >= 0,
+            case let whole = Int((exact + millisecond - 1) / millisecond),
+            range.contains(whole)
+        else {
+            let bounds = [range.lowerBound, range.upperBound].map { DurationFormat.text(.milliseconds($0)) }
+            throw expected("a duration such as 100ms or 1.5s, from \(bounds[0]) to \(bounds[1])")
+        }
+        words.removeFirst()
+        return whole
+    }
+
+    /// Reads a duration of whole seconds, which may be negative.
+    mutating func seconds(in range: ClosedRange<Int>) throws(StoryError) -> Int {
+        guard let (seconds, fraction) = duration?.components, fraction == 0, range.contains(Int(seconds)) else {
+            throw expected("whole seconds such as 30s or -2m, from \(range.lowerBound)s to \(range.upperBound)s")
+        }
+        words.removeFirst()
+        return Int(seconds)
+    }
+
+    /// The next word as a duration of cluster.yaml, perhaps with a sign.
+    private var duration: Duration? {
+        guard let word = words.first else { return nil }
+        let length = DurationFormat.parse(String(word.dropFirst(word.first == "-" || word.first == "+" ? 1 : 0)))
+        return word.first == "-" ? length.map { .zero - $0 } : length
     }
 
     func end() throws(StoryError) {

@@ -33,7 +33,23 @@ import Testing
     }
 
     @Test(arguments: [
-        ("5 kill node-1 for 9ms", "expected 0ms to 600000ms, found \"5\""),
+        ("1.5s pause node-2 for 2m", "1500ms pause node-2 for 120000ms"),
+        ("0s delay by 0.25s for 0.1h", "0ms delay by 250ms for 360000ms"),
+        ("1500us disk node-1 by 2s for 1ns", "2ms disk node-1 by 2000ms for 1ms"),
+        ("+5ms clock node-1 by -1h for 1s", "5ms clock node-1 by -3600s for 1000ms"),
+        ("5ms clock node-1 by +2000ms for 1s", "5ms clock node-1 by 2s for 1000ms"),
+    ])
+    func everyUnitIsReadAndMillisecondsAreWritten(line: String, written: String) throws {
+        #expect(try Story(parsing: "nodes 3\n" + line).text(comments: []) == "nodes 3\n\(written)\n")
+    }
+
+    @Test(arguments: [
+        ("5 kill node-1 for 9ms", "expected a duration such as 100ms or 1.5s, from 0s to 10m, found \"5\""),
+        ("5s kill node-1 for 1h", "expected a duration such as 100ms or 1.5s, from 1ms to 10m, found \"1h\""),
+        (
+            "5s clock node-1 by 0.5s for 1s",
+            "expected whole seconds such as 30s or -2m, from -86400s to 86400s, found \"0.5s\""
+        ),
         ("5ms kill node-4 for 9ms", "expected one of the 3 nodes, or \"for\", found \"node-4\""),
         ("5ms kill for 9ms", "kill cannot name 0 nodes"),
         ("5ms kill sender for 9ms", "expected the message, such as \"on 1 VOTE\", found nothing"),

@@ -32,9 +32,14 @@ package struct ClusterSearch {
         return isMeant ? parent : nil
     }
 
+    /// The entries of the directory; none if it cannot be read or is no project's.
+    private var names: [String] {
+        guard let names = try? Directory.list(here.directory), names.count <= Self.mostEntries else { return [] }
+        return names
+    }
+
     /// The folders one level down, except those that a stranger has put into a shared one such as /tmp.
     private var folders: [Layout] {
-        guard let names = try? Directory.list(here.directory), names.count <= Self.mostEntries else { return [] }
         let owners = [CurrentProcess.uid, try? FileInfo(at: here.directory).uid]
         return names.filter { !$0.hasPrefix(".") }.compactMap { name in
             let path = here.directory == "/" ? "/\(name)" : here.path(of: name)
@@ -58,13 +63,36 @@ package struct ClusterSearch {
 
     /// Returns a sentence for each program and configuration that the plan does not use, with the way to use it.
     package func unused(by plan: ClusterPlan) -> [String] {
-        var notes: [String] = []
-        let hasFile = here.file != nil || Self.exists(here.configFile)
-        for name in ["cluster.yml", "Cluster.yaml", "cluster.yaml.txt"]
-        where !hasFile && Self.exists(here.path(of: name)) {
-            notes.append("\(name) is not read; use it with: mv \(name) cluster.yaml")
+        let misnamed = here.file == nil ? misnamed("cluster.yaml") : []
+        if plan.runsOwnPrograms { return misnamed }
+        let programs = recognisedPrograms(plan) + clustersBelow
+        return misnamed + (programs.isEmpty ? project : programs)
+    }
+
+    /// Returns a sentence for each file that is not read, although its name resembles `wanted`, such as `hunt.yaml`.
+    package func misnamed(_ wanted: String) -> [String] {
+        let stem = String(wanted.prefix { $0 != "." })
+        let isThere = Self.exists(here.path(of: wanted))
+        // The folder `hunt` is an obvious place for hunt.yaml.
+        let inFolder = [".yaml", ".yml"].map { "\(stem)/\(stem)\($0)" }.filter {
+            !isThere && Self.exists(here.path(of: $0))
         }
-        if plan.runsOwnPrograms { return notes }
+        return (names.filter { $0 != wanted && Self.isVariant($0, of: stem) } + inFolder).map { name in
+            isThere
+                ? "\(name) is not read, only \(wanted) is; delete or rename the one that you do not mean"
+                : "\(name) is not read; use it with: mv \(ReadableText.forShell(name)) \(wanted)"
+        }
+    }
+
+    /// Whether a name differs from `stem.yaml` only in case, in a leading dot, or in endings that editors add.
+    private static func isVariant(_ name: String, of stem: String) -> Bool {
+        let parts = name.lowercased().split { $0 == "." || $0 == " " }.map(String.init)
+        guard parts.count > 1, parts[0] == stem, parts[1] != "txt" else { return false }
+        return parts.dropFirst().allSatisfy { $0 == "yaml" || $0 == "yml" || $0 == "txt" }
+    }
+
+    private func recognisedPrograms(_ plan: ClusterPlan) -> [String] {
+        var notes: [String] = []
         if let command = OriginalNode.command(in: here.directory) {
             notes.append(
                 "the nodes are built-in ones, not `\(command.joined(separator: " "))`; to run that, type "
@@ -77,10 +105,21 @@ package struct ClusterSearch {
                     + "`worker: {command: [\(command.joined(separator: ", "))]}` into cluster.yaml"
             )
         }
-        let others = hasFile ? [] : folders.filter { OriginalNode($0)?.command != nil || Self.exists($0.configFile) }
-        let names = others.compactMap { $0.directory.split(separator: "/").last.map(String.init) }
-        guard let first = names.first else { return notes }
+        return notes
+    }
+
+    private var clustersBelow: [String] {
+        if here.file != nil || Self.exists(here.configFile) { return [] }
+        let others = folders.filter { OriginalNode($0)?.command != nil || Self.exists($0.configFile) }
+        let names = others.map { File.split($0.directory).name }
+        guard let first = names.first else { return [] }
         let way = "to run one of those, type `supervisor down`, then: cd \(ReadableText.forShell(first))"
-        return notes + ["the nodes are built-in ones, not the cluster in \(ReadableText.few(names)); \(way)"]
+        return ["the nodes are built-in ones, not the cluster in \(ReadableText.few(names)); \(way)"]
+    }
+
+    private var project: [String] {
+        let candidates = folders.map { File.split($0.directory).name }
+            .filter { $0 != "node_modules" && !($0.hasPrefix("node-") && NodeName.number(in: $0) != nil) }
+        return ProjectFiles.note(in: here, names: names, folders: candidates).map { [$0] } ?? []
     }
 }

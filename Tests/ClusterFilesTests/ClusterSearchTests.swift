@@ -1,3 +1,4 @@
+import ClusterConfig
 import ClusterFiles
 import Posix
 import Testing
@@ -31,6 +32,51 @@ import Testing
             #expect(cluster(from: folder) == project)
             #expect(cluster(from: folder, looksDown: false) == folder)
         }
+    }
+
+    /// Returns the notes about a folder with these files, which all have the same text.
+    private func notes(on files: [String], text: String = "x", _ ask: (ClusterSearch) -> [String]) throws -> [String] {
+        var notes: [String] = []
+        try withTemporaryFolder { folder in
+            for file in files {
+                try Directory.createParents(of: "\(folder)/\(file)")
+                try File.create("\(folder)/\(file)", with: Array(text.utf8))
+            }
+            notes = ask(ClusterSearch(from: Layout(directory: folder)))
+        }
+        return notes
+    }
+
+    @Test(arguments: ["hunt.yml", "Hunt.yaml", "HUNT.YML", "hunt.yaml.txt", ".hunt.yaml", "hunt/hunt.yaml"])
+    func aFileWithANearNameIsNamed(name: String) throws {
+        let notes = try notes(on: [name, "hunt.yaml.bak", "hunt.txt", "hunter.yaml"]) { $0.misnamed("hunt.yaml") }
+        #expect(notes == ["\(name) is not read; use it with: mv \(name) hunt.yaml"])
+    }
+
+    @Test func ofTwoFilesTheUnreadOneIsNamedWithoutAdviceToOverwrite() throws {
+        let notes = try notes(on: ["cluster.yaml", "cluster.yml"]) { $0.unused(by: ClusterPlan()) }
+        #expect(
+            notes == ["cluster.yml is not read, only cluster.yaml is; delete or rename the one that you do not mean"]
+        )
+    }
+
+    @Test(arguments: ["compose.yaml", "Dockerfile", "Procfile", "package.json", "go.mod", "server.js", "store/main.go"])
+    func aProjectIsNamedUnlessItsProgramRuns(file: String) throws {
+        let found = try notes(on: [file, "cluster.yaml"]) { $0.unused(by: ClusterPlan()) }
+        #expect(found.count == 1 && found[0].hasPrefix("the nodes are built-in ones, not the program of \(file);"))
+        var plan = ClusterPlan()
+        plan.worker.command = ["server"]
+        #expect(try notes(on: [file]) { $0.unused(by: plan) }.isEmpty)
+    }
+
+    @Test func theAdviceHasTheCommandOfAScript() throws {
+        let found = try notes(on: ["docker-compose.yml", "store/node.py"]) { $0.unused(by: ClusterPlan()) }
+        #expect(found.first?.contains("`worker: {command: [python3, ../store/node.py]}`") == true)
+    }
+
+    @Test func neitherAnExportNorTheFolderOfANodeIsAProject() throws {
+        let files = ["compose.yaml", "node-2/server.js", "judge.py"]
+        #expect(try notes(on: files, text: "# The cluster \"mesh\"") { $0.unused(by: ClusterPlan()) }.isEmpty)
     }
 
     @Test func neitherOfTwoProjectsBelowIsChosen() throws {

@@ -36,6 +36,7 @@ struct HuntSetup {
             let message = "a hunt takes at most \(Story.nodeCounts.upperBound) nodes, not \(cluster.nodes)"
             throw Failure(.configuration, message, advice: "Few nodes show most bugs: supervisor hunt --nodes 5")
         }
+        for note in ClusterSearch(from: layout).misnamed("hunt.yaml") { invocation.console.note(note) }
         let names = Fault.Kind.allCases.map(\.rawValue)
         do {
             plan = try HuntPlan.load("\(layout.directory)/hunt.yaml", for: cluster, faultNames: names) ?? .gossip

@@ -17,14 +17,15 @@ struct NodeSetTests {
                 ports: []
             )
         }
-        return NodeSet.all(of: nodes).map { "\($0.name): \($0.description)" }
+        return NodeSet.all(of: nodes, main: NodeSet.startOfLargest(among: Array(nodes.prefix(NodeSet.decidingCount))))
+            .map { "\($0.name): \($0.description)" }
     }
 
     @Test func equalNodesAreOneSet() {
         #expect(sets(of: ["info", "info", "info"]) == ["node: node-1 to node-3"])
     }
 
-    @Test func theLargestSetIsCalledNode() {
+    @Test func theSetWithMostOfTheFirstNodesIsCalledNode() {
         #expect(
             sets(of: ["debug", "info", "info", "debug"])
                 == ["node-b: node-1", "node: node-2 to node-3", "node-c: node-4"]

@@ -12,7 +12,8 @@ struct ComposeManifest {
             name: "Compose",
             supportedKeys: ["worker.tty", "restart.policy", "stop.signal", "health.ready"],
             folder: NodeImages.folder,
-            host: { NodeName.name(of: $0) }
+            host: { NodeName.name(of: $0) },
+            changesAddresses: true
         )
         deployment = try Deployment(plan, template, at: place)
         self.images = images
@@ -46,6 +47,7 @@ struct ComposeManifest {
     private func header(hasSecrets: Bool) -> String {
         """
         # The cluster "\(deployment.plan.name)" from cluster.yaml.
+        # Start it, also after a change, with: docker compose up --detach --remove-orphans
         \(deployment.runsOwnPrograms ? "# In your own image, the folder /data has to belong to user 65532." : "")
         \(hasSecrets ? Self.secretCommands : "")
         """
@@ -56,6 +58,7 @@ struct ComposeManifest {
         # User 65532 has to be able to read both files:
         #   openssl rand -hex 32 > mesh-secret
         #   openssl rand -hex 32 > client-token
+        # The nodes read them only when they start. After a change: docker compose up --detach --force-recreate
         """
 
     private var restart: String {
@@ -67,11 +70,11 @@ struct ComposeManifest {
     }
 
     private func service(_ node: ExportedNode) -> [String] {
-        var lines = ["\(node.name):", "  <<: *node", "  image: \(images.image(of: node).yamlQuoted)"]
+        var lines = ["\(node.name):", "  <<: *node", "  image: \(text(images.image(of: node)))"]
         if !node.isBuiltIn {
             lines += ["  entrypoint: \(texts(node.command))", "  working_dir: /data", "  tmpfs: [/tmp]"]
         }
-        lines += ["  environment:"] + node.sortedVariables.map { "    \($0.name): \(text($0.value))" }
+        lines += ["  environment:"] + node.sortedVariables.map { "    \($0.name.yamlScalar): \(text($0.value))" }
         lines.append("  volumes: [\"\(node.name):/data\"]")
         if !node.ports.isEmpty {
             let ports = node.ports.map { "\"127.0.0.1:\($0.local):\($0.number)\"" }.joined(separator: ", ")
@@ -90,5 +93,5 @@ struct ComposeManifest {
     private func texts(_ texts: [String]) -> String { "[" + texts.map(text).joined(separator: ", ") + "]" }
 
     /// Returns a text in quotes, in which Compose replaces no variables.
-    private func text(_ text: String) -> String { text.replacing("$", with: "$$").yamlQuoted }
+    private func text(_ text: String) -> String { text.doublingDollars.yamlQuoted }
 }

@@ -66,6 +66,8 @@ struct Place: Sendable {
     var host: (@Sendable (Int) -> String)?
     /// What stands for a node's own name and host name in its texts, if nodes share these texts.
     var shared: (name: String, host: String)?
+    /// Whether a node may get another IP address when it is started again.
+    var changesAddresses = false
     /// The value of BIND.
     var bind = "0.0.0.0"
     /// Further host names by which clients ask for the nodes.

@@ -35,17 +35,18 @@ enum Export {
         "the container image of the nodes (node-worker:\(Version.current))"
     )
     static let namespace = CommandOption("namespace", value: "NAME", "the namespace on Kubernetes (the current one)")
+    static let main = CommandOption("main", value: "NODE", "the node whose StatefulSet is called `node`, on Kubernetes")
     static let hosts = CommandOption("hosts", value: "A,B,…", "the host of each node, for systemd (this machine)")
     static let output = CommandOption("output", value: "DIR", "write the unit files here, instead of printing them")
 
     enum Target: String, CaseIterable {
         case kubernetes, compose, systemd
 
-        static let allOptions = [image, namespace, hosts, output]
+        static let allOptions = [image, namespace, main, hosts, output]
 
         var options: [CommandOption] {
             switch self {
-            case .kubernetes: [image, namespace]
+            case .kubernetes: [image, namespace, main]
             case .compose: [image]
             case .systemd: [hosts, output]
             }
@@ -74,7 +75,8 @@ enum Export {
         switch target {
         case .kubernetes:
             let images = try NodeImages(plan, invocation)
-            let manifest = try KubernetesManifest(plan, template, images, namespace: try namespace(invocation))
+            let (namespace, main) = (try namespace(invocation), try main(invocation))
+            let manifest = try KubernetesManifest(plan, template, images, namespace: namespace, main: main)
             try invocation.console.write(manifest.text.utf8)
             notes = manifest.notes
         case .compose:
@@ -95,6 +97,14 @@ enum Export {
             throw .usage("--namespace takes letters a-z, digits and '-', not \"\(name)\"", of: invocation.verb)
         }
         return name
+    }
+
+    private static func main(_ invocation: Invocation) throws(Failure) -> Int? {
+        guard let name = invocation.arguments[main] else { return nil }
+        guard let number = NodeName.number(in: name) else {
+            throw .usage("--main takes a node such as node-3, not \"\(name)\"", of: invocation.verb)
+        }
+        return number
     }
 
     /// Returns the host of each node; nil without `--hosts`.

@@ -1,5 +1,7 @@
 import ClusterClient
 import ClusterConfig
+import ControlAPI
+import Hashing
 import JSON
 
 /// The objects that run a cluster on Kubernetes 1.28 or later.
@@ -10,6 +12,13 @@ struct KubernetesManifest {
     private let namespace: String?
     /// The variables that all nodes have in common.
     private let common: [String: String]
+    let notes: [String]
+
+    /// The variables that Kubernetes fills in, with the fields of the pod that they come from.
+    private static let podFields = [
+        (name: "POD_INDEX", path: "metadata.labels['apps.kubernetes.io/pod-index']"),
+        (name: "POD_IP", path: "status.podIP"), (name: "POD_NAMESPACE", path: "metadata.namespace"),
+    ]
 
     /// Private-use characters that stand for text that Kubernetes fills in.
     private enum Variable {
@@ -18,7 +27,14 @@ struct KubernetesManifest {
         static func isIn(_ text: String) -> Bool { [name, host, address, namespace].contains(where: text.contains) }
     }
 
-    init(_ plan: ClusterPlan, _ template: NodeTemplate, _ images: NodeImages, namespace: String?) throws(Failure) {
+    /// - Parameter main: the number of the node whose StatefulSet is called `node`; nil for the default.
+    init(
+        _ plan: ClusterPlan,
+        _ template: NodeTemplate,
+        _ images: NodeImages,
+        namespace: String?,
+        main: Int?
+    ) throws(Failure) {
         guard plan.name.first?.isLetter == true, plan.name.count <= 50 else {
             throw Failure(
                 .configuration,
@@ -26,13 +42,32 @@ struct KubernetesManifest {
                 advice: "Change `name` in cluster.yaml"
             )
         }
+        var place = Self.place(of: plan)
+        let pods = try PodNames(plan, template, at: place, main: main)
+        place.host = { [names = pods.all, service = plan.name] in "\(names[$0 - 1]).\(service)" }
+        deployment = try Deployment(pods.plan, template, at: place)
+        sets = NodeSet.all(of: deployment.nodes, main: pods.main)
+        self.images = images
+        self.namespace = namespace
+        common = deployment.nodes.dropFirst().reduce(deployment.nodes[0].variables) { common, node in
+            common.filter { node.variables[$0.key] == $0.value }
+        }
+        .filter { !Variable.isIn($0.value) }
+        notes = deployment.notes + Self.notes(on: deployment.nodes) + pods.notes
+    }
+
+    /// Returns the place with the nodes' names as their hosts, which is enough to see whose settings are the same.
+    private static func place(of plan: ClusterPlan) -> Place {
         let service = plan.name
         var place = Place(
             name: "Kubernetes",
-            supportedKeys: ["worker.tty", "health.ready", "mesh.start"],
+            supportedKeys: Set(
+                ["worker.tty", "health.ready", "mesh.start"] + (plan.lifecycle.health == nil ? ["health"] : [])
+            ),
             folder: NodeImages.folder,
             host: { NodeName.name(of: $0) },
             shared: (Variable.name, Variable.host),
+            changesAddresses: true,
             bind: "\(Variable.address),127.0.0.1",
             secrets: "/run/secrets/\(service)"
         )
@@ -40,23 +75,17 @@ struct KubernetesManifest {
         let domains = [""] + ["", ".svc", ".svc.cluster.local"].map { ".\(Variable.namespace)\($0)" }
         place.clientHosts = ["\(service)-client", service, Variable.host].flatMap { host in domains.map { host + $0 } }
             .filter { $0 != Variable.host }
-        // The pods' names depend on which nodes have the same settings.
-        let names = NodeSet.all(of: try Deployment(plan, template, at: place).nodes)
-            .reduce(into: [Int: String]()) { names, set in
-                for node in set.nodes { names[node.number] = "\(set.name)-\(node.number)" }
-            }
-        place.host = { "\(names[$0] ?? NodeName.name(of: $0)).\(service)" }
-        deployment = try Deployment(plan, template, at: place)
-        sets = NodeSet.all(of: deployment.nodes)
-        self.images = images
-        self.namespace = namespace
-        common = deployment.nodes.dropFirst().reduce(deployment.nodes[0].variables) { common, node in
-            common.filter { node.variables[$0.key] == $0.value }
-        }
-        .filter { !Variable.isIn($0.value) }
+        return place
     }
 
-    var notes: [String] { deployment.notes }
+    private static func notes(on nodes: [ExportedNode]) -> [String] {
+        var notes = podFields.filter { field in nodes.contains { $0.variables[field.name] != nil } }
+            .map { "\($0.name): your value is not used, because Kubernetes sets this variable" }
+        if nodes.contains(where: { $0.readiness?.contains(where: Variable.isIn) == true }) {
+            notes.append("health.ready contains the node's name, so the image needs `sh` to fill it in")
+        }
+        return notes
+    }
 
     // MARK: Text
 
@@ -70,19 +99,22 @@ struct KubernetesManifest {
     private func metadata(_ name: String) -> String {
         """
         metadata:
-          name: \(name)
-          \(namespace.map { "namespace: \($0)" } ?? "")
-          labels: {app.kubernetes.io/instance: \(self.name)}
+          name: \(name.yamlScalar)
+          \(namespace.map { "namespace: \($0.yamlScalar)" } ?? "")
+          labels: {app.kubernetes.io/instance: \(self.name.yamlScalar)}
         """
     }
 
     private var secretCommands: String {
         let option = namespace.map { " --namespace \($0)" } ?? ""
+        let label = "app.kubernetes.io/instance=\(name)"
         return """
             # Make the secrets first. The nodes prove to each other that they know the one, clients send the other:
             #   openssl rand -hex 32 > mesh-secret
             #   openssl rand -hex 32 > client-token
             #   kubectl create secret generic \(name)\(option) --from-file=mesh-secret --from-file=client-token
+            # The nodes read them only when they start. After a change, restart all nodes together:
+            #   kubectl delete pods\(option) --selector \(label)
             """
     }
 
@@ -94,19 +126,24 @@ struct KubernetesManifest {
         kind: ConfigMap
         \(metadata(name))
         data:
-          \(common.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value.yamlQuoted)" }.indented(2))
+          \(commonLines.indented(2))
 
         """
     }
+
+    private var commonLines: [String] {
+        common.sorted { $0.key < $1.key }.map { "\($0.key.yamlScalar): \($0.value.yamlQuoted)" }
+    }
+
+    /// Pods read the ConfigMap only when they start. With this hash in their template, a change restarts them.
+    private var settingsHash: String { SHA256.hash(Array(commonLines.joined(separator: "\n").utf8)).description }
 
     private var services: String {
         let ports = deployment.nodes.flatMap(\.ports).reduce(into: [ExportedPort]()) { ports, port in
             if !ports.contains(where: { $0.name == port.name }) { ports.append(port) }
         }
-        let clientPorts = ports.count > 1 ? ports.filter { $0.name != nil } : ports
-        let lines = { (ports: [ExportedPort]) in
-            ports.map { "- {name: \($0.kubernetesName), port: \($0.number)}" }.indented(4)
-        }
+        // Clients get all ports: those of Redis use the first, those of etcd a named one.
+        let lines = ports.map { "- {name: \($0.kubernetesName), port: \($0.number)}" }.indented(4)
         return """
             # Gives each pod a name in the DNS, such as \(sets[0].name)-\(sets[0].nodes[0].number).\(name). Nodes need the names before they are ready.
             apiVersion: v1
@@ -115,18 +152,18 @@ struct KubernetesManifest {
             spec:
               clusterIP: None
               publishNotReadyAddresses: true
-              selector: {app.kubernetes.io/instance: \(name)}
+              selector: {app.kubernetes.io/instance: \(name.yamlScalar)}
               ports:
-                \(lines(ports))
+                \(lines)
             ---
             # For clients: leads to any node that is ready.
             apiVersion: v1
             kind: Service
             \(metadata("\(name)-client"))
             spec:
-              selector: {app.kubernetes.io/instance: \(name), \(name)-public: "true"}
+              selector: {app.kubernetes.io/instance: \(name.yamlScalar), \(name)-public: "true"}
               ports:
-                \(lines(clientPorts))
+                \(lines)
 
             """
     }
@@ -139,7 +176,7 @@ struct KubernetesManifest {
         spec:
           maxUnavailable: 1
           selector:
-            matchLabels: {app.kubernetes.io/instance: \(name)}
+            matchLabels: {app.kubernetes.io/instance: \(name.yamlScalar)}
 
         """
     }
@@ -151,7 +188,7 @@ struct KubernetesManifest {
               egress:
                 - to:
                     - podSelector:
-                        matchLabels: {app.kubernetes.io/instance: \(name)}
+                        matchLabels: {app.kubernetes.io/instance: \(name.yamlScalar)}
                 - ports:
                     - {port: 53, protocol: UDP}
                     - {port: 53, protocol: TCP}
@@ -163,12 +200,12 @@ struct KubernetesManifest {
             \(metadata(name))
             spec:
               podSelector:
-                matchLabels: {app.kubernetes.io/instance: \(name)}
+                matchLabels: {app.kubernetes.io/instance: \(name.yamlScalar)}
               policyTypes: [Ingress\(deployment.runsOwnPrograms ? "" : ", Egress")]
               ingress:
                 - from:
                     - podSelector:
-                        matchLabels: {app.kubernetes.io/instance: \(name)}
+                        matchLabels: {app.kubernetes.io/instance: \(name.yamlScalar)}
                     - podSelector:
                         matchLabels: {\(name)-client: "true"}
             \(deployment.runsOwnPrograms ? "" : egress)
@@ -180,7 +217,7 @@ struct KubernetesManifest {
         let node = set.nodes[0]
         let plan = deployment.plan
         let labels =
-            "{app.kubernetes.io/instance: \(name), app.kubernetes.io/component: \(set.name)"
+            "{app.kubernetes.io/instance: \(name.yamlScalar), app.kubernetes.io/component: \(set.name)"
             + (node.isPublic ? ", \(name)-public: \"true\"}" : "}")
         return """
             # \(set.description)
@@ -188,15 +225,16 @@ struct KubernetesManifest {
             kind: StatefulSet
             \(metadata(set.name))
             spec:
-              serviceName: \(name)
+              serviceName: \(name.yamlScalar)
               replicas: \(set.nodes.count)
               ordinals: {start: \(node.number)}
               podManagementPolicy: \(plan.mesh.start == .inTurn ? "OrderedReady" : "Parallel")
               selector:
-                matchLabels: {app.kubernetes.io/instance: \(name), app.kubernetes.io/component: \(set.name)}
+                matchLabels: {app.kubernetes.io/instance: \(name.yamlScalar), app.kubernetes.io/component: \(set.name)}
               template:
                 metadata:
                   labels: \(labels)
+                  annotations: {settings-sha256: \(settingsHash.yamlQuoted)}  # restarts the pods when the ConfigMap changes
                 spec:
                   automountServiceAccountToken: false
                   enableServiceLinks: false
@@ -212,7 +250,7 @@ struct KubernetesManifest {
                       topologyKey: kubernetes.io/hostname
                       whenUnsatisfiable: ScheduleAnyway
                       labelSelector:
-                        matchLabels: {app.kubernetes.io/instance: \(name)}
+                        matchLabels: {app.kubernetes.io/instance: \(name.yamlScalar)}
                   containers:
                     - name: node
                       image: \(images.image(of: node).yamlQuoted)
@@ -220,7 +258,7 @@ struct KubernetesManifest {
                       \(node.isBuiltIn ? "" : "workingDir: /data")
                       \(plan.worker.usesTerminal ? "tty: true" : "")
                       envFrom:
-                        - configMapRef: {name: \(name)}
+                        - configMapRef: {name: \(name.yamlScalar)}
                       env:
                         \(environment(of: set).indented(12))
                       \(node.ports.isEmpty ? "" : "ports:")
@@ -248,23 +286,27 @@ struct KubernetesManifest {
     }
 
     private var secretsMount: String { "- {name: secrets, mountPath: /run/secrets/\(name), readOnly: true}" }
-    private var secretsVolume: String { "- {name: secrets, secret: {secretName: \(name), defaultMode: 0440}}" }
+    /// The mode is 0440 in decimal, because readers of YAML 1.1 and 1.2 disagree about a leading zero.
+    private var secretsVolume: String {
+        "- {name: secrets, secret: {secretName: \(name.yamlScalar), defaultMode: \(0o440)}}"
+    }
 
     private func environment(of set: NodeSet) -> [String] {
-        let own = set.nodes[0].sortedVariables.filter { common[$0.name] != $0.value }
-        let fields = [
-            ("POD_INDEX", "metadata.labels['apps.kubernetes.io/pod-index']"), ("POD_IP", "status.podIP"),
-            ("POD_NAMESPACE", "metadata.namespace"),
-        ]
+        let own = set.nodes[0].sortedVariables.filter { name, value in
+            common[name] != value && !Self.podFields.contains { $0.name == name }
+        }
         // Kubernetes replaces only variables that were defined before.
-        return fields.flatMap { ["- name: \($0)", "  valueFrom: {fieldRef: {fieldPath: \"\($1)\"}}"] }
-            + own.flatMap { ["- name: \($0.name)", "  value: \(text($0.value, in: set))"] }
+        return Self.podFields.flatMap { ["- name: \($0)", "  valueFrom: {fieldRef: {fieldPath: \"\($1)\"}}"] }
+            + own.flatMap { ["- name: \($0.name.yamlScalar)", "  value: \(text($0.value, in: set))"] }
     }
 
     private func probes(of node: ExportedNode, in set: NodeSet) -> [String] {
         if let readiness = node.readiness {
-            return ["readinessProbe:", "  exec: {command: \(texts(readiness, in: set))}", "  timeoutSeconds: 5"]
+            let command = texts(Self.fillingInName(readiness), in: set)
+            return ["readinessProbe:", "  exec: {command: \(command)}", "  timeoutSeconds: 5"]
         }
+        // With `health.check: none` a program need not listen at all.
+        if deployment.plan.lifecycle.health == nil { return [] }
         guard node.isPublic else {
             // Nothing listens.
             return node.isBuiltIn
@@ -278,13 +320,26 @@ struct KubernetesManifest {
             + ["# Not /healthz: a full disk makes a node unready, and a restart does not help."] + alive
     }
 
+    /// Returns a probe's command in which a shell fills in the node's name.
+    ///
+    /// In a probe, Kubernetes replaces a variable that comes from a field of the pod by nothing.
+    private static func fillingInName(_ command: [String]) -> [String] {
+        guard command.contains(where: Variable.isIn) else { return command }
+        let words = command.map { word in
+            word.split(separator: Variable.name, omittingEmptySubsequences: false)
+                .map { $0.isEmpty && !word.isEmpty ? "" : ReadableText.forShell(String($0)) }
+                .joined(separator: "\"node-$POD_INDEX\"")
+        }
+        return ["sh", "-c", "exec " + words.joined(separator: " ")]
+    }
+
     private func texts(_ texts: [String], in set: NodeSet) -> String {
         "[" + texts.map { text($0, in: set) }.joined(separator: ", ") + "]"
     }
 
     /// Returns a text in quotes, in which Kubernetes replaces only our variables.
     private func text(_ text: String, in set: NodeSet) -> String {
-        text.replacing("$", with: "$$")
+        text.doublingDollars
             .replacing(Variable.name, with: "node-$(POD_INDEX)")
             .replacing(Variable.host, with: "\(set.name)-$(POD_INDEX).\(name)")
             .replacing(Variable.address, with: "$(POD_IP)")
@@ -297,6 +352,6 @@ extension ExportedPort {
     /// Kubernetes allows 15 characters, and no `_`.
     fileprivate var kubernetesName: String {
         guard let name else { return "mesh" }
-        return name.count <= 15 && !name.contains("_") && name != "mesh" ? name : "port-\(number)"
+        return name.count <= 15 && !name.contains("_") && name != "mesh" ? name.yamlScalar : "port-\(number)"
     }
 }

@@ -4,6 +4,12 @@ extension String {
     /// The text in double quotes, so that no reader takes it for a number or a boolean.
     var yamlQuoted: String { YAMLText.quoted(self) }
 
+    /// The text as a key or a name: in double quotes only if a reader would take it for a number or a boolean.
+    var yamlScalar: String { YAMLText.scalar(self) }
+
+    /// The text with each `$` doubled, which keeps Kubernetes, Compose and systemd from replacing variables in it.
+    var doublingDollars: String { unicodeScalars.map { $0 == "$" ? "$$" : String($0) }.joined() }
+
     /// Removes the lines that a template has left empty.
     var withoutBlankLines: String {
         split(separator: "\n").filter { !$0.allSatisfy(\.isWhitespace) }.joined(separator: "\n") + "\n"

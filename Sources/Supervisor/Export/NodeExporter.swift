@@ -29,13 +29,13 @@ struct NodeExporter {
         let settings = plan.node(number)
         let own = ownSettings(number)
         let filled = try plan.filled(own, among: nodes)
-        let command = filled.program.command.map { placed($0, label: $0, of: settings) }
+        let command = placed(filled.program.command, of: settings)
         var variables = try dotEnv(own).merging(filled.environment) { _, stronger in stronger }
         if settings.program.isBuiltIn, variables.removeValue(forKey: "INSECURE") != nil {
             note("INSECURE: not exported, because the nodes get a secret")
         }
         for (name, value) in variables.sorted(by: { $0.key < $1.key }) {
-            variables[name] = placed(value, label: name, of: settings)
+            variables[name] = placed(value, label: name, listens: Self.namesListener(name), of: settings)
             if Self.secretWords.contains(where: name.uppercased().contains) {
                 note("\(name): the output contains its value; keep the file to yourself if that is a secret")
             }
@@ -68,7 +68,7 @@ struct NodeExporter {
     /// - Parameter isInside: whether the command runs beside the node, so that the node's own address stays as it is.
     func command(_ command: [String], of number: Int, isInside: Bool) throws(TemplateError) -> [String] {
         let filled = try plan.values(of: ownSettings(number), among: nodes).fill(command)
-        let placed = filled.map { replacingPorts(in: $0, of: number, keepsOwnHost: isInside) }
+        let placed = filled.map { replacingPorts(in: $0, of: number, keepsOwnHost: isInside).text }
         guard !isInside, let shared = place.shared, let host = place.host else { return placed }
         return placed.map {
             $0.replacing(shared.name, with: NodeName.name(of: number)).replacing(shared.host, with: host(number))
@@ -139,19 +139,39 @@ struct NodeExporter {
 
     // MARK: Hosts and ports
 
+    private static func namesListener(_ text: String) -> Bool {
+        ["bind", "listen"].contains(where: text.lowercased().contains)
+    }
+
+    /// Returns a node's command with the hosts and ports of the place.
+    private mutating func placed(_ command: [String], of node: NodeSettings) -> [String] {
+        let known = KnownServer(command)?.listeningOptions ?? []
+        return zip([""] + command, command).map { previous, word in
+            // The value of an option may be a word of its own.
+            let isValue = !word.hasPrefix("-") && previous.hasPrefix("-") && !previous.contains { "= ".contains($0) }
+            let option = isValue ? previous : word
+            let name = option.hasPrefix("-") ? option.drop { $0 == "-" }.prefix { $0 != "=" } : ""
+            let listens = Self.namesListener(word) || Self.namesListener(option) || known.contains(name)
+            return placed(word, label: node.program.key, listens: listens, of: node)
+        }
+    }
+
     /// Returns a text with the hosts and ports of the place, and notes what the user has to check.
     ///
-    /// - Parameter label: the name of the variable or the argument.
-    private mutating func placed(_ text: String, label: String, of node: NodeSettings) -> String {
-        let listens = ["bind", "listen"].contains(where: label.lowercased().contains)
-        let result = replacingPorts(in: text, of: node.number, keepsOwnHost: listens)
+    /// - Parameters:
+    ///   - label: the name of the variable, or the key of the command.
+    ///   - listens: whether the text is an address to listen on.
+    private mutating func placed(_ text: String, label: String, listens: Bool, of node: NodeSettings) -> String {
+        let (result, lacksHost) = replacingPorts(in: text, of: node.number, keepsOwnHost: listens)
+        if lacksHost, place.host != nil {
+            note("\(label) has ports of other nodes without their hosts; write 127.0.0.1:{{port}} to get both")
+        }
         guard place.host != nil, let loopback = Self.loopbacks.first(where: result.contains) else { return result }
-        let place = label == text ? node.program.key : label
         if listens {
-            note("\(place): \(loopback) became 0.0.0.0, so that other hosts can connect")
+            note("\(label): \(loopback) became 0.0.0.0, so that other hosts can connect")
             return Self.loopbacks.reduce(result) { $0.replacing($1, with: "0.0.0.0") }
         }
-        note("\(place) contains \(loopback), where only the node itself can connect; write 0.0.0.0 if it listens there")
+        note("\(label) contains \(loopback), where only the node itself can connect; write 0.0.0.0 if it listens there")
         return result
     }
 
@@ -160,8 +180,11 @@ struct NodeExporter {
     }
 
     /// Replaces the ports of nodes, and the loopback address before them, by the ports and host names of the place.
-    private func replacingPorts(in text: String, of own: Int, keepsOwnHost: Bool) -> String {
+    ///
+    /// - Returns: the text, and whether it names another node only by its port.
+    private func replacingPorts(in text: String, of own: Int, keepsOwnHost: Bool) -> (text: String, lacksHost: Bool) {
         var result = ""
+        var lacksHost = false
         var rest = text[...]
         while let start = rest.firstIndex(where: \.isNumber) {
             let digits = rest[start...].prefix(while: \.isNumber)
@@ -175,6 +198,8 @@ struct NodeExporter {
             // `{{port + 500}}` would be the port of a node far behind this one. Without such a node, it is one more port
             // of this node.
             let number = (1...plan.nodes).contains(port.number) ? port.number : own
+            // In `host:4001@5001` both ports belong to the host.
+            if loopback == nil, number != own, result.last != ":", result.last != "@" { lacksHost = true }
             if let loopback, let host = place.host, !(number == own && keepsOwnHost) {
                 result.removeLast(loopback.count + 1)
                 result += (port.isOwn && number == own ? place.shared?.host : nil) ?? host(number)
@@ -182,7 +207,7 @@ struct NodeExporter {
             }
             result += String(place.port(port.index, of: number, plan) + port.number - number)
         }
-        return result + rest
+        return (result + rest, lacksHost)
     }
 }
 

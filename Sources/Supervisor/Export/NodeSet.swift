@@ -1,5 +1,12 @@
 /// Nodes that one StatefulSet runs, because they have the same settings: its pods differ only in their names.
+///
+/// Kubernetes names a volume after its pod, and a pod after its set. The name of a set therefore must not depend on how
+/// many nodes there are: the sets get their letters in the order of their nodes, and only the first three nodes decide
+/// which set has none.
 struct NodeSet: Sendable {
+    /// How many nodes decide which set is called `node`.
+    static let decidingCount = 3
+
     /// `node`, `node-b` and so on. The pod of node-4 is called `node-4` or `node-b-4`.
     let name: String
     /// Consecutive nodes; never empty.
@@ -11,8 +18,30 @@ struct NodeSet: Sendable {
         return numbers + (nodes[0].isPublic ? "" : ", private: no other node can connect")
     }
 
-    /// Returns as few sets as possible. The largest is called `node`.
-    static func all(of nodes: [ExportedNode]) -> [NodeSet] {
+    /// The name of each node's pod.
+    var pods: [String] { nodes.map { "\(name)-\($0.number)" } }
+
+    /// Returns as few sets as possible.
+    ///
+    /// - Parameter main: the number of the node whose set is called `node`. It need not exist yet.
+    static func all(of nodes: [ExportedNode], main: Int) -> [NodeSet] {
+        let runs = runs(of: nodes)
+        let mainIndex = runs.firstIndex { $0.contains { $0.number == main } } ?? runs.count
+        return runs.enumerated().map { index, nodes in
+            // The sets before the main one begin with b, too.
+            let letter = index < mainIndex ? index + 1 : index
+            return NodeSet(name: index == mainIndex ? "node" : "node-\(letters(letter))", nodes: nodes)
+        }
+    }
+
+    /// Returns the number of the first node in the largest set; of several, the first set counts.
+    static func startOfLargest(among nodes: [ExportedNode]) -> Int {
+        let runs = runs(of: nodes)
+        let most = runs.map(\.count).max()
+        return runs.first { $0.count == most }?[0].number ?? 1
+    }
+
+    private static func runs(of nodes: [ExportedNode]) -> [[ExportedNode]] {
         var runs: [[ExportedNode]] = []
         for node in nodes {
             if runs.last?.last?.hasSameSettings(as: node) == true {
@@ -21,13 +50,7 @@ struct NodeSet: Sendable {
                 runs.append([node])
             }
         }
-        let most = runs.map(\.count).max()
-        let largest = runs.firstIndex { $0.count == most } ?? 0
-        return runs.enumerated().map { index, nodes in
-            // The sets before the largest one begin with b, too.
-            let letter = index < largest ? index + 1 : index
-            return NodeSet(name: index == largest ? "node" : "node-\(letters(letter))", nodes: nodes)
-        }
+        return runs
     }
 
     /// Returns `b` for 1, `z` for 25 and `ba` for 26.

@@ -15,10 +15,16 @@ extension NodeExporter {
         if keys.isEmpty { return [] }
         let notes = ["\(ReadableText.few(keys)): the program runs in \(place.folder)"]
         if place.host == nil { return notes }
-        return notes + [
+        return notes + servers(own) + [
             "Your program has to listen on 0.0.0.0 instead of localhost. "
                 + "ADVERTISE is the address for other nodes, KNOWN_PEERS has those of its first peers"
         ]
+    }
+
+    private func servers(_ programs: [NodeProgram]) -> [String] {
+        var seen: Set<String> = []
+        return programs.flatMap { KnownServer($0.command)?.notes(on: $0.command, at: place) ?? [] }
+            .filter { seen.insert($0).inserted }
     }
 
     private func files() -> [String] {

@@ -1,5 +1,6 @@
 import ClusterClient
 import ClusterConfig
+import ControlAPI
 import Supervision
 
 /// The unit files for systemd 247 or later. Each node has a service, and each host a target that starts its services.
@@ -26,7 +27,17 @@ struct SystemdUnits {
         self.hosts = hosts
     }
 
-    var notes: [String] { deployment.notes }
+    var notes: [String] {
+        let names = Set(deployment.nodes.flatMap(\.variables.keys)).filter { !Self.isVariableName($0) }.sorted()
+        if names.isEmpty { return deployment.notes }
+        let rule = "systemd takes only names of letters, digits and '_' that do not begin with a digit"
+        return deployment.notes + ["\(ReadableText.few(names)): not exported, because \(rule)"]
+    }
+
+    /// A `.env` also allows `.` and `-` in a name.
+    private static func isVariableName(_ name: String) -> Bool {
+        name.first?.isNumber == false && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }
+    }
 
     /// The files in the order in which they are shown. With several hosts, each host has a folder.
     var files: [(path: String, text: String)] {
@@ -59,6 +70,7 @@ struct SystemdUnits {
             # Copy the files to /etc/systemd/system, then start the nodes, now and at each boot:
             #   systemctl daemon-reload
             #   systemctl enable --now \(target)
+            # After a change, do the same, then: systemctl restart \(target)
             [Unit]
             Description=Nodes of the cluster \(name)
             Wants=\(nodes.map(unit).joined(separator: " "))
@@ -71,27 +83,28 @@ struct SystemdUnits {
 
     private func text(of node: ExportedNode) -> String {
         let lifecycle = deployment.plan.lifecycle
+        let variables = node.sortedVariables.filter { Self.isVariableName($0.name) }
         let unit = """
             [Unit]
             Description=\(node.name) of the cluster \(name)
             PartOf=\(target)
             Wants=network-online.target
             After=network-online.target
-            StartLimitIntervalSec=\(DurationFormat.text(lifecycle.limit?.within ?? .zero))
+            StartLimitIntervalSec=\(span(lifecycle.limit?.within ?? .zero))
             StartLimitBurst=\((lifecycle.limit?.count ?? 0) + 1)
             """
         let service = """
             [Service]
             ExecStart=\(command(of: node))
-            \(node.sortedVariables.map { "Environment=\(quoted("\($0.name)=\($0.value)"))" }.joined(separator: "\n"))
+            \(variables.map { "Environment=\(quoted("\($0.name)=\($0.value)"))" }.joined(separator: "\n"))
             \(credentials(of: node).map { "LoadCredential=\($0):/etc/\(name)/\($0)" }.joined(separator: "\n"))
             StateDirectory=\(name)/\(node.name)
             WorkingDirectory=\(folder(of: node))
             Restart=\(restart)
-            RestartSec=\(DurationFormat.text(lifecycle.backoff.initial))
+            RestartSec=\(span(lifecycle.backoff.initial))
             \(node.isBuiltIn ? "# Wrong settings and damaged files do not mend themselves.\nRestartPreventExitStatus=2 10 11 12" : "")
             KillSignal=\(lifecycle.stop.signal)
-            TimeoutStopSec=\(DurationFormat.text(lifecycle.stop.timeout))
+            TimeoutStopSec=\(span(stopTimeout))
             DynamicUser=yes
             UMask=0077
             NoNewPrivileges=yes
@@ -118,6 +131,14 @@ struct SystemdUnits {
         return unit + "\n\n" + service.withoutBlankLines
     }
 
+    /// To systemd, a timeout of zero means none at all.
+    private var stopTimeout: Duration { max(deployment.plan.lifecycle.stop.timeout, .milliseconds(1)) }
+
+    /// Returns a time span of a unit file, whose smallest unit is the microsecond.
+    private func span(_ duration: Duration) -> String {
+        DurationFormat.text(.microseconds(duration.attoseconds / Duration.microseconds(1).attoseconds))
+    }
+
     private var restart: String {
         switch deployment.plan.lifecycle.restart {
         case .always: "always"
@@ -139,7 +160,7 @@ struct SystemdUnits {
         var words = node.command
         // Systemd accepts a name in the PATH or an absolute path.
         if words[0].contains("/"), !words[0].hasPrefix("/") { words[0] = absolute(words[0], in: folder(of: node)) }
-        return words.map { quoted($0.replacing("$", with: "$$")) }.joined(separator: " ")
+        return words.map { quoted($0.doublingDollars) }.joined(separator: " ")
     }
 
     private func absolute(_ path: String, in folder: String) -> String {
@@ -151,9 +172,19 @@ struct SystemdUnits {
 
     /// Returns a word of a unit file, in quotes where it needs them.
     private func quoted(_ word: String) -> String {
-        let escaped = word.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"").replacing("\n", with: "\\n")
-            .replacing("%", with: "%%").replacing(Self.credentials, with: Self.credentialsFolder)
-        let needsQuotes = word.isEmpty || escaped.contains { $0.isWhitespace || "\\\"';".contains($0) }
+        let escaped = word.unicodeScalars.map(Self.escaped).joined()
+        let needsQuotes = word.isEmpty || escaped.utf8.contains(where: " \\\"';".utf8.contains)
         return needsQuotes ? "\"\(escaped)\"" : escaped
+    }
+
+    private static func escaped(_ scalar: Unicode.Scalar) -> String {
+        switch scalar {
+        case "\\", "\"": "\\\(scalar)"
+        case "%": "%%"
+        case "\n": "\\n"
+        // A carriage return would end the line, too.
+        case ..<" ", "\u{7F}": "\\x" + (scalar.value < 0x10 ? "0" : "") + String(scalar.value, radix: 16)
+        default: String(scalar) == credentials ? credentialsFolder : String(scalar)
+        }
     }
 }

@@ -1,0 +1,70 @@
+import ClusterClient
+import ClusterConfig
+import ControlAPI
+
+/// The names of a cluster's pods, and so of their volumes. They stay the same when the cluster grows or shrinks.
+struct PodNames {
+    /// The plan to export.
+    let plan: ClusterPlan
+    /// The number of the node whose set is called `node`.
+    let main: Int
+    /// The name of each node's pod, beginning with that of node-1.
+    let all: [String]
+    /// What the user has to know in order to keep the volumes.
+    let notes: [String]
+
+    /// - Parameter chosenMain: the value of `--main`.
+    init(_ written: ClusterPlan, _ template: NodeTemplate, at place: Place, main chosenMain: Int?) throws(Failure) {
+        func nodes(of plan: ClusterPlan) throws(Failure) -> [ExportedNode] {
+            try Deployment(plan, template, at: place).nodes
+        }
+        var first = written
+        first.nodes = NodeSet.decidingCount
+        plan = written.sharingSubstitutePeers
+        main =
+            if let chosenMain { chosenMain } else {
+                NodeSet.startOfLargest(among: try nodes(of: first.sharingSubstitutePeers))
+            }
+        let exported = try nodes(of: plan)
+        let sets = NodeSet.all(of: exported, main: main)
+        all = sets.flatMap(\.pods)
+
+        let earlierNodes = plan == written ? exported : try nodes(of: written)
+        let earlierMain = NodeSet.startOfLargest(among: earlierNodes)
+        let earlier = NodeSet.all(of: earlierNodes, main: earlierMain).flatMap(\.pods)
+        let canKeep = NodeSet.all(of: exported, main: earlierMain).flatMap(\.pods) == earlier
+        let upgrade = Self.note(from: earlier, to: all, keptBy: canKeep ? earlierMain : nil)
+        notes = [Self.note(on: sets), chosenMain == nil ? upgrade : nil].compactMap(\.self)
+    }
+
+    private static func note(on sets: [NodeSet]) -> String? {
+        guard sets.count > 1 else { return nil }
+        return "the nodes' settings differ, so they are in the StatefulSets \(ReadableText.few(sets.map(\.name))). "
+            + "A node that has moved to another set since your last export starts with an empty volume; "
+            + "compare with `kubectl get statefulsets`, and delete the sets that are no longer exported"
+    }
+
+    /// Names the pods that versions up to 0.3.1 named otherwise: there the largest set was called `node`.
+    private static func note(from earlier: [String], to now: [String], keptBy main: Int?) -> String? {
+        let renamed = zip(earlier, now).filter { $0 != $1 }.map { "\($0) is now \($1)" }
+        if renamed.isEmpty { return nil }
+        let advice =
+            main.map { "keep the volumes by adding --main \(NodeName.name(of: $0)) to this and every later export" }
+            ?? "these pods start with empty volumes; see \"Upgrading an export\" in docs/guide/deploying.md"
+        return "if you have applied an export of version 0.3.1 or older (\(ReadableText.few(renamed))), \(advice)"
+    }
+}
+
+extension ClusterPlan {
+    /// The plan in which all nodes get the same substitutes for known peers that do not exist yet.
+    ///
+    /// Otherwise the two nodes of a small cluster would be in two sets, and in one as soon as node-3 is added.
+    fileprivate var sharingSubstitutePeers: ClusterPlan {
+        guard mesh.knownPeers.contains(where: { $0 > nodes && node($0).isPublic }) else { return self }
+        let lists = Set((1...nodes).map { knownNumbers(of: $0, existing: 1...nodes) })
+        guard lists.count > 1 else { return self }
+        var plan = self
+        plan.mesh.knownPeers = Set(lists.joined()).sorted()
+        return plan
+    }
+}

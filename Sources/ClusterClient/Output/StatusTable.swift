@@ -146,6 +146,16 @@ extension StatusTable {
     }
 }
 
+extension ClusterStatus {
+    /// The number of links that the column of peers shows between ready nodes.
+    var linksAmongPeers: Int {
+        let ready = nodes.filter { $0.state == .ready }
+        let names = Set(ready.map(\.name))
+        return Set(ready.flatMap { node in (node.peers ?? []).filter(names.contains).map { NodePair(node.name, $0) } })
+            .count
+    }
+}
+
 extension NodeState {
     /// Nodes with a lower value are shown first if there is no room for all.
     var urgency: Int {

@@ -78,7 +78,7 @@ struct TopScreen {
         if progress.ready > 1 {
             parts.append(progress.linksText)
             if !progress.isLinkless {
-                parts.insert(mark(mesh.isFormed, "formed"), at: 0)
+                parts.insert(mark(mesh.isFormed, mesh.isSparse ? "connected" : "formed"), at: 0)
                 parts.insert(mesh.isConverged.map { mark($0, "converged") } ?? "pools unknown", at: 1)
             }
         }

@@ -90,14 +90,18 @@ package struct MeshProgress: Equatable, Sendable {
     package var ready: Int
     package var nodes: Int
     package var mesh: MeshStatus
+    /// The links between ready nodes that their lists of peers show; nil in an event, which has no such lists. With
+    /// `mesh.links: none`, ``mesh`` counts none of them.
+    package var linksSeen: Int?
 
-    package init(ready: Int, nodes: Int, mesh: MeshStatus) {
+    package init(ready: Int, nodes: Int, mesh: MeshStatus, linksSeen: Int? = nil) {
+        self.linksSeen = linksSeen
         self.ready = ready
         self.nodes = nodes
         self.mesh = mesh
     }
 
-    /// Whether several nodes are ready, but no links exist or are expected.
+    /// Whether several nodes are ready, but no links are expected.
     package var isLinkless: Bool { ready > 1 && mesh.links == 0 && mesh.linksExpected == 0 }
 
     init(_ fields: FieldReader) throws(DocumentError) {
@@ -133,7 +137,11 @@ extension MeshProgress {
 
     /// `2 of 3 links`.
     package var linksText: String {
-        if isLinkless { return "no links between them seen" }
+        if isLinkless {
+            guard let linksSeen else { return "no links required" }
+            return linksSeen == 0
+                ? "no links between them seen" : "\(ReadableText.count(linksSeen, "link")), none required"
+        }
         if mesh.isSparse { return "\(mesh.links) of \(ready * (ready - 1) / 2) possible links" }
         return "\(mesh.links) of \(ReadableText.count(mesh.linksExpected, "link"))"
     }

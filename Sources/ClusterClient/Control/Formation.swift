@@ -226,6 +226,8 @@ extension ClusterStatus {
 
     package var progress: MeshProgress {
         let ready = nodes.count { $0.state == .ready }
-        return MeshProgress(ready: ready, nodes: nodes.count(where: \.state.isMeantToRun), mesh: mesh)
+        var progress = MeshProgress(ready: ready, nodes: nodes.count(where: \.state.isMeantToRun), mesh: mesh)
+        if progress.isLinkless { progress.linksSeen = linksAmongPeers }
+        return progress
     }
 }

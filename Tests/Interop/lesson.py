@@ -41,6 +41,12 @@ def sentence(page: Tab, step: int) -> str:
     return page.text("#caption span")
 
 
+def start(page: Tab) -> None:
+    """Plays the first step once the page offers it."""
+    page.wait("document.querySelector('#caption:not([hidden]) .primary')?.textContent.startsWith('Start')")
+    page.press("ArrowRight")
+
+
 def save(page: Tab, folder: Path) -> Path:
     page.ask("Page.setDownloadBehavior", behavior="allow", downloadPath=str(folder))
     page.click("#save")
@@ -52,6 +58,7 @@ def main() -> None:
         folder = Path(name)
         with lesson_in(Cluster(folder)) as cluster, tab(folder / "profile") as page:
             page.open(cluster.url)
+            start(page)
             for step in range(1, STEPS + 1):
                 print(sentence(page, step))
                 assert not page.count("#caption.bad")

@@ -103,6 +103,26 @@ test('the headline tells of a difference that one colour hides', () => {
   assert.equal(headline(mesh, 9000), 'Older transactions differ');
 });
 
+const formation = (mesh, time) => formationOf(mesh, { time }, mesh.health(time)).text;
+
+test('the headline says converged only if every node is ready', () => {
+  const mesh = chain();
+  forward(mesh, 'a', 1, 10);
+  mesh.add({ event: 'node', time: 5, node: 'node-3', state: 'backoff' });
+  mesh.add({ event: 'verdict', time: 20, formed: true, converged: true });
+  assert.deepEqual([formation(mesh, 9000), headline(mesh, 9000)], ['node-3 crashed', 'The other 2 have the newest']);
+  for (const node of ['node-2', 'node-3']) mesh.add({ event: 'node', time: 9500, node, state: 'stopped' });
+  assert.deepEqual([formation(mesh, 9900), headline(mesh, 9900)], ['2 nodes stopped', '']);
+});
+
+test('the headline says forming only for a while', () => {
+  const mesh = chain({ formed: false });
+  assert.deepEqual([formation(mesh, 100), formation(mesh, 9000)], ['Forming', 'Links missing']);
+  mesh.add({ event: 'verdict', time: 9500, isLinkless: true, formed: false, converged: null });
+  assert.equal(formation(mesh, 9600), '3 nodes ready');
+  assert.equal(formation(chain({ formed: false, second: { state: 'cut' } }), 100), '1 link cut');
+});
+
 test('a wave whose messages were only counted goes on, but not across a fault', () => {
   for (const [second, time, reached] of [[{}, 50, 3], [{}, 5000, 2], [{ state: 'cut' }, 50, 2], [{ loss: 0.5 }, 50, 2]]) {
     const mesh = chain({ second });

@@ -10,7 +10,7 @@ import pytest
 
 from browser import CHROMIUM
 from cluster import Cluster
-from lesson import SAVED, STEPS, lesson_in, save, sentence
+from lesson import SAVED, STEPS, lesson_in, save, sentence, start
 from tab import PHONE, Tab, tab
 
 BACK, AGAIN, NEXT = (f"#caption nav button:nth-child({place})" for place in (1, 2, 3))
@@ -48,6 +48,7 @@ def test_the_whole_lesson_by_keys_and_mouse_with_a_new_cluster_in_the_middle(clu
 
     with lesson_in(cluster) as lesson:
         page.open(lesson.url.replace("#", "&speed=10#"), WINDOW)
+        start(page)
         says(1, r"9 processes .* \d+ links")
         for free_play in [("pause", 2), ("stop", 4), ("remove", 6), ("link", 1, 3, "--down")]:
             lesson.do(*free_play)
@@ -79,10 +80,21 @@ def test_the_whole_lesson_by_keys_and_mouse_with_a_new_cluster_in_the_middle(clu
         assert "NameError" in sentence(page, 9)
         file = save(page, tmp_path)
     page.open(file.as_uri(), WINDOW)
-    page.wait("document.getElementById('steps')")
+    start(page)
     for step, text in said.items():
         assert sentence(page, step) == text
         page.press("ArrowRight")
+
+
+def test_the_lesson_changes_nothing_until_the_teacher_starts_it(cluster: Cluster, page: Tab) -> None:
+    with lesson_in(cluster) as lesson:
+        lesson.wait_until_converged()
+        pids = lesson.pids()
+        page.open(lesson.url, WINDOW)
+        page.wait("document.getElementById('converged').textContent === 'Converged' && location.search === '?lesson=0'")
+        assert page.text("#caption span").endswith("Who is in charge?")
+        page.value("lesson.playing")
+        assert lesson.pids() == pids
 
 
 def test_the_lesson_asks_before_it_changes_the_users_mesh(mesh: Cluster, page: Tab) -> None:
@@ -92,6 +104,7 @@ def test_the_lesson_asks_before_it_changes_the_users_mesh(mesh: Cluster, page: T
     page.click("#lesson")
     assert len(mesh.pids()) == 3
     page.click("#consent[open] #agree")
+    start(page)
     page.press("ArrowRight")
     page.press("ArrowRight")
     page.click(BACK)
@@ -104,5 +117,6 @@ def test_the_lesson_asks_before_it_changes_the_users_mesh(mesh: Cluster, page: T
 def test_the_lesson_in_the_docs_is_whole_and_small(page: Tab) -> None:
     assert SAVED.stat().st_size < 400_000
     page.open(SAVED.as_uri(), PHONE)
+    start(page)
     assert "formed a mesh" in sentence(page, 1)
     assert page.count("#steps li") == STEPS

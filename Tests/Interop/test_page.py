@@ -9,11 +9,12 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
+from urllib.request import Request, urlopen
 
 import pytest
 
 from browser import CHROMIUM
-from cluster import Cluster
+from cluster import REPOSITORY, Cluster
 from eventually import eventually
 from examples import ENVIRONMENT, copy_example
 from tab import PHONE, Tab, tab
@@ -72,6 +73,18 @@ def test_a_transaction_is_seen_on_its_way_to_all_nodes(page: Tab) -> None:
     page.wait("document.querySelector('.items small')?.textContent === '5/5'")
     page.wait("document.getElementById('converged').textContent === 'Converged'")
     page.wait("document.querySelectorAll('.node.filled').length === 5")
+
+
+def test_a_star_that_needs_no_links_is_not_forming(new_cluster: Callable[..., Cluster], tmp_path: Path) -> None:
+    example = REPOSITORY / "Examples/backup"
+    cluster = new_cluster((example / "cluster.yaml").read_text())
+    (cluster.directory / "node.py").write_text((example / "node.py").read_text())
+    cluster.do("up")
+    urlopen(Request(f"http://127.0.0.1:{cluster.port(1) + 1000}/values/v1", method="PUT"), timeout=20).close()
+    eventually(lambda: "3 nodes ready, 2 links, none required" in cluster.do("status"), "status counts the links")
+    with watching(cluster, tmp_path / "profile") as page:
+        shows(page, {"ready": 3}, {"open": 2})
+        page.wait("document.getElementById('formed').textContent === '3 nodes ready'")
 
 
 def test_each_button_for_a_node_does_what_it_says(page: Tab, five: Cluster) -> None:

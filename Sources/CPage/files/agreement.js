@@ -1,12 +1,39 @@
 'use strict';
 
-// What the headline says about the pools. The daemon's verdict alone would contradict the picture: it comes a
-// little late, and calls no mesh converged that lacks a node or a link, even if all pools are equal.
+// The two halves of the headline: how the nodes are linked, and whether their pools agree. The daemon's verdict alone
+// would contradict the picture. It comes a little late, ignores nodes that are not ready, and calls no mesh converged
+// that lacks a link, even if all pools are equal.
 
 const SETTLED_MS = 1_000;                // how long nothing may arrive before a difference is a problem
+const LINKING_MS = 5_000;                // how long ready nodes may take to link before a missing link is a problem
+const STARTING_STATES = ['created', 'starting'];
+const HARMLESS_STATES = [...STARTING_STATES, 'stopping', 'stopped'];
+
+// Returns a `level` and a `text` about the nodes and their links.
+function formationOf(mesh, { time }, { names, groups, ready, troubled, cut, verdict }) {
+  const says = (level, text) => ({ level, text });
+  const groupName = (group) => (names.length > FEW_NODES ? group.length : group.map(nodeNumber).join(' '));
+  if (groups.length) return says('bad', `Partitioned ${groups.map(groupName).join(' | ')}`);
+  if (troubled.length) return troubleOf(troubled);
+  if (verdict.formed) return says('good', 'Formed');
+  if (cut) return says('bad', `${count(cut, 'link')} cut`);
+  if (verdict.isLinkless) return says('good', `${count(ready.length, 'node')} ready`);
+  if (ready.length === 0) return says('bad', 'No nodes');
+  const since = Math.max(verdict.time, ...ready.map((name) => mesh.nodeAt(name, time).time));
+  return time - since < LINKING_MS ? says('busy', 'Forming') : says('bad', 'Links missing');
+}
+
+function troubleOf(troubled) {
+  const states = [...new Set(troubled.map(({ state }) => state))];
+  const level = states.every((state) => HARMLESS_STATES.includes(state)) ? 'busy' : 'bad';
+  const word = states.length === 1 ? states[0].replace('backoff', 'crashed') : 'not ready';
+  if (troubled.length === 1) return { level, text: `${troubled[0].name} ${word}` };
+  const isForming = states.every((state) => STARTING_STATES.includes(state));
+  return { level, text: isForming ? 'Forming' : `${troubled.length} nodes ${word}` };
+}
 
 // Returns a `level`, a `text` (empty if there is nothing to say), and the `share` of ready nodes that have the wave.
-function agreementOf(mesh, { time, wave }, { ready, groups, verdict }) {
+function agreementOf(mesh, { time, wave }, { ready, troubled, groups, verdict }) {
   const holders = (one) => ready.filter((name) => one.stored.get(name) <= time).length;
   const has = wave ? holders(wave) : 0, isPartial = wave && has < ready.length;
   const says = (level, text) => ({ level, text, share: has / (ready.length || 1) });
@@ -15,13 +42,14 @@ function agreementOf(mesh, { time, wave }, { ready, groups, verdict }) {
   const isConverging = !groups.length && (isMoving || (!verdict.converged && time - verdict.time < SETTLED_MS));
   const which = wave === mesh.waves[lastAt(mesh.waves, time, 'start')] ? 'the newest' : 'this one';
 
+  if (troubled.length && ready.length < 2) return says('good', '');
   if (isPartial && isConverging) return says('busy', `Converging ${has}/${ready.length}`);
-  if (verdict.converged) return says('good', 'Converged');
+  if (verdict.converged && !troubled.length && !groups.length) return says('good', 'Converged');
   if (verdict.converged === null) return says('busy', 'Pools unknown');
   if (isPartial) return says(isMoving ? 'busy' : 'bad', `${has} of ${ready.length} ${has === 1 ? 'has' : 'have'} ${which}`);
   const isUneven = (one) => ![0, ready.length].includes(holders(one));
-  if (verdict.formed || mesh.waves.some(isUneven)) {
+  if (!verdict.converged && (verdict.formed || verdict.isLinkless || mesh.waves.some(isUneven))) {
     return isConverging ? says('busy', 'Converging') : says('bad', wave ? 'Older transactions differ' : 'Pools differ');
   }
-  return says('good', has > 1 ? `All ${has} have ${which}` : '');
+  return says('good', has > 1 ? `${troubled.length ? 'The other' : 'All'} ${has} have ${which}` : '');
 }

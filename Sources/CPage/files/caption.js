@@ -9,9 +9,9 @@ class Caption {
     this.place = element('small');
     this.text = element('span');
     this.back = element('button', { title: 'The step before (←)', onclick: () => turn(-1) }, '← Back');
-    const again = element('button', { title: 'This step again (a)', onclick: () => turn(0) }, 'Again');
+    this.again = element('button', { title: 'This step again (a)', onclick: () => turn(0) }, 'Again');
     this.next = element('button', { title: 'The next step (→)', class: 'primary', onclick: () => turn(1) }, 'Next →');
-    parent.append(element('p', { role: 'status' }, this.place, this.text), element('nav', {}, this.back, again, this.next));
+    parent.append(element('p', { role: 'status' }, this.place, this.text), element('nav', {}, this.back, this.again, this.next));
     // After a click, the space bar should pause the picture and not press the button again.
     parent.addEventListener('click', ({ detail, target }) => { if (detail) target.blur(); });
     parent.hidden = false;
@@ -24,7 +24,9 @@ class Caption {
     this.parent.classList.toggle('bad', isBad);
     this.parent.classList.toggle('busy', isBusy);
     this.back.disabled = number <= 1;
+    this.again.disabled = number === 0;
+    setText(this.next, number ? 'Next →' : 'Start →');
     this.next.disabled = number === total;
-    this.parent.querySelector(':disabled')?.blur();       // a disabled button with the focus may swallow keys
+    for (const button of this.parent.querySelectorAll(':disabled')) button.blur();       // with the focus it may swallow keys
   }
 }

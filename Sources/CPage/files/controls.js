@@ -2,7 +2,6 @@
 
 // The bar at the top, the player's buttons, and the keys.
 
-const PASSING_STATES = ['created', 'starting', 'stopping'];
 const STEP_REACH_MS = 60_000;            // how far a step may lead
 const CLICKER = { PageUp: 'ArrowLeft', PageDown: 'ArrowRight' };      // what a presenter's remote control sends
 const PLAY = 'M5 3v10l8-5z', PAUSE = 'M5 3v10M11 3v10';
@@ -22,7 +21,7 @@ class Controls {
     byId('speed').addEventListener('change', ({ target }) => player.setSpeed(Number(target.value)));
     byId('filter').addEventListener('input', ({ target }) => { view.matches = parseFilter(target.value); });
     const turn = (direction) => (story ?? lesson)?.turn(direction);
-    const arrow = (direction) => ({ shiftKey }) => ((story || lesson?.number) && !shiftKey ? turn(direction) : this.#step(direction));
+    const arrow = (direction) => ({ shiftKey }) => ((story || lesson?.isOn) && !shiftKey ? turn(direction) : this.#step(direction));
     this.keys = {
       ' ': commands.play, ArrowLeft: arrow(-1), ArrowRight: arrow(1), l: commands.live,
       a: () => turn(0),
@@ -75,20 +74,14 @@ class Controls {
     seek.setAttribute('aria-valuetext', clockTime(time));
   }
 
-  #showHealth({ names, groups, slowMotion, faulty, ready, troubled, links, verdict }, { time, wave }) {
+  #showHealth(health, { time, wave }) {
+    const { names, slowMotion, faulty, links, verdict } = health;
     const fact = (id, level, text) => {
       byId(id).dataset.level = level;
       setText(byId(id), text);
     };
-    const passing = troubled.every(({ state }) => PASSING_STATES.includes(state));
-    const level = passing ? 'busy' : 'bad', [first] = troubled;
-    const groupName = (group) => (names.length > FEW_NODES ? group.length : group.map(nodeNumber).join(' '));
-    if (groups.length) fact('formed', 'bad', `Partitioned ${groups.map(groupName).join(' | ')}`);
-    else if (verdict.formed && !troubled.length) fact('formed', 'good', 'Formed');
-    else if (troubled.length === 1) fact('formed', level, `${first.name} ${first.state.replace('backoff', 'crashed')}`);
-    else fact('formed', level, passing ? 'Forming' : `${troubled.length} nodes not ready`);
-
-    const agreement = agreementOf(this.mesh, { time, wave }, { ready, groups, verdict });
+    const formation = formationOf(this.mesh, { time }, health), agreement = agreementOf(this.mesh, { time, wave }, health);
+    fact('formed', formation.level, formation.text);
     fact('converged', agreement.level, agreement.text);
     byId('converged').hidden = !agreement.text || (Boolean(this.story) && verdict.converged === null);
     byId('converged').style.setProperty('--share', agreement.share);

@@ -1,34 +1,37 @@
 'use strict';
 
 // Leads through LESSON_STEPS on the running mesh. The address holds the step, as ?lesson=4, so a reload goes on there.
+// Step 0 is the opening, which changes nothing: the teacher asks the class before the first step plays.
 
 class Lesson {
   constructor({ source, mesh, player, view, select }) {
     Object.assign(this, { source, mesh, player, view, select });
     this.tape = new Tape();
-    this.number = 0;                     // of the step; 0 without a lesson
+    this.number = null;                  // of the step; null without a lesson
     this.playing = Promise.resolve();
     const asked = new URLSearchParams(location.search).get('lesson');
-    this.wanted = asked === null ? 0 : within(parseInt(asked, 10) || 1, 1, LESSON_STEPS.length);
+    this.wanted = asked === null ? null : within(parseInt(asked, 10) || 0, 0, LESSON_STEPS.length);
     byId('lesson').hidden = false;
-    byId('lesson').addEventListener('click', () => (this.number ? this.#end() : this.#offer(1)));
+    byId('lesson').addEventListener('click', () => (this.isOn ? this.#end() : this.#offer(0)));
   }
+
+  get isOn() { return this.number !== null; }
 
   // Plays the next step, with -1 the one before, with 0 the same again.
   turn(direction) {
-    if (this.number && LESSON_STEPS[this.number + direction - 1]) this.#play(this.number + direction);
+    if (this.isOn && LESSON_STEPS[this.number + direction - 1]) this.#play(this.number + direction);
   }
 
   // Opens the step of the address once the daemon answers, and repeats a step that the daemon's absence has spoilt.
   follow() {
     const isAway = this.source.trouble !== null;
-    if (isAway && this.number && !this.wanted) {
+    if (isAway && this.isOn && this.wanted === null) {
       this.wanted = this.number;
       this.step.abort();
       this.#say('The lesson goes on when the mesh is back.', { isBusy: true });
-    } else if (!isAway && this.wanted) {
-      if (this.number) this.turn(0); else this.#offer(this.wanted);
-      this.wanted = 0;
+    } else if (!isAway && this.wanted !== null) {
+      if (this.isOn) this.#play(this.number); else this.#offer(this.wanted);
+      this.wanted = null;
     }
   }
 
@@ -41,10 +44,11 @@ class Lesson {
 
   #play(number) {
     this.#moveTo(number);
-    this.#say(LESSON_STEPS[number - 1].intro, { isBusy: true });
     this.select({});
     this.view.chosen = null;
     this.player.goLive();
+    if (number === 0) { this.#say(LESSON_OPENING); return; }
+    this.#say(LESSON_STEPS[number - 1].intro, { isBusy: true });
     const { signal } = this.step;
     // The last request of an aborted step must not overtake the first one of this step.
     this.playing = this.playing.then(() => signal.aborted || this.#perform(number, signal));
@@ -68,8 +72,8 @@ class Lesson {
   }
 
   #end() {
-    this.#moveTo(0);
-    this.wanted = 0;
+    this.#moveTo(null);
+    this.wanted = null;
   }
 
   #moveTo(number) {
@@ -77,11 +81,11 @@ class Lesson {
     this.step = new AbortController();
     this.number = number;
     this.caption ??= new Caption(byId('caption'), (direction) => this.turn(direction));
-    byId('caption').hidden = !number;
-    byId('lesson').textContent = number ? 'End lesson' : 'Lesson';
-    document.documentElement.classList.toggle('lesson', number > 0);
+    byId('caption').hidden = !this.isOn;
+    byId('lesson').textContent = this.isOn ? 'End lesson' : 'Lesson';
+    document.documentElement.classList.toggle('lesson', this.isOn);
     const address = new URL(location);
-    if (number) address.searchParams.set('lesson', number); else address.searchParams.delete('lesson');
+    if (this.isOn) address.searchParams.set('lesson', number); else address.searchParams.delete('lesson');
     history.replaceState(null, '', address);
   }
 

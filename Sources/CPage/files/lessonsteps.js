@@ -6,8 +6,10 @@
 const LOSSY_DELAY_SECONDS = 0.5;         // leaves time to see the gap before it is repaired
 const FORMING_MS = 4_000;                // in which all nodes of the first step are started
 
+const LESSON_OPENING = 'Every circle is a real process. Who is in charge?';
+
 const LESSON_STEPS = [{
-  intro: 'Every circle is a real process. They start one by one, and look for each other.',
+  intro: 'The nodes start one by one, and look for each other.',
   async play(stage) {
     await stage.prepare();
     const { names } = stage;

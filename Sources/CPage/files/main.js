@@ -43,7 +43,7 @@ if (!source.isLive) {
   document.documentElement.classList.toggle('lesson', 'lesson' in source.run);
   player.seek(film.knots[0].position);
 }
-const story = hasStory ? new Story({ film, player, view }) : null;
+const story = hasStory ? new Story({ film, player, view, waits: 'lesson' in source.run }) : null;
 const controls = new Controls({ projector, mesh, film, player, view, source, story, lesson, ...hands });
 
 document.documentElement.style.colorScheme = parameters.get('theme') ?? '';
@@ -59,7 +59,7 @@ requestAnimationFrame(frame);
 async function act(verb, details) {
   if (verb !== 'save') player.goLive();
   try {
-    const remark = await source.act(verb, verb === 'save' && lesson.number ? { run: lesson.tape.run } : details);
+    const remark = await source.act(verb, verb === 'save' && lesson.isOn ? { run: lesson.tape.run } : details);
     if (remark) notify(remark);
   } catch (error) {
     notify(error.message);

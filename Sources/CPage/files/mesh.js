@@ -220,7 +220,7 @@ class Mesh {
   // Nodes that have converged have every transaction, also those whose way could not be seen.
   #addVerdict(verdict) {
     const last = this.verdicts.at(-1);
-    if (last?.formed === verdict.formed && last.converged === verdict.converged && last.time <= verdict.time) {
+    if (last?.time <= verdict.time && ['formed', 'converged', 'isLinkless'].every((name) => last[name] === verdict[name])) {
       last.until = verdict.time;
     } else insert(this.verdicts, verdict);
     if (!verdict.converged) return;

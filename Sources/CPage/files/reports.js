@@ -10,7 +10,7 @@
 //   link      link ("node-1 node-2"), state (open, closed, cut), delayMs, loss, rate
 //   message   id, from, to, type, bytes, text, transaction, latencyMs, lost; told when it is sent
 //   faults    partition (groups of nodes), slowMotion (every link takes a second longer), any
-//   verdict   formed, converged; what the daemon says about the mesh as a whole
+//   verdict   formed, converged, isLinkless (no links are required); what the daemon says about the mesh as a whole
 //   log       node, level, text, kind, isWarning; lines of one kind can be gathered
 //   missed    count; messages that cannot be shown. With `since`, nobody watched from then on
 
@@ -69,7 +69,7 @@ class Reports {
   // mean that a transaction has reached them all.
   #tellVerdict({ formed, converged, links_expected: expected }, ready, time) {
     const isLinkless = formed && expected === 0 && ready > 1;
-    this.tell({ event: 'verdict', time, formed: formed && !isLinkless, converged: isLinkless && converged ? null : converged });
+    this.tell({ event: 'verdict', time, isLinkless, formed: formed && !isLinkless, converged: isLinkless && converged ? null : converged });
   }
 
   event({ event, time: written, node, state, message, mesh, partition }, earliest = 0) {

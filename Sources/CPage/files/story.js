@@ -5,8 +5,9 @@
 const INTO_STEP_SECONDS = 0.001;         // the very beginning of a step is still the end of the one before
 
 class Story {
-  constructor({ film, player, view }) {
-    Object.assign(this, { film, player, view });
+  // With `waits`, the first step plays only when the viewer asks for it.
+  constructor({ film, player, view, waits }) {
+    Object.assign(this, { film, player, view, waits });
     this.caption = new Caption(byId('caption'), (direction) => this.turn(direction));
     this.rows = film.steps.map((step) => this.#createRow(step));
     byId('panel').prepend(element('ol', { id: 'steps', 'aria-label': 'Steps' }, ...this.rows));
@@ -24,7 +25,7 @@ class Story {
   }
 
   show({ position }) {
-    const { number = 0, text = 'Before the first step', isBreach } = this.film.stepAt(position) ?? {};
+    const { number = 0, text = this.waits ? LESSON_OPENING : 'Before the first step', isBreach } = this.film.stepAt(position) ?? {};
     if (number === this.shown) return;
     this.shown = number;
     this.caption.show({ text, number, total: this.rows.length, isBad: isBreach });
@@ -34,9 +35,9 @@ class Story {
 
   #open() {
     const { film: { steps }, player } = this, breach = steps.find(({ isBreach }) => isBreach);
-    if (location.hash === '#steps' || !breach) { this.#play(steps[0]); return; }
+    if (location.hash === '#steps' || !(breach || this.waits)) { this.#play(steps[0]); return; }
     player.pause();
-    player.seek(breach.to);
+    player.seek(breach?.to ?? steps[0].from);
   }
 
   #play({ from }) {

@@ -13,16 +13,20 @@ struct StatusTable {
     var showsNamedPorts = false
     /// The nodes whose last exit needs no explanation below the table.
     var explainedElsewhere: Set<String> = []
+    /// The nodes to list. The line about the mesh counts all.
+    var selection = NodeSelection.all
+
+    private var nodes: [NodeStatus] { status.nodes.filter { selection.contains($0.name) } }
 
     /// The table of nodes, a line about the mesh, and its faults.
     var text: String {
-        guard !status.nodes.isEmpty else { return summary }
+        guard !nodes.isEmpty else { return summary }
         let notes = status.notes.flatMap { ReadableText.lines(of: $0, width: width ?? 120) }
         let end = [summary] + faults + notes.map { style(.caution, $0) } + explanations
         // Two lines are for the headings and the blank line below the nodes.
         let shown = shownNodes(inLines: lineLimit.map { $0 - end.count - 2 })
         let numbers = Set(shown.map(\.number))
-        let left = status.nodes.filter { !numbers.contains($0.number) }
+        let left = nodes.filter { !numbers.contains($0.number) }
         if shown.isEmpty { return ([Self.count(left, "node")] + end).joined(separator: "\n") }
         let rest = left.isEmpty ? [] : [style(.faint, Self.count(left, "more node"))]
         return (lines(of: shown) + rest + [""] + end).joined(separator: "\n")
@@ -30,9 +34,9 @@ struct StatusTable {
 
     /// Returns the most urgent nodes that fit, by number.
     private func shownNodes(inLines limit: Int?) -> [NodeStatus] {
-        guard let limit, limit < status.nodes.count else { return status.nodes }
+        guard let limit, limit < nodes.count else { return nodes }
         // The last line is for the number of the others.
-        let urgent = status.nodes.sorted { ($0.state.urgency, $0.number) < ($1.state.urgency, $1.number) }
+        let urgent = nodes.sorted { ($0.state.urgency, $0.number) < ($1.state.urgency, $1.number) }
         return urgent.prefix(max(0, limit - 1)).sorted { $0.number < $1.number }
     }
 
@@ -108,7 +112,7 @@ struct StatusTable {
 
     /// Why programs have ended, those in trouble first. The column of remarks is too narrow for it.
     private var explanations: [String] {
-        let nodes = status.nodes.filter { !explainedElsewhere.contains($0.name) }
+        let nodes = nodes.filter { !explainedElsewhere.contains($0.name) }
             .sorted { ($0.state.urgency, $0.number) < ($1.state.urgency, $1.number) }
         var seen: Set<String> = []
         let distinct = nodes.compactMap(\.lastExit?.explanation).filter { seen.insert($0.summary).inserted }

@@ -1,5 +1,6 @@
 import ClusterFiles
 import ControlAPI
+import JSON
 import Posix
 import Time
 
@@ -8,6 +9,8 @@ extension Verb {
         name: "status",
         aliases: ["ps"],
         summary: "show the nodes and the mesh",
+        operands: "[NODE…]",
+        operandCount: 0...1_000,
         options: [Status.watch, Status.ports],
         details: """
             --json prints everything that is known, with --watch one document per line. If the window is too small for all
@@ -16,6 +19,7 @@ extension Verb {
             """,
         examples: [
             ("status", "a table of the nodes"),
+            ("status node-1", "only this node"),
             ("status --ports", "with the named ports of each node"),
             ("status --watch", "redrawn whenever something changes"),
             ("status --json", "for programs"),
@@ -37,6 +41,8 @@ enum Status {
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let layout = try invocation.layout()
+        // A mistake in the operands comes before the absence of a cluster.
+        _ = try NodeSelection(invocation)
         do throws(Failure) {
             let client = try ControlClient(layout, Patience(invocation, layout))
             if invocation.arguments.has(watch) { return try follow(client, invocation) }
@@ -94,18 +100,46 @@ enum Status {
             throw Failure(error)
         }
         guard let status = try reporting(record?.status(in: layout)) else { return }
-        if invocation.wantsJSON { return try invocation.console.print(status.json) }
-        try invocation.console.print(StatusTable(status, invocation.console).text)
+        if invocation.wantsJSON { return try invocation.console.print(document(status, invocation)) }
+        try invocation.console.print(table(status, invocation).text)
     }
 
     private static func show(_ client: ControlClient, _ invocation: Invocation) throws(Failure) {
         let console = invocation.console
-        if invocation.wantsJSON { return try console.write(client.statusDocument() + [UInt8(ascii: "\n")]) }
+        if invocation.wantsJSON, invocation.arguments.operands.isEmpty {
+            return try console.write(client.statusDocument() + [UInt8(ascii: "\n")])
+        }
         let status = try client.status()
+        if invocation.wantsJSON { return try console.print(document(status, invocation)) }
         try console.print(text(status, client.layout, invocation))
         if let version = status.supervisor?.version, version != Version.current {
             console.note("the daemon has version \(version), this command \(Version.current)\n\(Failure.replaceDaemon)")
         }
+    }
+
+    /// Returns the nodes of the command line; all if it names none.
+    ///
+    /// - Throws: if the cluster lacks one of them.
+    private static func selection(in status: ClusterStatus, _ invocation: Invocation) throws(Failure) -> NodeSelection {
+        if invocation.arguments.operands.isEmpty { return .all }
+        let selection = try NodeSelection(invocation)
+        let missing = (selection.typedNames ?? []).filter { name in !status.nodes.contains { $0.name == name } }
+        guard missing.isEmpty else { throw .noNodes(missing) }
+        return selection
+    }
+
+    private static func document(_ status: ClusterStatus, _ invocation: Invocation) throws(Failure) -> JSONValue {
+        let selection = try selection(in: status, invocation)
+        var selected = status
+        selected.nodes.removeAll { !selection.contains($0.name) }
+        return selected.json
+    }
+
+    private static func table(_ status: ClusterStatus, _ invocation: Invocation) throws(Failure) -> StatusTable {
+        var table = StatusTable(status, invocation.console)
+        table.selection = try selection(in: status, invocation)
+        table.showsNamedPorts = invocation.arguments.has(ports)
+        return table
     }
 
     /// Returns the table, and below it the crash that most nodes have in common, if there is one.
@@ -114,11 +148,11 @@ enum Status {
         _ layout: Layout,
         _ invocation: Invocation,
         lineLimit: Int? = nil
-    ) -> String {
-        var table = StatusTable(status, invocation.console)
-        table.showsNamedPorts = invocation.arguments.has(ports)
+    ) throws(Failure) -> String {
+        var table = try table(status, invocation)
         table.lineLimit = lineLimit
-        guard let diagnosis = CrashDiagnosis(status, in: layout) else { return table.text }
+        guard let diagnosis = CrashDiagnosis(status, in: layout), diagnosis.nodes.contains(where: table.selection.contains)
+        else { return table.text }
         let lines = "\n\n\(diagnosis.text)"
         if let lineLimit {
             let rest = lineLimit - lines.count { $0 == "\n" }

@@ -49,9 +49,10 @@ int linux_next_call(int intercepted, struct linux_call *call) {
     call->thread = (pid_t)notification.pid;
     call->is_listen = notification.data.nr == __NR_listen;
     call->is_sync = notification.data.nr == __NR_fsync || notification.data.nr == __NR_fdatasync;
+    call->is_ring_setup = notification.data.nr == __NR_io_uring_setup;
     call->socket = (int)notification.data.args[0];
     call->address = notification.data.args[1];
-    call->address_bytes = call->is_sync ? 0 : (uint32_t)notification.data.args[2];
+    call->address_bytes = call->is_sync || call->is_ring_setup ? 0 : (uint32_t)notification.data.args[2];
     return 0;
 }
 

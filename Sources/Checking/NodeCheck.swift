@@ -32,8 +32,11 @@ package struct NodeControl {
         package var isReady: Bool
         /// The reason why the program is not ready, such as `listens on 8099, not on its PORT 4001`; nil if it is unknown.
         package var reason: String?
+        /// What the daemon advises about the last exit; nil if it knows nothing.
+        package var exitAdvice: String?
 
-        package init(crashCount: Int, lastExit: String?, isReady: Bool, reason: String?) {
+        package init(crashCount: Int, lastExit: String?, isReady: Bool, reason: String?, exitAdvice: String? = nil) {
+            self.exitAdvice = exitAdvice
             self.crashCount = crashCount
             self.lastExit = lastExit
             self.isReady = isReady

@@ -46,9 +46,9 @@ package final class FileWatch {
         try add(path, UInt32(IN_CLOSE_WRITE) | UInt32(IN_CREATE) | UInt32(IN_MOVED_TO))
     }
 
-    /// Watches a folder for deleted names.
+    /// Watches a folder for deleted names, and for being moved itself.
     package func addDeletions(in path: String) throws(SystemCallError) {
-        try add(path, UInt32(IN_DELETE))
+        try add(path, UInt32(IN_DELETE) | UInt32(IN_MOVE_SELF))
     }
 
     /// Watches a file for writes. Does nothing if the file does not exist.
@@ -59,6 +59,11 @@ package final class FileWatch {
     /// Watches a file for the next write only.
     package func addFileOnce(_ path: String) throws(SystemCallError) {
         try add(path, UInt32(IN_MODIFY) | UInt32(IN_ONESHOT))
+    }
+
+    /// Watches a file until it is next written, moved or deleted. The deletion of an open file only changes its attributes.
+    package func addFileAndNameOnce(_ path: String) throws(SystemCallError) {
+        try add(path, UInt32(IN_MODIFY) | UInt32(IN_ATTRIB) | UInt32(IN_MOVE_SELF) | UInt32(IN_ONESHOT))
     }
 
     /// Watching a path twice has no further effect.

@@ -82,7 +82,7 @@ package struct InterceptedCalls: ~Copyable {
     }
 }
 
-/// A call of `connect`, `listen`, `fsync` or `fdatasync` that waits for an answer.
+/// A call of `connect`, `listen`, `fsync`, `fdatasync` or `io_uring_setup` that waits for an answer.
 package struct InterceptedCall {
     /// How ``InterceptedCalls/end(_:_:)`` ends a call.
     package enum Result {
@@ -90,12 +90,15 @@ package struct InterceptedCall {
         /// The connection is being established in the background, as for every nonblocking socket.
         case inProgress
         case refused
+        /// The kernel seems to lack the call.
+        case unsupported
 
         fileprivate var code: Int32 {
             switch self {
             case .success: 0
             case .inProgress: EINPROGRESS
             case .refused: ECONNREFUSED
+            case .unsupported: ENOSYS
             }
         }
     }
@@ -114,6 +117,12 @@ package struct InterceptedCall {
 
     /// Whether it is a call of `fsync` or `fdatasync`.
     package var isSync: Bool { raw.is_sync != 0 }
+
+    /// Whether it is a call of `io_uring_setup`, which has to be refused: io_uring can connect without `connect`.
+    package var isRingSetup: Bool { raw.is_ring_setup != 0 }
+
+    /// The path of the caller's executable; nil if it cannot be read.
+    package var executable: String? { try? Directory.linkTarget("/proc/\(raw.thread)/exe") }
 }
 
 extension FileDescriptor {

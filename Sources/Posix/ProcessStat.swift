@@ -94,8 +94,10 @@ package struct ProcessPlace: Equatable, Sendable {
 
 extension ProcessPlace {
     /// The kernel functions in which a process waits for connections or other events. Their names have endings such as
-    /// `.constprop.0`, which depend on the compiler.
-    private static let waitsForEvents = ["do_epoll_wait", "ep_poll", "poll_schedule_timeout", "inet_csk_accept"]
+    /// `.constprop.0`, which depend on the compiler. Some kernels name the caller of `poll_schedule_timeout` instead.
+    private static let waitsForEvents = [
+        "do_epoll_wait", "ep_poll", "poll_schedule_timeout", "do_select", "do_sys_poll", "inet_csk_accept",
+    ]
 
     /// Whether the process waits for events, such as a new connection. Of several threads only the main one counts.
     package var isWaitingForEvents: Bool {

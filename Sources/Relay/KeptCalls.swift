@@ -42,6 +42,7 @@ final class KeptCalls: EventSource {
             // A daemon that has connected in this turn may have taken the call, and waiting for another would block.
             guard isAnswering, let call = try? calls.next() else { return }
             latest = call.id
+            if call.isRingSetup { return calls.end(call.id, .unsupported) }
             // Without the right to read the address, no fault can be applied.
             let address = call.isListen ? nil : try? calls.address(of: call)
             if let address, relay.isCut(from: node, to: address) {

@@ -30,7 +30,7 @@ package final class Transport {
     private var connections: [UInt64: Connection] = [:]
     private var listeners: [Listener] = []
     /// The door of all listeners without one of their own.
-    private let mainDoor: Door
+    package let mainDoor: Door
     /// Counts the clients that a door has refused, so that they take none of its places.
     private lazy var refusedDoor = Door(mostConnections: 0)
     private var nextID: UInt64 = 1

@@ -95,8 +95,7 @@ def examples(page: Path) -> Iterator[tuple[str, str]]:
 
 
 def shape(output: str) -> str:
-    """The output without what differs from run to run: numbers, the width of columns, and whether a dial was early."""
-    output = re.sub(r".* before it listened, .*\n", "", output)
+    """The output without what differs from run to run: numbers, and the width of columns."""
     without_numbers = re.sub(r"\d[\d.,]*( [kM]B)?", "0", output)
     return re.sub(r" +", " ", without_numbers).strip()
 

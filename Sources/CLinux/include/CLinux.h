@@ -136,12 +136,13 @@ int linux_spawn(const struct linux_spawn *wanted, struct linux_spawned *spawned,
 
 // Intercepted calls (seccomp_unotify(2)). Each suspends its thread until it is answered.
 
-/// A call of connect(2), listen(2), fsync(2) or fdatasync(2).
+/// A call of connect(2), listen(2), fsync(2), fdatasync(2) or io_uring_setup(2).
 struct linux_call {
     uint64_t id;
     pid_t thread;
     int is_listen;
     int is_sync;
+    int is_ring_setup;
     /// The thread's number of the socket.
     int socket;
     /// Where the thread's memory has the address, for connect(2).

@@ -42,6 +42,7 @@ extension OpenAPI {
             "schema": ["const": .integer(ClusterStatus.schema)], "name": text, "directory": text,
             "supervisor": ["anyOf": [reference("Supervisor"), ["type": "null"]]], "mesh": reference("Mesh"),
             "nodes": list(reference("Node")), "notes": list(text),
+            "unapplied_configuration": ["anyOf": [text, ["type": "null"]]],
         ])
     }
 

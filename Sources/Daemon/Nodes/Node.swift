@@ -20,6 +20,8 @@ final class Node {
     private(set) var lifecycle: NodeLifecycle
     /// The running process, or the exited one whose group is being cleared.
     var process: NodeProcess?
+    /// The process that copies the program's terminal to the log; nil without one, or if the program was adopted.
+    var terminalCopier: Int32?
     var remains: Remains?
     /// A process that exited while no daemon was running, and whose group has to be cleared.
     var lost: NodeRecord.Process?
@@ -37,6 +39,8 @@ final class Node {
     var place: ProcessPlace?
     /// Why the latest process has ended, if its driver has found out.
     var explanation: LastExit.Explanation?
+    /// Whether the latest process has asked for io_uring, which the wire refuses.
+    var wasRefusedRing = false
     /// The files that the latest requested start has taken over from the template.
     var updated: [String] = []
     /// The files that had changed in the template at that start, and that the node has kept as they were.

@@ -37,6 +37,9 @@ final class NodeCalls: EventSource {
             if call.isListen {
                 calls.proceed(call.id)
                 wiring.listens(node)
+            } else if call.isRingSetup {
+                wiring.refusesRing(to: node, executable: call.executable)
+                calls.end(call.id, .unsupported)
             } else if call.isSync, let disk = wiring.disk(of: node) {
                 disk.hold { [weak self] in self?.calls.proceed(call.id) }
             } else {

@@ -353,17 +353,17 @@ final class Wiring {
         return target.lifecycle.state == .starting && known.contains(target.number)
     }
 
-    /// Says once that the program was spared a refusal, which it may not survive elsewhere. Only a node-1 of the user's own
-    /// with known-peers.json is meant for `check`.
+    /// Records once that the program was spared a refusal. This is no warning, since the program may well handle one. Only
+    /// a node-1 of the user's own with known-peers.json is meant for `check`.
     private func explainHolding(from: String, to: String) {
         guard !hasExplainedHolding, cluster.setup.plan.original != nil, cluster.observer?[from] != nil,
             (try? FileInfo(at: "\(cluster.layout.nodePath(from))/known-peers.json")) != nil
         else { return }
         hasExplainedHolding = true
         let message =
-            "\(from) dialled \(to) before it listened, and the supervisor held the call. Started by hand, the program gets "
-            + "an error there, which ends it unless it is handled; test that with: supervisor check --only 16"
-        cluster.events.record(.warning, node: from, message: message)
+            "\(from): dialled \(to) before it listened, and the wire held the call; to see how the program takes a "
+            + "refusal, type: supervisor check --only 16"
+        cluster.events.record(.nodeState, node: from, message: message)
     }
 
     private func hold(_ program: consuming FileDescriptor, from: String, to: String, at address: SocketAddress) {
@@ -387,6 +387,13 @@ final class Wiring {
     }
 
     func disk(of node: String) -> SlowDisk? { cluster.node(node)?.disk }
+
+    /// Notes that a node's process has asked for io_uring, which may explain its exit.
+    func refusesRing(to node: String, executable: String?) {
+        // Some releases of Node ask at every start, and do without.
+        if let executable, ["node", "nodejs"].contains(File.split(executable).name) { return }
+        cluster.node(node)?.wasRefusedRing = true
+    }
 
     /// A node has called `listen`: connections that wait for it can be made, and it may be ready.
     func listens(_ node: String) {

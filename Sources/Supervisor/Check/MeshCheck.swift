@@ -76,7 +76,8 @@ struct MeshCheck {
                     crashCount: node?.restarts ?? 0,
                     lastExit: node?.lastExit?.cause.text,
                     isReady: node?.state == .ready,
-                    reason: node?.reason
+                    reason: node?.reason,
+                    exitAdvice: node?.lastExit?.explanation?.advice
                 )
             },
             newLog: { newLog(of: logs) }

@@ -19,6 +19,10 @@ package enum DaemonProcess {
             try enter(options.directory)
             if let predecessor = options.predecessor { try Succession(layout: layout).end(predecessor) }
             let lock = try DaemonLock.acquire(layout)
+            let handover = RootHandover(layout)
+            defer {
+                DaemonLog.noting { () throws(SystemCallError) in try handover?.perform { DaemonLog.write("\($0)") } }
+            }
             let daemon = try start(layout, isForStopping: options.isForStopping)
             report.ready()
             daemon.run()

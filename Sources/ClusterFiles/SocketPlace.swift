@@ -31,6 +31,9 @@ package struct SocketPlace {
         return isOwn(outside) || hasMovedHere ? outside : nil
     }
 
+    /// The control socket, as seen from the folder of a node.
+    package var pathInNodes: String { controlPath(from: "../.supervisor") ?? layout.socketPath }
+
     /// The socket of the wire process, absolute or relative to the cluster's directory.
     package var wirePath: String { noted.map { $0.dropLast("sock".count) + "wire" } ?? ".supervisor/wire.sock" }
 
@@ -39,6 +42,20 @@ package struct SocketPlace {
         if noted != nil { return true }
         guard let name = linkTarget?.split(separator: "/").last else { return false }
         return name.hasPrefix("supervisor-") && name.hasSuffix(".sock")
+    }
+
+    /// The folder of the socket that lies outside `.supervisor`; nil if there is none.
+    package var outsideFolder: String? {
+        (noted ?? linkTarget).flatMap { $0.hasPrefix("/") ? File.split($0).folder : nil }
+    }
+
+    /// The paths of the control sockets, and of the link and the note that lead to them, as far as they exist. Those in
+    /// `.supervisor` are relative to the cluster's directory, which may be moved.
+    package var existingPaths: [String] {
+        let inside = [layout.socketPath, directPath, layout.socketNotePath].map { ".supervisor/\(File.split($0).name)" }
+        return (inside + [noted ?? linkTarget].compactMap(\.self)).filter {
+            (try? FileInfo(at: layout.path(of: $0))) != nil
+        }
     }
 
     private var directPath: String { "\(layout.stateFolder)/\(Self.directName)" }
@@ -51,9 +68,7 @@ package struct SocketPlace {
     }
 
     /// Whether the daemon that holds the lock works here, although its socket is named after another directory.
-    private var hasMovedHere: Bool {
-        layout.lockHolder.flatMap { try? Directory.linkTarget("/proc/\($0)/cwd") } == layout.directory
-    }
+    private var hasMovedHere: Bool { layout.runningDaemon != nil }
 
     private func isOwn(_ path: String) -> Bool { path.hasSuffix("/\(outsideName)") }
 

@@ -39,7 +39,11 @@ final class ControlConnection {
         parser = HTTPResponseParser(limits: limits)
     }
 
-    /// Connects, and retries while the daemon's queue of connections is full.
+    /// How long a running daemon may take to make its socket, at its start or after a deletion.
+    static let socketTimeout: Duration = .seconds(2)
+    private static let socketPause: Duration = .milliseconds(10)
+
+    /// Connects, and retries while the daemon's queue of connections is full, or a running daemon has no socket.
     private static func connect(to layout: Layout, _ patience: Patience) throws(Failure) -> FileDescriptor {
         let problem: String?
         let folder: FileDescriptor
@@ -51,14 +55,18 @@ final class ControlConnection {
             throw failure(error, layout)
         }
         if let problem { throw Failure(.failed, problem) }
-        // The folder's own path may be longer than the system takes.
-        guard let path = SocketPlace(layout).controlPath(from: "/proc/self/fd/\(folder.rawValue)") else {
-            throw .noDaemon(layout)
-        }
         let start = MonotonicClock.now()
         while true {
+            // The folder's own path may be longer than the system takes.
+            guard let path = SocketPlace(layout).controlPath(from: "/proc/self/fd/\(folder.rawValue)") else {
+                throw .noDaemon(layout)
+            }
             do throws(SystemCallError) {
                 return try StreamSocket.connectBlocking(toPath: path, pausingAfter: Patience.pause)
+            } catch let error where error.isNoSuchPath {
+                guard let daemon = layout.runningDaemon else { throw failure(error, layout) }
+                guard MonotonicClock.now() - start < socketTimeout else { throw .daemonWithoutSocket(layout, daemon) }
+                _ = try patience.which(of: [], until: MonotonicClock.now() + socketPause)
             } catch {
                 guard error.wouldBlock else { throw failure(error, layout) }
             }
@@ -180,6 +188,7 @@ final class ControlConnection {
     private static let longestExit: Duration = .milliseconds(500)
 
     private static func failure(_ error: SystemCallError, _ layout: Layout) -> Failure {
+        if let failure = Failure.takenByRoot(layout) { return failure }
         if error.isPermissionDenied {
             return Failure(.failed, "the cluster in \(layout.directory) belongs to another user")
         }

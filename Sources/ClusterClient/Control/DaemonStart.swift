@@ -5,7 +5,7 @@ import Time
 
 /// Finds the daemon of a cluster, or starts one.
 package struct DaemonStart {
-    package static let verb = "daemon"
+    package static let verb = Layout.daemonVerb
     package static let replacing = CommandOption("replacing", value: "PID", "end this daemon, and take over its nodes")
     package static let stopping = CommandOption("stopping", "only stop the nodes that an earlier daemon has left")
     package static let readiness = CommandOption(
@@ -74,10 +74,18 @@ package struct DaemonStart {
         }
         let start = MonotonicClock.now()
         var pause = Self.pauses.first
+        var hasExplained = false
         while try !launch(isForStopping: isForStopping, replacing: old) {
             if let daemon = try answeringDaemon() {
                 console.note("another command has just started the daemon of \(layout.directory); using that one")
                 return daemon.client
+            }
+            if !hasExplained, MonotonicClock.now() - start >= ControlConnection.socketTimeout, !layout.hasSocket,
+                let daemon = layout.runningDaemon
+            {
+                let failure = Failure.daemonWithoutSocket(layout, daemon)
+                console.note([failure.message, failure.advice].compactMap(\.self).joined(separator: "\n"))
+                hasExplained = true
             }
             try patience.checkDeadline(waitingFor: layout.lockHolder, since: start)
             // No event tells that a lock was released or that a socket is listening, so look again soon.

@@ -15,6 +15,7 @@ final class Cluster {
 
     let layout: Layout
     let setup: ClusterSetup
+    var configurationCheck: ConfigurationCheck
     let loop: EventLoop
     let transport: Transport
     let folders: NodeFolders
@@ -72,11 +73,12 @@ final class Cluster {
     let bootID: String
     let environment: NodeEnvironment
     /// The control socket, as seen from the folder of a node.
-    let socketPathInNodes: String
+    var socketPathInNodes: String
 
     init(_ layout: Layout, _ setup: ClusterSetup, _ transport: Transport) throws(SystemCallError) {
         self.layout = layout
         self.setup = setup
+        configurationCheck = ConfigurationCheck(layout, setup.plan)
         self.transport = transport
         loop = transport.loop
         copy = try TemporaryCopy(of: layout)
@@ -97,7 +99,7 @@ final class Cluster {
         startedAt = loop.now
         bootID = try ProcessIdentity.currentBootID()
         environment = NodeEnvironment(inherited: CurrentProcess.environment(), plan: plan)
-        socketPathInNodes = SocketPlace(layout).controlPath(from: "../.supervisor") ?? layout.socketPath
+        socketPathInNodes = SocketPlace(layout).pathInNodes
         observer = try MeshObserver(self)
         logKeeper.rotationsEnded = { [unowned self] in meshChanged() }
         messages.watchChanged = { [unowned self] in updateReportRate() }
@@ -167,7 +169,7 @@ final class Cluster {
     }
 
     /// Reports a problem of the whole cluster, as an event and in the daemon's log.
-    private func warn(_ message: String) {
+    func warn(_ message: String) {
         DaemonLog.write(message)
         events.record(.warning, message: message)
     }

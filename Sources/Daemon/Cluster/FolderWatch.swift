@@ -5,10 +5,18 @@ import Posix
 import Signals
 import Time
 
-/// Notices when the user deletes folders of the running cluster, so that nothing keeps a port without a folder.
+/// Notices when folders or files of the running cluster are deleted, so that nothing keeps a port without a folder, and
+/// commands can always reach the daemon.
 final class FolderWatch: EventSource {
+    /// The time between the last deletion and the repair. A new file would make an `rm -r` fail that is still at work.
+    private static let repairDelay: Duration = .milliseconds(200)
+
     private unowned let cluster: Cluster
     private var watch: FileWatch?
+    private var repair: FileRepair?
+    private lazy var repairTimer = DeadlineTimer(cluster.loop) { [unowned self] in repairFiles() }
+    /// The state folder of this daemon. While it is open, no new folder can get its inode.
+    private var stateFolder: FileDescriptor?
     /// The nodes that were removed because their folders were deleted.
     var deleted: Set<Int> = []
 
@@ -23,14 +31,34 @@ final class FolderWatch: EventSource {
         for folder in [".", ".supervisor"] { try watch.addDeletions(in: folder) }
         try cluster.loop.register(watch.rawValue, source: self, interest: .readable)
         self.watch = watch
+        stateFolder = try File.open(".supervisor", .folder)
+        repair = FileRepair(cluster)
+        try watchOutsideSocket()
+    }
+
+    private func watchOutsideSocket() throws(SystemCallError) {
+        if let folder = SocketPlace(cluster.layout).outsideFolder { try watch?.addDeletions(in: folder) }
     }
 
     override func ready(_ readiness: Readiness) {
         DaemonLog.noting { () throws(SystemCallError) in
             guard try watch?.changes().isEmpty == false, cluster.ending == nil else { return }
-            if try hasLostLock() { abandon() }
+            try exitIfDisplaced()
+            repairTimer.set(after: Self.repairDelay)
             try removeNodesWithoutFolder(among: cluster.nodes.filter { !$0.lifecycle.isAtRest })
         }
+    }
+
+    private func repairFiles() {
+        guard cluster.ending == nil else { return }
+        DaemonLog.noting(exitIfDisplaced)
+        do throws(APIError) {
+            try repair?.perform()
+        } catch {
+            if error.code == .conflict { leaveNodesToSuccessor() }
+            DaemonLog.write("\(error)")
+        }
+        DaemonLog.noting(watchOutsideSocket)
     }
 
     /// Whether a node without a folder has yet to exit.
@@ -59,13 +87,26 @@ final class FolderWatch: EventSource {
         return isMissing || isReplaced && cluster.setup.plan.original != nil
     }
 
-    private func hasLostLock() throws(SystemCallError) -> Bool {
+    /// Exits if `.supervisor` was deleted or emptied, or if another daemon has taken the lock.
+    private func exitIfDisplaced() throws(SystemCallError) {
         let layout = cluster.layout
-        if try FileInfo.ifExists(at: layout.lockPath) == nil {
-            // With only the lock gone, commands still work.
-            return !layout.hasRecord || !layout.hasSocket
+        guard let number = stateFolder?.rawValue else { return }
+        let own = try FileInfo(at: "/proc/self/fd/\(number)", followingLinks: true)
+        guard try FileInfo.ifExists(at: layout.stateFolder)?.identity == own.identity, layout.hasState else {
+            abandon()
         }
-        return layout.lockHolder.map { $0 != CurrentProcess.pid } ?? false
+        if let holder = layout.lockHolder, holder != CurrentProcess.pid { leaveNodesToSuccessor() }
+    }
+
+    /// Exits in favour of a daemon that was started while the lock was missing. That daemon adopts the nodes as after a
+    /// kill, if it has their record.
+    private func leaveNodesToSuccessor() -> Never {
+        guard (try? StateFile.load(cluster.layout))?.nodes.contains(where: isOwn) == true else { abandon() }
+        CurrentProcess.exit(0)
+    }
+
+    private func isOwn(_ record: NodeRecord) -> Bool {
+        record.process.map { $0.pid == cluster.node(record.name)?.process?.pid } ?? false
     }
 
     /// Ends a cluster whose `.supervisor` was deleted, which no command could reach. It touches no file, because the

@@ -89,6 +89,12 @@ final class EventLog: FollowedLog {
         isClosed = true
     }
 
+    /// Writes the kept events again, because their file was deleted.
+    func restore() {
+        isDamaged = true
+        if !isClosed { write([]) }
+    }
+
     private func write(_ lines: [UInt8]) {
         do throws(SystemCallError) {
             if isDamaged || fileBytes + lines.count > RecentEvents.largestFileInBytes {

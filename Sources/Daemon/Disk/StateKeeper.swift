@@ -38,6 +38,13 @@ final class StateKeeper {
         saved = record
     }
 
+    /// Saves the state again, because its file was deleted.
+    func restore() {
+        saved = nil
+        changed()
+        saveChanges()
+    }
+
     /// Schedules a save.
     func changed() {
         if timer == nil { saveSoon(after: Self.delay) }

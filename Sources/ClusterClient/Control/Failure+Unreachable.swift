@@ -1,0 +1,34 @@
+import ClusterFiles
+import ControlAPI
+import Glibc
+import Posix
+
+/// The failures of commands that cannot reach a cluster, although it exists.
+extension Failure {
+    /// The daemon is running, but has not made its socket: it is slow to start, suspended, or of an earlier release.
+    static func daemonWithoutSocket(_ layout: Layout, _ daemon: Int32) -> Failure {
+        Failure(
+            .noCluster,
+            "the daemon of \(layout.directory) (process \(daemon)) is running, but has no control socket",
+            advice: "If the socket was deleted, replace the daemon, while the nodes keep running, with: "
+                + "kill -KILL \(daemon) && supervisor up"
+        )
+    }
+
+    /// Returns the failure for a user whose cluster has files that only root may use; nil in any other case.
+    static func takenByRoot(_ layout: Layout) -> Failure? {
+        guard CurrentProcess.uid != 0, RootHandover.owner(of: layout)?.uid == CurrentProcess.uid else { return nil }
+        let isLockedOut = [layout.stateFolder, layout.lockPath, layout.statePath].contains { path in
+            (try? FileInfo(at: path))?.uid == 0 && access(path, R_OK) != 0
+        }
+        guard isLockedOut else { return nil }
+        // sudo has a PATH of its own.
+        let program = ReadableText.forShell((try? CurrentProcess.executablePath()) ?? "supervisor")
+        return Failure(
+            .failed,
+            "the cluster in \(layout.directory) belongs to another user: root has started it",
+            advice: "Stop it and get its files back with: "
+                + "sudo \(program) -C \(ReadableText.forShell(layout.directory)) down --keep"
+        )
+    }
+}

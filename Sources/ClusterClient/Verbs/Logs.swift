@@ -62,7 +62,17 @@ enum Logs {
             try follow(logs, &printer, until: daemon, layout, invocation)
         } else {
             try printer.print(logs.finish())
+            noteMissingLogs(of: logs.nodes, layout, invocation.console)
         }
+    }
+
+    /// Names the nodes without a log, which would look like nodes that have printed nothing.
+    private static func noteMissingLogs(of nodes: [String], _ layout: Layout, _ console: Console) {
+        let missing = nodes.filter { (try? FileInfo(at: layout.logPath(of: $0))) == nil }
+        if missing.isEmpty { return }
+        console.note(
+            "there is no node.log of \(ReadableText.few(missing)): it was deleted or moved, or is not made yet"
+        )
     }
 
     /// Returns the running daemon; nil if there is none, since logs can be followed without one.

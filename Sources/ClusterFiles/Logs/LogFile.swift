@@ -119,11 +119,24 @@ package final class LogFile {
     private func leave(_ file: OpenLog, _ lines: inout [LogLine]) -> Bool {
         if file.segment == nil {
             guard file.isReplaced else { return false }
-            lines += splitter.finish()
-            position = nil
+            if let position, let copy = continuation(of: file) {
+                // The new file gets a copy of the old one's lines, and has yet to catch up.
+                if position > copy.range.upperBound { return false }
+            } else {
+                lines += splitter.finish()
+                position = nil
+            }
         }
         current = nil
         return true
+    }
+
+    /// Returns the live file if a ``StrayLog`` copies the replaced file to it.
+    private func continuation(of replaced: OpenLog) -> LogSegment? {
+        guard replaced.start != nil, OpenLog(path)?.start != nil, let live = LogSegment(path, before: nil),
+            live.start <= position ?? .min
+        else { return nil }
+        return live
     }
 
     /// Continues in the rotated file with the bytes that have left this one, or at the log's first available byte.

@@ -1,4 +1,3 @@
-import Glibc
 import Posix
 
 /// Moves the older part of a log into `node.log.1`, `.2` and so on, while programs keep writing to it.
@@ -80,7 +79,7 @@ package struct LogRotation {
         }
         try file.truncate(toBytes: 0)
         if keep > 0 { try File.open("\(path).1", .appending).writeAll(rest) }
-        try note(LogStart(position: start + saved + Int64(rest.count)), on: file)
+        try LogStart(position: start + saved + Int64(rest.count)).note(on: file)
     }
 
     /// A program may write faster than the rotation reads.
@@ -112,7 +111,7 @@ package struct LogRotation {
         do {
             let copy = try File.open(unfinished, .creating, mode: Self.mode)
             try file.copy(piece, to: copy)
-            try note(LogStart(position: position), on: copy)
+            try LogStart(position: position).note(on: copy)
             for number in stride(from: keep - 1, to: 0, by: -1) { try shift(number) }
             try File.rename(unfinished, to: "\(path).1")
         } catch {
@@ -135,34 +134,23 @@ package struct LogRotation {
         at start: Int64
     ) throws(SystemCallError) {
         let unchanged = LogStart(position: start)
-        let hasNotes = try note(LogStart(position: start, cut: range.upperBound, isReleasing: true), on: file)
+        let hasNotes = try LogStart(position: start, cut: range.upperBound, isReleasing: true).note(on: file)
         do {
             try file.releaseSpace(range)
         } catch {
-            if hasNotes { try note(unchanged, on: file) }
+            if hasNotes { try unchanged.note(on: file) }
             throw error
         }
         // Without notes readers could not follow the bytes to their new positions.
         guard hasNotes else { return }
-        try note(LogStart(position: start, cut: range.upperBound), on: file)
+        try LogStart(position: start, cut: range.upperBound).note(on: file)
         do {
             try file.removeStart(bytes: range.upperBound)
         } catch {
             // Readers skip the released space, and positions stay the same.
-            try note(unchanged, on: file)
+            try unchanged.note(on: file)
             return
         }
-        try note(LogStart(position: start + range.upperBound), on: file)
-    }
-
-    /// Returns false if the file system does not support extended attributes.
-    @discardableResult
-    private func note(_ start: LogStart, on file: borrowing FileDescriptor) throws(SystemCallError) -> Bool {
-        do {
-            try file.setAttribute(LogSegment.startAttribute, to: start.text)
-            return true
-        } catch let error where error.code == EOPNOTSUPP {
-            return false
-        }
+        try LogStart(position: start + range.upperBound).note(on: file)
     }
 }

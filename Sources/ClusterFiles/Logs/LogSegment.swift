@@ -1,3 +1,4 @@
+import Glibc
 import Posix
 
 /// A file of a log, and the range of the whole log that it contains.
@@ -36,6 +37,9 @@ package struct LogSegment: Equatable {
         // After a killed rotation some bytes are in two files; the newer file counts.
         return segments.reversed().filter { !$0.range.isEmpty }
     }
+
+    /// Returns the position behind the last byte of a log's live file; nil if there is no such file.
+    package static func end(ofLiveFile path: String) -> Int64? { LogSegment(path, before: nil)?.range.upperBound }
 
     /// - Parameter next: where the next file begins; nil for the live file.
     init?(_ path: String, before next: Int64?) {
@@ -85,6 +89,17 @@ struct LogStart: Equatable {
     var text: String {
         if cut == 0 { return "\(position)" }
         return "\(position) \(cut)" + (isReleasing ? " \(Self.releasing)" : "")
+    }
+
+    /// Writes the note on a file. Returns false if the file system does not support extended attributes.
+    @discardableResult
+    func note(on file: borrowing FileDescriptor) throws(SystemCallError) -> Bool {
+        do {
+            try file.setAttribute(LogSegment.startAttribute, to: text)
+            return true
+        } catch let error where error.code == EOPNOTSUPP {
+            return false
+        }
     }
 
     /// Returns the position of the file's first byte, however far the rotation came.

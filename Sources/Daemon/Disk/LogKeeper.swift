@@ -5,7 +5,7 @@ import Posix
 import Signals
 import Time
 
-/// Rotates logs that have reached their maximum size.
+/// Rotates logs that have reached their maximum size, and rescues those that were deleted or moved (``LogRescue``).
 ///
 /// A log is watched for one write, then checked after ``pause``. An idle log costs nothing, a busy one a check per
 /// second. Lines of the user's own programs may have no time, so the keeper checks their logs more often and notes when
@@ -31,6 +31,8 @@ final class LogKeeper: EventSource {
     private var logs: [String: Condition] = [:]
     /// The logs whose growth is noted.
     private var growing: [String: LogGrowthNotes] = [:]
+    /// The logs that a node's process writes to.
+    private var rescues: [String: LogRescue] = [:]
     /// Logs that are no longer watched, but whose rotation is still running.
     private var finishing: Set<String> = []
 
@@ -57,20 +59,29 @@ final class LogKeeper: EventSource {
     /// Starts watching a log. Call again if the log was deleted and recreated.
     ///
     /// - Parameter notesGrowth: whether to note when the log grows, for lines without a time.
-    func keep(_ path: String, notingGrowth notesGrowth: Bool = false) {
+    func keep(_ path: String, notingGrowth notesGrowth: Bool = false, rescue: LogRescue? = nil) {
+        rescues[path] = rescue
         growing[path] = notesGrowth ? growing[path] ?? LogGrowthNotes(ofLog: path) : nil
         switch logs[path] {
-        case .waitingForLook, .rotating: break
+        case .waitingForLook, .rotating: lookAtRescue(of: path)
         case .quiet, nil:
             logs[path] = .quiet
             look(at: path)
         }
     }
 
+    /// Copies the last lines of a deleted or moved log, because its process has exited.
+    func writerExited(of path: String) {
+        guard let rescue = rescues.removeValue(forKey: path) else { return }
+        DaemonLog.noting(rescue.finish)
+    }
+
     /// Stops watching a log. Kills its rotation if the log will be deleted; otherwise lets it finish, because readers
     /// of a half-rotated log would have to wait.
     func forget(_ path: String, isToBeDeleted: Bool) {
         growing[path] = nil
+        // A node that is being stopped may still write.
+        if isToBeDeleted { rescues[path] = nil }
         switch logs.removeValue(forKey: path) {
         case .waitingForLook(let timer): loop.cancel(timer)
         case .rotating(let rotation) where isToBeDeleted: end(rotation)
@@ -88,11 +99,29 @@ final class LogKeeper: EventSource {
 
     override func ready(_ readiness: Readiness) {
         DaemonLog.noting { () throws(SystemCallError) in
-            for path in try watch.changes() {
+            for changed in try watch.changes() {
+                let path = logs[changed] == nil ? rescues.first { $1.strayPath == changed }?.key ?? changed : changed
                 guard case .quiet = logs[path] else { continue }
+                lookAtRescue(of: path)
                 noteGrowth(of: path, isSudden: true)
                 lookAgain(at: path)
             }
+        }
+    }
+
+    /// Copies the new lines of a log that has left its path. Returns whether to look again soon.
+    @discardableResult
+    private func lookAtRescue(of path: String) -> Bool {
+        guard let rescue = rescues[path] else { return false }
+        do throws(SystemCallError) {
+            if try rescue.look(now: loop.now) { return true }
+            guard let stray = rescue.strayPath else { return false }
+            try watch.addFileOnce(stray)
+            return try rescue.look(now: loop.now)
+        } catch {
+            DaemonLog.write("cannot copy the lines of a deleted or moved log to \(path): \(error)")
+            rescue.pause(until: loop.now + Self.pauseAfterFailure)
+            return true
         }
     }
 
@@ -133,9 +162,10 @@ final class LogKeeper: EventSource {
             // While a log keeps growing, checking it costs less than being told of each write.
             var isGrowing = noteGrowth(of: path, isSudden: false)
             if !isGrowing {
-                try watch.addFileOnce(path)
+                try watch.addFileAndNameOnce(path)
                 isGrowing = noteGrowth(of: path, isSudden: false)
             }
+            if lookAtRescue(of: path) { isGrowing = true }
             let size = try LogRotation.liveBytes(of: path) ?? 0
             if size >= Int64(policy.maxSizeBytes) {
                 try rotate(path)

@@ -116,12 +116,20 @@ extension Node {
 
     /// - Parameter notingGrowth: whether to note when lines are written, for a program that does not date them.
     func keepLog(notingGrowth: Bool) {
-        if cluster.ending == nil {
-            cluster.logKeeper.keep(cluster.layout.logPath(of: name), notingGrowth: notingGrowth)
-        }
+        guard cluster.ending == nil, let writer = terminalCopier ?? process?.pid else { return }
+        let path = cluster.layout.logPath(of: name)
+        let rescue = LogRescue(
+            path,
+            writer: writer,
+            isFolderOurs: { [folders = cluster.folders, name, folder] in (try? folders.isOurs(name, folder)) == true },
+            report: { [events = cluster.events, name] in events.record(.warning, node: name, message: "\(name): \($0)")
+            }
+        )
+        cluster.logKeeper.keep(path, notingGrowth: notingGrowth, rescue: rescue)
     }
 
     func processEnded(_ id: SpawnID, _ status: ExitStatus) {
+        cluster.logKeeper.writerExited(of: cluster.layout.logPath(of: name))
         driver.exited(status)
         memory = nil
         exitedAt = Timestamp.now()

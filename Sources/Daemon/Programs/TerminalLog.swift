@@ -14,10 +14,10 @@ package struct TerminalLog {
 
     /// Starts a program whose output is a terminal. The request names the log.
     ///
-    /// - Parameter start: starts the program as requested.
+    /// - Parameter start: starts the program as requested; also receives the id of the process that copies.
     func spawn(
         _ request: SpawnRequest,
-        _ start: (SpawnRequest) throws(SpawnError) -> ProcessHandle
+        _ start: (SpawnRequest, _ copier: Int32) throws(SpawnError) -> ProcessHandle
     ) throws(SpawnError) -> ProcessHandle {
         let terminal: PseudoTerminal
         do {
@@ -33,6 +33,7 @@ package struct TerminalLog {
             inherited: [terminal.reader.rawValue]
         )
         let process = try copier.spawn()
+        let pid = process.pid
         do {
             // The loop keeps the source until the process has exited.
             _ = try ChildExitSource(process, loop: loop) { _ in }
@@ -43,6 +44,6 @@ package struct TerminalLog {
         request.output = .descriptors(output: terminal.writer.rawValue, error: terminal.writer.rawValue)
         // Colours and moving cursors are for people.
         request.environment["TERM"] = "dumb"
-        return try start(request)
+        return try start(request, pid)
     }
 }

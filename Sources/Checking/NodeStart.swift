@@ -19,6 +19,8 @@ enum NodeStart: Equatable {
         var isListening = false
         /// Why it accepts none; nil if unknown.
         var reason: String?
+        /// What the daemon advises about the exit.
+        var advice: String?
         let log: NodeControl.Log
     }
 }
@@ -70,6 +72,7 @@ extension NodeCheck {
             hasOpened: hasOpened,
             isListening: condition.isReady,
             reason: condition.reason,
+            advice: condition.exitAdvice,
             log: control.newLog()
         )
     }
@@ -92,15 +95,20 @@ extension NodeStart.Failure {
 
     /// What to do about it; nil for the rule's own hint, which is about the port.
     var hint: String? {
+        if exit == "code 0" {
+            return "The program ends without an error. "
+                + "\(advice ?? "A node has to start a server and keep running in the foreground")."
+        }
         if exit != nil {
             if log.lines.contains(where: { $0.contains("EADDRINUSE") || $0.contains("ddress already in use") }) {
                 return nil
             }
-            if let advice = log.crash?.advice { return "The program exits. \(advice)." }
+            // The daemon reads the same log, and also knows what the wire and the health probe have done.
+            if let advice = advice ?? log.crash?.advice { return "The program exits. \(advice)." }
             if log.crash != nil { return "The program exits. The error above says why." }
             return log.lines.isEmpty
                 ? "The program exits without a message. Make it listen on its port: a server keeps running."
-                : "The program exits. The last lines of its log, above, say why."
+                : "The program exits. The last lines of its log, above, may say why."
         }
         if hasOpened { return "Keep the connections that you accept until the other side closes them." }
         guard isListening else { return nil }

@@ -7,6 +7,9 @@ import Time
 /// Drives a program that knows nothing of the supervisor. Readiness comes from its port, its pool from its folder, and
 /// links and messages from the ``MeshObserver``.
 final class ObservedNode: NodeDriver {
+    /// How long a program may go on loading after it has begun to listen, before the probe connects.
+    private static let loadingTime: Duration = .seconds(2)
+
     private unowned let node: Node
     private unowned let observer: MeshObserver
     private let program: OwnProgram
@@ -21,6 +24,9 @@ final class ObservedNode: NodeDriver {
     private var hasRefusedDial = false
     /// The peer that has no link because its dial was refused.
     private var turnedAway: String?
+    private var harm = ProbeHarm()
+    /// Whether the probe may have harmed a process of this node. It then connects to none of the later ones.
+    private var shunsProbe = false
 
     init(_ node: Node, _ observer: MeshObserver) {
         self.node = node
@@ -40,18 +46,26 @@ final class ObservedNode: NodeDriver {
         pool = observer.pools.follow(node.cluster.layout.nodePath(node.name), sync: node.cluster.lastSync) {
             [unowned node] in node.poolChanged($0)
         }
+        harm = ProbeHarm()
         probe = makeProbe(of: process.pid)
         if probe == nil { node.readinessChanged(true) }
     }
 
-    func hung(_ reason: KillReason) { program.hung(reason, listener: wrongListener) }
+    func hung(_ reason: KillReason) {
+        let isHarmed = reason.missedDeadline != nil && harm.explainsHang
+        if isHarmed, harm.error != nil { shunsProbe = true }
+        program.hung(reason, listener: wrongListener, suspect: isHarmed ? .emptyConnection : nil)
+    }
 
     func exited(_ status: ExitStatus) {
         probe.take()?.cancel()
         pool.take()?.cancel()
         (hasFoundPorts, hasRefusedDial, turnedAway) = (false, false, nil)
         if node.missedDeadline == nil { wrongListener = nil }
-        program.exited(status)
+        let isOwnDoing = node.lifecycle.state != .stopping && ![.signal(.kill), .signal(.terminate)].contains(status)
+        let isHarmed = isOwnDoing && harm.explainsExit(at: node.loop.now)
+        program.exited(status, suspect: isHarmed ? .emptyConnection : nil)
+        if isHarmed { shunsProbe = true }
     }
 
     // MARK: Questions
@@ -64,6 +78,7 @@ final class ObservedNode: NodeDriver {
         status.hasStoredNothing = pool?.hasStoredNothing ?? false
         let listener = turnedAway.map(hasNoLink) == true ? ipv6Only : wrongListener
         status.reason = program.portProblem ?? listener?.text ?? complaint
+        if status.reason == nil, probe != nil, harm.explainsHang { status.reason = harmText }
     }
 
     /// A program may do its work in child processes.
@@ -106,12 +121,42 @@ final class ObservedNode: NodeDriver {
             )
         }
         guard let health = plan.lifecycle.health, node.settings.isPublic else { return nil }
-        let isIdle = { [isHunted = node.cluster.isHunted] in isHunted || ProcessTree.isIdle(under: pid) }
-        return PortProbe(port: port, interval: health.interval, loop: node.loop, isIdle: isIdle, report: report)
+        let isIdle = { [isHunted = node.cluster.isHunted] in
+            isHunted || ProcessTree.isIdle(under: pid) || ProcessTree.threads(under: pid).contains(where: \.isAccepting)
+        }
+        let probe = PortProbe(port: port, interval: health.interval, loop: node.loop, isIdle: isIdle, report: report)
+        probe.mayConnect = !shunsProbe
+        probe.isLoading = { [unowned node] time in
+            node.lifecycle.state == .starting && time < min(Self.loadingTime, health.startup / 4)
+                && ProcessTree.threads(under: pid).allSatisfy(\.isOccupied)
+        }
+        probe.reportContact = { [unowned self] in probeMade($0) }
+        return probe
+    }
+
+    private func probeMade(_ contact: PortProbe.Contact) {
+        guard contact == .accepted else { return harm.queued(logEnd: program.logEnd) }
+        guard harm.accepted(at: node.loop.now), let spawn = node.process?.spawn else { return }
+        node.loop.schedule(after: ProbeHarm.reactionTime) { [weak self] in self?.lookForHarm(to: spawn) }
+    }
+
+    /// Warns of an error that a process has logged and survived. It may have lost the thread that accepts connections.
+    private func lookForHarm(to spawn: SpawnID) {
+        guard node.lifecycle.process == spawn, let position = harm.logPosition else { return }
+        harm.logged(program.lines(from: position))
+        guard let harmText else { return }
+        node.warn(harmText, advice: Interference.emptyConnection.advice)
+    }
+
+    private var harmText: String? {
+        harm.error.map { "logged \($0.summary); \(Interference.emptyConnection.text)" }
     }
 
     private func probed(isServing: Bool) {
-        if isServing { wrongListener = nil }
+        if isServing {
+            wrongListener = nil
+            harm.served()
+        }
         switch (isServing, node.lifecycle.state == .ready) {
         case (true, true): node.heartbeat()
         case (false, false): lookForWrongListener()

@@ -21,7 +21,8 @@ protocol Probe: AnyObject {
 /// If a program keeps doing something else, the probe connects, and waits until the program has accepted. It sends nothing and
 /// shuts down its writing half at once. Most programs then close the connection, which the probe sees as an event; for the
 /// others it asks the kernel. Connecting is the last resort, because many servers log an error when a client connects and
-/// sends nothing.
+/// sends nothing, and some end. So a program that is still loading gets more time, and one that a connection has harmed
+/// gets no further ones.
 ///
 /// The first attempts follow each other quickly, and each pause is a quarter longer than the last, so that readiness is
 /// noticed soon; afterwards there is one attempt per interval. A connection that is not accepted stays open, and no
@@ -32,6 +33,19 @@ final class PortProbe: EventSource, Probe {
     private static let firstLook: Duration = .milliseconds(1)
     /// How long a program that listens may be busy before the probe connects.
     private static let patience: Duration = .milliseconds(500)
+
+    /// What becomes of a connection of the probe.
+    enum Contact {
+        /// The connection waits for the program.
+        case queued
+        case accepted
+    }
+
+    /// Whether the probe may connect. Otherwise a program that listens and has accepted all connections is serving.
+    var mayConnect = true
+    /// Returns whether the program is known to be still loading, so that a connection would only wait for it.
+    var isLoading: (_ busyFor: Duration) -> Bool = { _ in false }
+    var reportContact: (Contact) -> Void = { _ in }
 
     private let port: UInt16
     private let loop: EventLoop
@@ -80,6 +94,8 @@ final class PortProbe: EventSource, Probe {
     }
 
     func cancel() {
+        // The exit of a program may be noticed before the end of the connection that has caused it.
+        if isConnected, isAccepted { reportIfAccepted() }
         closeSocket()
         timer.cancel()
     }
@@ -87,6 +103,7 @@ final class PortProbe: EventSource, Probe {
     override func ready(_ readiness: Readiness) {
         if isConnected {
             // Only a program that has accepted the connection closes it or sends data; or the listener was closed.
+            reportIfAccepted()
             finish(isServing: isListening)
         } else if hasConnected {
             awaitAcceptance()
@@ -102,7 +119,8 @@ final class PortProbe: EventSource, Probe {
         busySince = isWaiting == false ? busySince ?? loop.now : nil
         if isWaiting == true {
             finish(isServing: true)
-        } else if let busySince, loop.now - busySince < Self.patience {
+        } else if let busySince, !mayConnect || loop.now - busySince < Self.patience || isLoading(loop.now - busySince)
+        {
             schedule()
         } else if !isConnected {
             // The attempt has timed out, because the program's queue is full.
@@ -110,6 +128,7 @@ final class PortProbe: EventSource, Probe {
             untried = SocketAddress.loopbacks(port: port)[...]
             tryNext()
         } else if isAccepted {
+            reportIfAccepted()
             finish(isServing: isListening)
         } else {
             schedule()
@@ -150,7 +169,9 @@ final class PortProbe: EventSource, Probe {
     /// port, or if the kernel cannot tell.
     private func look() -> Bool? {
         for address in SocketAddress.loopbacks(port: port) {
-            if let waiting = (try? AcceptQueue.count(at: address)) ?? nil { return waiting == 0 && isIdle() }
+            if let waiting = (try? AcceptQueue.count(at: address)) ?? nil {
+                return waiting == 0 && (!mayConnect || isIdle())
+            }
         }
         return nil
     }
@@ -169,6 +190,7 @@ final class PortProbe: EventSource, Probe {
             try socket?.shutdownWriting()
             try loop.modify(self, interest: .readable)
             isConnected = true
+            reportContact(.queued)
             pause = Self.firstLook
             schedule()
         } catch {
@@ -189,6 +211,11 @@ final class PortProbe: EventSource, Probe {
         } catch {
             return true
         }
+    }
+
+    /// Reports a connection that no longer waits, unless it was reset: a listener that closes resets those in its queue.
+    private func reportIfAccepted() {
+        if hasConnected { reportContact(.accepted) }
     }
 
     // MARK: The end of an attempt

@@ -37,4 +37,29 @@ extension LastExit.Explanation {
             advice: "Does it wait for anything? A node has to start a server and keep running in the foreground"
         )
     }
+
+    /// Explains an exit with code 0 of a program that was ready.
+    static let finished = Self(
+        "ended by itself, without an error",
+        advice: "A node has to keep running in the foreground. If it may end, set restart.policy to on-failure"
+    )
+
+    /// Explains an exit with code 0 of a program that has left a process behind in another session.
+    static let wentIntoBackground = Self(
+        "went into the background, where the supervisor cannot watch it",
+        advice: "Give the program its option to stay in the foreground"
+    )
+
+    /// Returns the explanation, or else the log's last line, together with something that the supervisor did to the
+    /// process and that may be the cause.
+    static func blaming(_ interference: Interference, besides found: Self?, log: [String]) -> Self {
+        let last = log.last { !$0.allSatisfy(\.isWhitespace) }.map { ColouredText($0).plain.prefix(longestQuote) }
+        let own = found?.summary ?? last.map { "logged last: \($0)" }
+        return Self(
+            [own, interference.text].compactMap(\.self).joined(separator: "; "),
+            advice: [interference.advice, found?.advice].compactMap(\.self).joined(separator: ". Or else: ")
+        )
+    }
+
+    private static let longestQuote = 200
 }

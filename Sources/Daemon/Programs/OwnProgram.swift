@@ -13,6 +13,8 @@ final class OwnProgram {
     static let timeToListen: Duration = .seconds(2)
     /// How far back to search a log for the reason of a crash. Java prints up to 1,024 stack frames after it.
     private static let searchedLogBytes: Int64 = 128 << 10
+    /// How many last lines are searched for signs of an ``Interference``.
+    private static let searchedLineCount = 50
     /// Linux keeps a closed connection for up to a minute in FIN_WAIT2, and for another in TIME_WAIT.
     private static let longestPortWait: Duration = .seconds(130)
     private static let portCheckInterval: Duration = .milliseconds(250)
@@ -51,24 +53,33 @@ final class OwnProgram {
 
     func spawn(_ request: SpawnRequest) throws(SpawnError) -> ProcessHandle {
         logStart = log.end
+        node.wasRefusedRing = false
         guard cluster.setup.plan.worker.usesTerminal else { return try cluster.wiring.spawn(request, for: node) }
-        return try cluster.terminalLog.spawn(request) { request throws(SpawnError) in
-            try cluster.wiring.spawn(request, for: node)
+        return try cluster.terminalLog.spawn(request) { request, copier throws(SpawnError) in
+            node.terminalCopier = copier
+            return try cluster.wiring.spawn(request, for: node)
         }
     }
 
     // MARK: End
 
-    func hung(_ reason: KillReason, listener: WrongListener? = nil) {
+    /// - Parameter suspect: what the driver has done to the process that may have made it hang.
+    func hung(_ reason: KillReason, listener: WrongListener? = nil, suspect: Interference? = nil) {
         let before = node.explanation?.advice
         node.explanation = .init(reason, activity: node.driver.complaint ?? node.place?.description, listener: listener)
-        // Once is enough for a node that hangs again and again, and a wrong listener has had its warning.
+        if listener == nil {
+            let isEarly = if case .startupTimedOut = reason { true } else { false }
+            blame(suspect, log: lines(from: logStart), isEarly: isEarly)
+        }
+        // Warns only when the advice has changed. A wrong listener was reported when it was found.
         guard let found = node.explanation, let advice = found.advice, advice != before, listener == nil else { return }
         node.warn(found.summary, advice: advice)
     }
 
     /// Finds out why the program has ended, before its successor writes to the log.
-    func exited(_ status: ExitStatus) {
+    ///
+    /// - Parameter suspect: what the driver has done to the process that may have ended it.
+    func exited(_ status: ExitStatus, suspect: Interference? = nil) {
         let state = node.lifecycle.state
         if state == .ready { hasAwaitedPortInVain = false }
         guard node.missedDeadline == nil else { return }
@@ -76,14 +87,56 @@ final class OwnProgram {
         // The log says nothing about an end that came from outside.
         guard state != .stopping, ![.unknown, .signal(.kill), .signal(.terminate)].contains(status) else { return }
         // Without health checks a program is ready from its start.
-        let uptime = node.lifecycle.uptime(at: node.loop.now) ?? .zero
-        if state == .starting || uptime < Self.timeToListen { awaitPortIfBlocked() }
-        guard blockedPort == nil else { return }
-        if !status.isSuccess {
-            node.explanation = .init(log: log.lines(from: logStart, atMostBytes: Self.searchedLogBytes).map(\.text))
-        } else if state == .starting {
-            node.explanation = .finished(beforeServing: node.settings.port)
+        let isEarly = state == .starting || node.lifecycle.uptime(at: node.loop.now) ?? .zero < Self.timeToListen
+        if status.isSuccess, isEarly, endBackgroundProcesses() {
+            node.explanation = .wentIntoBackground
+            return
         }
+        if isEarly { awaitPortIfBlocked() }
+        // After the probe, the probe's own connection may be the one that blocks the port.
+        guard blockedPort == nil || suspect != nil else { return }
+        let log = lines(from: logStart)
+        if !status.isSuccess {
+            node.explanation = .init(log: log)
+        } else {
+            node.explanation = state == .starting ? .finished(beforeServing: node.settings.port) : .finished
+        }
+        blame(suspect, log: log, isEarly: isEarly)
+    }
+
+    /// Adds to the explanation what the driver or the wire has done to the process.
+    private func blame(_ suspect: Interference?, log: [String], isEarly: Bool) {
+        let last = Array(log.suffix(Self.searchedLineCount))
+        let ofWire = Interference(ofWireIn: last, wasRefusedRing: node.wasRefusedRing, isEarly: isEarly)
+        guard let interference = suspect ?? (cluster.wiring.isActive ? ofWire : nil) else { return }
+        node.explanation = .blaming(interference, besides: node.explanation, log: last)
+    }
+
+    /// Returns whether the exited process has left others outside its group. Kills them if the node will be restarted:
+    /// they would hold its port, and each restart would add more.
+    private func endBackgroundProcesses() -> Bool {
+        do throws(SystemCallError) {
+            let marked = try ProcessMarker.processes(of: cluster.layout)[cluster.layout.marker(of: node.name)] ?? []
+            let escaped = marked.filter { $0.group != node.process?.pid }
+            for process in escaped where node.lifecycle.policy.restart == .always {
+                let identity = ProcessIdentity(pid: process.pid, startTicks: process.startTicks, bootID: cluster.bootID)
+                try ProcessHandle.adopt(identity)?.send(.kill)
+            }
+            return !escaped.isEmpty
+        } catch {
+            DaemonLog.write("cannot tell whether \(node.name) has gone into the background: \(error)")
+            return false
+        }
+    }
+
+    // MARK: The log
+
+    /// The position behind the last byte of the log.
+    var logEnd: Int64 { log.end }
+
+    /// Returns the lines behind an earlier ``logEnd``, or the last of them.
+    func lines(from position: Int64) -> [String] {
+        log.lines(from: position, atMostBytes: Self.searchedLogBytes).map(\.text)
     }
 
     /// The daemon must not wait for a rotation.

@@ -26,6 +26,8 @@ package struct ClusterStatus: Equatable, Sendable {
     package var nodes: [NodeStatus]
     /// What the supervisor cannot do for this cluster, why, and what to change; a sentence each.
     package var notes: [String] = []
+    /// The name of the configuration file, if its settings have changed since the daemon read it.
+    package var unappliedConfiguration: String?
 
     package init(name: String, directory: String, supervisor: Supervisor?, mesh: MeshStatus, nodes: [NodeStatus]) {
         self.name = name
@@ -47,6 +49,7 @@ package struct ClusterStatus: Equatable, Sendable {
         nodes = []
         for node in try fields.objects("nodes") { nodes.append(try NodeStatus(node)) }
         notes = try fields.optional("notes") { name throws(DocumentError) in try fields.strings(name) } ?? []
+        unappliedConfiguration = try fields.optional("unapplied_configuration", fields.string)
     }
 
     package var json: JSONValue {
@@ -54,6 +57,7 @@ package struct ClusterStatus: Equatable, Sendable {
             "schema": .integer(Self.schema), "name": .string(name), "directory": .string(directory),
             "supervisor": .optional(supervisor, \.json), "mesh": mesh.json, "nodes": .array(nodes.map(\.json)),
             "notes": .array(notes.map(JSONValue.string)),
+            "unapplied_configuration": .optional(unappliedConfiguration, JSONValue.string),
         ]
     }
 }

@@ -138,6 +138,18 @@ import Testing
         #expect(progress.isSettled)
     }
 
+    @Test(arguments: [NodeState.stopped, .paused]) func aHaltedNodeIsNotWaitedFor(_ halt: NodeState) {
+        var progress = FormationProgress(wanted: 3)
+        progress.take(state(.starting, of: "node-3"))
+        progress.take(mesh(ready: 2, nodes: 2, links: 1, isFormed: true))
+        #expect(!progress.isSettled)
+        progress.take(state(halt, of: "node-3"))
+        #expect(progress.isSettled)
+        #expect(progress.halted == ["node-3"])
+        progress.take(state(.starting, of: "node-3"))
+        #expect(!progress.isSettled)
+    }
+
     @Test func allMayFail() {
         var progress = FormationProgress(wanted: 1)
         progress.take(mesh(ready: 0, nodes: 1, links: 0, isFormed: false))

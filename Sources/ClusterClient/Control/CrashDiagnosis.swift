@@ -119,6 +119,21 @@ extension NodeStatus {
             separator: "\n    "
         )
     }
+
+    /// The failure of a command that waited for this node, which was stopped or paused meanwhile or has ended for good.
+    package var haltFailure: Failure {
+        if state == .paused {
+            let advice = "Resume it with: supervisor resume \(name)"
+            return Failure(.failed, "\(name) was paused while this command waited for it", advice: advice)
+        }
+        // Only an exit that nobody has asked for has an explanation.
+        let message =
+            lastExit?.explanation.flatMap { explanation in
+                lastExit?.cause == .code(0)
+                    ? (["\(name) is stopped:"] + explanation.lines).joined(separator: "\n    ") : nil
+            } ?? "\(name) was stopped while this command waited for it"
+        return Failure(.failed, message, advice: "Start it again with: supervisor start \(name)")
+    }
 }
 
 /// Reports each crash that most nodes have in common once.

@@ -47,6 +47,10 @@ package struct Formation {
         let document = try client.statusDocument()
         let cluster = try FormedCluster(document: document, duration: MonotonicClock.now() - start)
         if isLate { progress.take(cluster.status) }
+        // A node that is stopped after the mesh has formed does not make the command fail.
+        let halted = progress.halted.filter { added?.contains($0) ?? true }
+        // `up` has said this before it started the nodes.
+        if added != nil, let unapplied = UnappliedConfiguration(cluster.status) { console.note(unapplied.note) }
         if let rest = try events.drain() {
             for event in rest { progress.take(event) }
             console.noteNews(in: rest)
@@ -56,7 +60,20 @@ package struct Formation {
         }
         if isLate && !progress.isSettled { throw Shortfall(cluster.status).timeout() }
         if !progress.failures.isEmpty { throw failure(progress.failures, added, cluster.status) }
+        if let failure = failure(halted: halted, added, cluster.status) { throw failure }
         return cluster
+    }
+
+    /// Reports the nodes that were stopped, paused or removed during the wait; nil if there are none.
+    private func failure(halted: Set<String>, _ added: [String]?, _ status: ClusterStatus) -> Failure? {
+        let failures = halted.sorted(by: NodePair.isBefore).map { name in
+            status.nodes.first { $0.name == name }?.haltFailure
+                ?? Failure(.failed, "\(name) was removed while this command waited for it")
+        }
+        guard let first = failures.first else { return nil }
+        let isAnyReady = status.nodes.contains { $0.state == .ready && added?.contains($0.name) ?? true }
+        let message = failures.map(\.message).joined(separator: "\n")
+        return Failure(isAnyReady ? .someOnly : .failed, message, advice: first.advice)
     }
 
     /// Waits for an event and takes in all that have arrived; returns false after the deadline.
@@ -163,6 +180,12 @@ package struct FormationProgress: Equatable, Sendable {
     private var shaken: Set<String> = []
     /// The nodes that had failed before the command, and were not started again. Nobody waits for these.
     private var failedBefore: Set<String>
+    /// The nodes that the command waits for, as far as they are known.
+    private var awaited: Set<String>
+    /// The awaited nodes that were stopped, paused or removed meanwhile, and so will not get ready.
+    private(set) var halted: Set<String> = []
+    /// Whether the whole cluster is being stopped. The wait then ends with the daemon.
+    private var isGoingDown = false
     /// The message about a failed hook.
     private(set) var hookFailure: String?
 
@@ -172,12 +195,22 @@ package struct FormationProgress: Equatable, Sendable {
     package init(wanted: Int, before: ClusterStatus? = nil) {
         self.wanted = wanted
         failedBefore = Set(before?.nodes.filter { $0.state == .failed }.map(\.name) ?? [])
+        awaited = Set(before?.nodes.filter(\.state.isMeantToRun).map(\.name) ?? [])
     }
 
     mutating func take(_ event: ClusterEvent) {
         if let mesh = event.mesh { progress = mesh }
         if event.kind == .hookFailed { hookFailure = event.message }
+        if event.kind == .supervisor, event.message.hasSuffix("going down") { isGoingDown = true }
+        if event.kind == .nodeRemoved, let node = event.node { halt(node) }
         guard let node = event.node, let state = event.state else { return }
+        switch state {
+        case .stopped, .paused: halt(node)
+        case .stopping: break
+        case .created, .starting, .ready, .unready, .backoff, .failed:
+            awaited.insert(node)
+            halted.remove(node)
+        }
         failedBefore.remove(node)
         failures[node] = state == .failed ? event.message : nil
         if state == .ready {
@@ -188,8 +221,16 @@ package struct FormationProgress: Equatable, Sendable {
         if state == .failed { shaken.remove(node) }
     }
 
+    private mutating func halt(_ node: String) {
+        guard awaited.contains(node), !isGoingDown else { return }
+        halted.insert(node)
+        failures[node] = nil
+        failedBefore.remove(node)
+    }
+
     /// Replaces what the events have told by a complete status.
     package mutating func take(_ status: ClusterStatus) {
+        awaited.formUnion(status.nodes.filter(\.state.isMeantToRun).map(\.name))
         progress = status.progress
         failures = [:]
         for node in status.nodes where node.state == .failed { failures[node.name] = node.reason ?? "see its log" }
@@ -198,8 +239,8 @@ package struct FormationProgress: Equatable, Sendable {
     /// Whether every node is ready or has failed, and the ready ones are linked.
     var isSettled: Bool {
         // If all nodes fail again, the mesh stays as it was, and no event describes it.
-        guard let progress else { return failures.count >= wanted }
-        guard progress.nodes >= wanted, progress.mesh.hook == nil else { return false }
+        guard let progress else { return failures.count + halted.count >= wanted }
+        guard progress.nodes + halted.count >= wanted, progress.mesh.hook == nil else { return false }
         let isComplete = progress.ready + failures.count + failedBefore.count >= progress.nodes
         return isComplete && progress.mesh.isAsFormedAsCanBe
     }
@@ -209,7 +250,7 @@ package struct FormationProgress: Equatable, Sendable {
 
     /// `3 of 10 nodes ready, 2 of 45 links`, or for a partial mesh `3 of 10 nodes ready, 2 links`.
     var text: String {
-        let nodes = max(wanted, progress?.nodes ?? 0)
+        let nodes = max(wanted - halted.count, progress?.nodes ?? 0)
         if let hook = progress?.mesh.hook { return "running the hook `\(hook)`" }
         let ready = "\(progress?.ready ?? 0) of \(ReadableText.count(nodes, "node")) ready, "
         if let mesh = progress?.mesh, mesh.degree != nil || mesh.isSparse {

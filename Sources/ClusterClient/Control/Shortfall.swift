@@ -58,11 +58,11 @@ package struct Shortfall {
         return Failure(
             .timedOut,
             "timed out: the mesh has not \(goal); \(links)\(details)",
-            advice: "Check it with: supervisor status\n" + advice
+            advice: "Check it with: supervisor status\n" + advice(includingPools: includingPools)
         )
     }
 
-    private var advice: String {
+    private func advice(includingPools: Bool) -> String {
         if !status.mesh.faults.isEmpty { return "Clear the faults with: supervisor heal" }
         if let failed = status.nodes.first(where: { $0.state == .failed }) {
             return "Find out why \(failed.name) failed with: supervisor logs \(failed.name)"
@@ -71,7 +71,7 @@ package struct Shortfall {
             return "Fix this, then type: supervisor restart \(waiting.name) --update\n"
                 + "A program finds the port of its node in the variable PORT"
         }
-        return "Wait longer with: supervisor wait --timeout 2m"
+        return "Wait longer with: supervisor wait \(includingPools ? "--converged " : "")--timeout 2m"
     }
 
     /// The failure of `wait` for nodes that have failed, and so will not get ready by themselves; nil if none has.

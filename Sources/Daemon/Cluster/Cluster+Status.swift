@@ -24,6 +24,7 @@ extension Cluster {
             nodes: nodes.map { $0.status(now: now) }
         )
         status.notes = setup.plan.warnings + wiring.notes + hooks.notes + [noteOnOldWorkers].compactMap(\.self)
+        status.unappliedConfiguration = configurationCheck.unappliedFile()
         for (index, node) in nodes.enumerated() where !node.hasSynced(sync) {
             status.nodes[index].transactions = nil
             status.mesh.isConverged = false

@@ -13,6 +13,8 @@ struct NodeAction: Sendable {
         case waiting
         case done
         case failed(String)
+        /// The node was stopped or paused before it was ready.
+        case halted(NodeStatus)
     }
 
     /// How many nodes are asked at once, each over a connection of its own.
@@ -46,8 +48,10 @@ struct NodeAction: Sendable {
         until deadline: Instant
     ) throws(Failure) -> NodeReport {
         let watch = try ClusterWatch(client, console: console)
-        let before = Self.byName(try client.status())
+        let status = try client.status()
+        let before = Self.byName(status)
         var report = try begin(on: names, client, until: deadline)
+        if operation == .start || operation == .restart { report.unapplied = UnappliedConfiguration(status) }
         if !report.done.isEmpty { try wait(for: &report, before, watch, until: deadline) }
         return report
     }
@@ -115,6 +119,7 @@ struct NodeAction: Sendable {
             switch outcome {
             case .done: continue
             case .failed(let reason): report.fail(name, Failure(.failed, reason, advice: advice))
+            case .halted(let node): report.fail(name, node.haltFailure)
             case .waiting:
                 let state = Self.byName(status)[name]?.stateText ?? "\(name) is gone"
                 report.fail(name, Failure(.timedOut, "timed out: \(state)", advice: advice))
@@ -132,7 +137,8 @@ extension NodeAction.Outcome {
         switch now.state {
         case .ready: .done
         case .failed: .failed(now.failureText)
-        case .created, .starting, .unready, .paused, .stopping, .stopped, .backoff: .waiting
+        case .stopped, .paused: .halted(now)
+        case .created, .starting, .unready, .stopping, .backoff: .waiting
         }
     }
 
@@ -146,6 +152,8 @@ struct NodeReport {
     private(set) var done: [String]
     private(set) var failures: [(node: String, failure: Failure)] = []
     var template = TemplateNews()
+    /// The edit of cluster.yaml without which the nodes were started.
+    var unapplied: UnappliedConfiguration?
 
     init(_ done: [String], _ deed: String) {
         self.done = done
@@ -177,6 +185,7 @@ struct NodeReport {
             invocation.console.note("\(deed) \(ReadableText.list(done))\(news)")
         }
         if let hint = template.hint { invocation.console.note(hint) }
+        if let unapplied { invocation.console.note(unapplied.note) }
         guard let first = failures.first?.failure else { return }
         if done.isEmpty, failures.count == 1 { throw first }
         let lines = failures.map { node, failure in
@@ -199,6 +208,7 @@ struct NodeReport {
         return [
             "nodes": .array(done.map(JSONValue.string)), "failed": .array(failed),
             "updated": .array(Set(template.updates.flatMap(\.files)).sorted().map(JSONValue.string)),
+            "unapplied_configuration": .optional(unapplied?.file, JSONValue.string),
         ]
     }
 }

@@ -130,6 +130,7 @@ enum Restart {
             let deadline = invocation.deadlineForNodes()
             let one = try action.perform(on: [name], client, invocation.console, until: deadline)
             all.template.nodes += one.template.nodes
+            all.unapplied = one.unapplied
             try all.note(name) { () throws(Failure) in
                 if let failure = one.failures.first?.failure { throw failure }
             }

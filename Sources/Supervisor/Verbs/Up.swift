@@ -47,7 +47,7 @@ enum Up {
         let daemon = try start.findOrStart()
         if let found = daemon.found {
             if let count { try refuseToShrink(found.nodes, to: count) }
-            try reportOldConfiguration(found, layout, invocation.console)
+            try reportOldConfiguration(found, invocation.console)
         } else if let plan = try? Config.load(layout) {
             // The new daemon has read the same file, and would have reported its errors.
             invocation.noteUnused(by: plan, in: layout)
@@ -170,19 +170,11 @@ enum Up {
     /// Tells the user that a change of cluster.yaml has no effect yet: the daemon reads the file only when it starts.
     ///
     /// - Throws: if all nodes have failed, since they would only fail again.
-    private static func reportOldConfiguration(
-        _ found: ClusterStatus,
-        _ layout: Layout,
-        _ console: Console
-    ) throws(Failure) {
-        let info = try reporting(FileInfo.ifExists(at: layout.configFile, followingLinks: true))
-        guard let info, let age = found.supervisor?.uptimeSeconds else { return }
-        guard info.modifiedMilliseconds > Timestamp.now().milliseconds - Int64(age * 1_000) else { return }
-        let change = "\(layout.file ?? "cluster.yaml") has changed since the cluster was started"
-        let advice = "Apply the change with: supervisor down --keep && supervisor up"
+    private static func reportOldConfiguration(_ found: ClusterStatus, _ console: Console) throws(Failure) {
+        guard let unapplied = UnappliedConfiguration(found) else { return }
         if !found.nodes.isEmpty, found.nodes.allSatisfy({ $0.state == .failed }) {
-            throw Failure(.failed, "all nodes have failed, and \(change)", advice: advice)
+            throw Failure(.failed, "all nodes have failed, and \(unapplied.change)", advice: unapplied.advice)
         }
-        console.note("\(change)\n\(advice)")
+        console.note(unapplied.note)
     }
 }

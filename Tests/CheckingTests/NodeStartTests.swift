@@ -29,8 +29,9 @@ import Testing
     }
 
     @Test func theHintPointsToTheLogOnlyIfItHasLines() {
-        #expect(failure(exit: "code 0").hint?.contains("without a message") == true)
-        #expect(failure(exit: "code 0", log: ["bye"]).hint?.contains("last lines of its log") == true)
+        #expect(failure(exit: "code 1").hint?.contains("without a message") == true)
+        #expect(failure(exit: "code 1", log: ["bye"]).hint?.contains("last lines of its log") == true)
+        #expect(failure(exit: "code 0", log: ["bye"]).hint?.hasPrefix("The program ends without an error.") == true)
     }
 
     @Test(arguments: ["Error: listen EADDRINUSE", "OSError: [Errno 98] Address already in use"])

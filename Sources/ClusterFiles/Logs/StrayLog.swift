@@ -35,6 +35,7 @@ package final class StrayLog {
             return info.identity == last.identity || (try? Directory.linkTarget(output)) == "\(path) (deleted)"
         }
         guard let output else { return nil }
+        // This access follows the link in /proc, and allows releasing space.
         let file = try File.open(output, .pipe)
         let info = try FileInfo(of: file, path: path)
         let first = try file.firstData() ?? info.sizeInBytes

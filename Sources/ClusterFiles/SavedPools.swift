@@ -1,3 +1,4 @@
+import ClusterConfig
 import Posix
 
 /// Copies of the nodes' `transactions.json` from before a loop of transactions. The daemon saves them, and `restore` puts
@@ -31,7 +32,7 @@ package struct SavedPools {
         let (saved, pool) = (path(node, Self.savedSuffix), "\(layout.nodePath(node))/transactions.json")
         let present = try FileInfo.ifExists(at: pool, followingLinks: true)
         if present != nil { try copy(pool, to: path(node, Self.replacedSuffix), mode: 0o600) }
-        try copy(saved, to: pool, mode: present?.mode ?? 0o644)
+        try copy(saved, to: Directory.resolved(pool), mode: present?.mode ?? 0o644)
         try File.remove(saved)
     }
 
@@ -53,5 +54,6 @@ package struct SavedPools {
         guard try FileInfo.ifExists(at: layout.stateFolder) != nil else { return [] }
         let files = try Directory.list(layout.stateFolder)
         return files.filter { $0.hasSuffix(suffix) }.map { String($0.dropLast(suffix.count)) }
+            .filter { NodeName.number(in: $0) != nil }
     }
 }

@@ -102,7 +102,7 @@ package struct DownRequest: Equatable, Sendable {
 package struct DownResult: Equatable, Sendable {
     /// The names of the stopped nodes.
     package var stopped: [String]
-    /// Paths that were kept because the supervisor did not make them, each with the reason.
+    /// Paths that stay because the supervisor did not make them or was told to keep them, each with the reason.
     package var left: [String]
     /// Paths that could not be deleted, each with the reason. Their nodes are still recorded, so that the next `down`
     /// retries.

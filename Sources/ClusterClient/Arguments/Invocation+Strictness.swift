@@ -22,9 +22,7 @@ extension Invocation {
     private func isConfiguration(of layout: Layout) throws(Failure) -> Bool {
         guard layout.hasState else { return true }
         let named = Directory.resolved(layout.configFile)
-        if let pid = layout.lockHolder, let words = (try? ProcessStart(of: pid))?.arguments,
-            words.contains(DaemonStart.verb)
-        {
+        if let pid = layout.runningDaemon, let words = (try? ProcessStart(of: pid))?.arguments {
             let file = words.drop { $0 != "--file" }.dropFirst().first
             return Directory.resolved(Layout(directory: layout.directory, file: file).configFile) == named
         }

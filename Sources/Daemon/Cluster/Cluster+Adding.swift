@@ -31,13 +31,15 @@ extension Cluster {
         for node in nodes { node.program = outcome.programs[node.number] ?? node.program }
         let waiting = (idle + leaving).filter { outcome.selection.existing.contains($0.number) }
         for node in waiting { (node.updated, node.outdated) = ([], []) }
-        try compareWithTemplate(waiting + new.filter { $0.folder == .original }, fresh.template, updates: updates)
+        let inPlace = new.filter { outcome.files[$0.number] == nil }
+        try compareWithTemplate(waiting + inPlace, fresh.template, updates: updates)
         let starting = waiting + new
         for node in starting { node.handle { $0.startRequested(at: loop.now) } }
         hooks.retry()
-        synchronise(new.filter { $0.folder != .original })
+        synchronise(new.filter { outcome.files[$0.number] != nil })
         let skipped = outcome.selection.skipped.map { layout.nodePath(NodeName.name(of: $0)) }
-        return NodeNames(starting.map(\.name), skipped: skipped)
+        let takenBack = new.filter { outcome.kept[$0.number] != nil }
+        return NodeNames(starting.map(\.name), skipped: skipped, takenBack: takenBack.map(\.name))
     }
 
     /// Checks that the cluster can run the hook `adding`, which needs nodes that are members already.
@@ -82,15 +84,18 @@ extension Cluster {
             var new: [Node] = []
             for number in outcome.selection.new {
                 let settings = setup.settings(number, isPrivateByRequest: !isPublic)
-                // The user's own folders have no files to be made.
+                // Kept folders and the user's own have no files to be made.
                 let files = outcome.files[number]
-                let folder = if let files { try folders.prepare(settings.name, files) } else { FolderIdentity.original }
+                let folder =
+                    if let files { try folders.prepare(settings.name, files) } else {
+                        outcome.kept[number] ?? .original
+                    }
                 let lifecycle = NodeLifecycle(policy: setup.plan.lifecycle)
                 let node = Node(self, settings, isPrivateByRequest: !isPublic, folder: folder, lifecycle)
                 node.updated = try outcome.clones[number]?.complete() ?? []
                 new.append(node)
             }
-            try take(new)
+            try take(new, prepared: new.filter { outcome.files[$0.number] != nil })
             return new
         } catch {
             DaemonLog.noting { () throws(SystemCallError) in _ = try folders.clearLeftovers() }
@@ -100,15 +105,16 @@ extension Cluster {
     }
 
     /// Adds the nodes to the cluster; all of them or none.
-    private func take(_ new: [Node]) throws(SystemCallError) {
+    ///
+    /// - Parameter prepared: those of them whose folders have just been made.
+    private func take(_ new: [Node], prepared: [Node]) throws(SystemCallError) {
         for node in new { insert(node) }
         do {
             try keeper.saveNow()
-            for node in new where node.folder != .original { try folders.moveIntoPlace(node.name) }
+            for node in prepared { try folders.moveIntoPlace(node.name) }
         } catch {
-            for node in new {
-                forget(node)
-                if node.folder == .original { continue }
+            for node in new { forget(node) }
+            for node in prepared {
                 DaemonLog.noting { () throws(SystemCallError) in _ = try folders.delete(node.name, node.folder) }
             }
             throw error

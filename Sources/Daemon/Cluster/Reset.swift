@@ -127,7 +127,8 @@ struct Reset {
                     "\(node.name) cannot listen while old connections block its port; set SO_REUSEADDR before binding"
             }
             if node.lifecycle.restarts >= Self.crashLoop.restarts, cluster.loop.now - since >= Self.crashLoop.time {
-                return "\(node.name) keeps crashing\(reason(of: node))"
+                let deed = node.lifecycle.lastExit?.status.isSuccess == true ? "ending" : "crashing"
+                return "\(node.name) keeps \(deed)\(reason(of: node))"
             }
         }
         return cluster.hooks.failure

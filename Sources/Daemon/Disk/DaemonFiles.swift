@@ -14,7 +14,9 @@ struct DaemonFiles {
             // Interrupted writes leave temporary files.
             removeAll { $0.hasPrefix(".") && $0.hasSuffix(".tmp") }
             DaemonLog.noting { () throws(SystemCallError) in try SavedPools(layout).removeUseless() }
-            removeAll { $0 == "daemon.log" || $0.hasPrefix("daemon.log.") }
+            DaemonLog.noting { () throws(SystemCallError) in
+                for path in try OwnLogFiles(of: layout.daemonLogPath).paths { try File.remove(path) }
+            }
             // The state file last: as long as it exists, an interrupted `down` can be repeated.
             for path in [layout.pageLinkPath, layout.eventsPath, layout.statePath] { remove(path) }
         }

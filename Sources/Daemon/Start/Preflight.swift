@@ -13,6 +13,8 @@ struct Preflight {
         var files: [Int: [NodeFile]]
         /// The new nodes whose folders the user has made already, by node number.
         var clones: [Int: HandMadeClone]
+        /// The folders that `remove --keep` has left, by node number. New nodes with these numbers run in them.
+        var kept: [Int: FolderIdentity]
         /// The programs of all selected nodes, by node number.
         var programs: [Int: WorkerProgram]
     }
@@ -40,7 +42,9 @@ struct Preflight {
     ) throws(APIError) -> Outcome {
         try checkDirectory()
         let numbers = Set(known.map(\.number))
-        let foreign = try foreignNumbers(known: numbers)
+        let unknown = try foreignNumbers(known: numbers)
+        let kept = keptFolders(among: unknown, for: request)
+        let foreign = unknown.subtracting(kept.keys)
         let (clones, obstacles) = try findClones(among: foreign)
         let selection = try NodesToAdd(
             request.amount,
@@ -56,16 +60,36 @@ struct Preflight {
         }
         let inPlace = selection.new.filter { $0 == setup.plan.original || clones[$0] != nil }
         for number in inPlace { try checkLog(of: number) }
+        for number in selection.new where kept[number] != nil { try checkPort(ofKept: setup.plan.node(number)) }
         let new = selection.new.map { setup.settings($0, isPrivateByRequest: !request.isPublic) }
         let all = (known.map(setup.settings) + new).sorted { $0.number < $1.number }
         let numbersToStart = Set(selection.existing + selection.new)
         let selected = all.filter { numbersToStart.contains($0.number) }
         let programs = try WorkerProgram.find(filled(selected, among: all), in: setup.template)
         if let first = selected.first { try checkCommands(in: first, among: all) }
-        let files = try render(new.filter { !inPlace.contains($0.number) }, among: all)
+        let files = try render(new.filter { !inPlace.contains($0.number) && kept[$0.number] == nil }, among: all)
         let idle = known.filter { selection.existing.contains($0.number) && !running.contains($0.number) }
         try PortCheck(layout: layout).check(idle.map(setup.settings), new: new)
-        return Outcome(selection: selection, files: files, clones: clones, programs: programs)
+        return Outcome(selection: selection, files: files, clones: clones, kept: kept, programs: programs)
+    }
+
+    /// Returns the folders that the request may take back. `add` asks for nodes without a past, so it takes none.
+    private func keptFolders(among numbers: Set<Int>, for request: AddNodes) -> [Int: FolderIdentity] {
+        if case .more = request.amount { return [:] }
+        return numbers.reduce(into: [:]) { kept, number in
+            let path = layout.nodePath(NodeName.name(of: number))
+            if FolderOrigin(of: path) == .kept { kept[number] = try? FolderIdentity.read(in: path) }
+        }
+    }
+
+    private func checkPort(ofKept node: NodeSettings) throws(APIError) {
+        let path = layout.nodePath(node.name)
+        guard let port = (try? DotEnv.load(from: path))?["PORT"], port != String(node.port) else { return }
+        throw APIError(
+            .conflict,
+            "\(path) was kept with PORT=\(port) in its .env, but \(node.name) has port \(node.port) now; "
+                + "change that line, or move the folder away"
+        )
     }
 
     /// Returns the foreign folders that are copies of the user's node-1, and for each other one why it is not.
@@ -99,7 +123,10 @@ struct Preflight {
         let name = NodeName.name(of: original)
         if LogGrowthNotes.exist(ofLog: layout.logPath(of: name)) { return }
         let folder = layout.nodePath(name)
-        let logs = ((try? Directory.list(folder)) ?? []).filter(NodeTemplate.isLog).map { "\(folder)/\($0)" }
+        let names = ((try? Directory.list(folder)) ?? []).filter { name in
+            NodeTemplate.isLog(name) && Int(name.dropFirst("node.log.".count)) ?? 0 <= setup.plan.logs.keep
+        }
+        let logs = names.map { "\(folder)/\($0)" }
         guard let log = logs.first(where: { (try? FileInfo(at: $0))?.sizeInBytes ?? 0 > 0 }) else { return }
         throw APIError(.conflict, "\(log) exists, and the supervisor writes the node's output there; rename the file")
     }
@@ -195,8 +222,12 @@ struct NodesToAdd: Equatable, Sendable {
         let taken = new.filter(foreign.contains).map { layout.nodePath(NodeName.name(of: $0)) }
         if !taken.isEmpty {
             let (exist, them) = taken.count == 1 ? ("exists", "it") : ("exist", "them")
-            let problem =
-                "\(ReadableText.few(taken)) \(exist), but the supervisor did not make \(them); move \(them) away"
+            let isUsers = taken.allSatisfy { FolderOrigin(of: $0) == .user }
+            let origin =
+                isUsers
+                ? "the supervisor did not make \(them)"
+                : "this cluster has no record of \(them), as with a copy or a folder of an earlier cluster"
+            let problem = "\(ReadableText.few(taken)) \(exist), but \(origin); move \(them) away"
             let advice = OriginalNode.advice(in: layout).map { ". \($0)" } ?? ""
             throw APIError(
                 .conflict,

@@ -1,4 +1,5 @@
 import ClusterClient
+import ClusterFiles
 import ControlAPI
 import Posix
 import Time
@@ -43,7 +44,7 @@ enum Add {
         let formation = try Formation(client, invocation.console)
         let added = try client.addNodes(AddNodes(.more(count), isPublic: !arguments.has(isPrivate)))
         for path in added.skipped {
-            invocation.console.note("skipped \(path), which the supervisor did not create")
+            invocation.console.note("skipped \(path): \(FolderOrigin(of: path).text)")
         }
         let progress = FormationProgress(wanted: wanted, before: before)
         let cluster = try formation.wait(from: progress, added: added.names, until: invocation.deadlineForNodes())
@@ -52,7 +53,7 @@ enum Add {
 }
 
 enum Remove {
-    static let keep = CommandOption("keep", "keep the folders; the supervisor forgets them")
+    static let keep = CommandOption("keep", "keep the folders, which a later `up` takes back")
 
     static let force = CommandOption("force", "remove a node even if the hook `removed` fails")
 

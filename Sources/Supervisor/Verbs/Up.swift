@@ -122,8 +122,12 @@ enum Up {
         let formation = try Formation(client, invocation.console)
         let hadNodes = client.layout.hasRecord || OriginalNode(client.layout) != nil
         let updates = invocation.arguments.has(TemplateNews.option) || invocation.arguments.has(watch)
-        let names = try client.addNodes(AddNodes(amount), updates: updates).names
-        if hadNodes {
+        let added = try client.addNodes(AddNodes(amount), updates: updates)
+        let names = added.names
+        for name in added.takenBack {
+            invocation.console.note("took \(name) back with the data that was kept; the next `down` deletes it, too")
+        }
+        if hadNodes || !added.takenBack.isEmpty {
             let news = TemplateNews(of: names, in: try client.status())
             for line in news.sentences + [news.hint].compactMap(\.self) { invocation.console.note(line) }
         }

@@ -54,7 +54,8 @@ import Testing
         let documents: [(String, JSONValue)] = [
             ("Status", status.json), ("Supervisor", daemon.json), ("Mesh", mesh.json), ("Node", node.json),
             ("Faults", Faults().json), ("Event", event.json), ("MeshProgress", progress.json),
-            ("NodeNames", NodeNames([]).json), ("DownRequest", DownRequest(keep: true).json),
+            ("NodeNames", NodeNames([], takenBack: ["node-1"]).json), ("DownRequest", DownRequest(keep: true).json),
+            ("NodeSurroundings", NodeSurroundings(directory: "/x", variables: [:]).json),
             ("DownResult", DownResult(stopped: [], left: []).json), ("Error", APIError(.conflict, "").json),
             ("PageAddress", PageAddress(url: nil, note: nil).json),
         ]

@@ -96,7 +96,7 @@ done = 0
 while True:
     while done < int(pathlib.Path("../count").read_text() or 0):
         done += 1
-        print("line", done, flush=True)
+        print(f"line {done}\\n", end="", flush=True)  # one write, so that no reader finds half a line
     time.sleep(0.01)
 """
 

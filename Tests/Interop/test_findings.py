@@ -105,7 +105,8 @@ def test_a_held_dial_is_mentioned_once(lab: Cluster) -> None:
         while (port === {lab.port(3)} && !fs.readFileSync('../.supervisor/events.jsonl', 'utf8').includes('held'))
           Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
         const server ="""
-    assert up(lab, changed(("const server =", late))).count("supervisor check --only 16") == 1
+    assert "--only 16" not in up(lab, changed(("const server =", late)))
+    assert lab.do("events").count("supervisor check --only 16") == 1
 
 
 def test_a_program_that_does_not_dial_again_is_told_what_it_lost(lab: Cluster) -> None:

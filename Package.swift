@@ -18,13 +18,22 @@ let common: [SwiftSetting] = [
 
 /// The release executables carry the Swift runtime and the C library: a node starts in half the time and touches less
 /// memory. Debug builds stay dynamic, because the test bundle links against them.
-let standalone: [LinkerSetting] = [.unsafeFlags(["-static-executable", "-use-ld=lld"], .when(configuration: .release))]
+///
+/// Without `nostart-stop-gc`, lld drops the tables of protocol conformances from the objects of Swift Build.
+let standalone: [LinkerSetting] = [
+    .unsafeFlags(
+        ["-static-executable", "-use-ld=lld", "-Xlinker", "-z", "-Xlinker", "nostart-stop-gc"],
+        .when(configuration: .release)
+    )
+]
 
-/// One run of the compiler for the whole module. Otherwise each of several runs expands the macros of the tests again.
+/// One run of the compiler for all files of a module. Otherwise each of several runs expands the macros of the tests again.
+/// This is one batch and not `-whole-module-optimization`, whose output Swift Build does not expect in a debug build.
 let inOnePiece =
     common + [
         .unsafeFlags([
-            "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo", "-num-threads", "1",
+            "-driver-batch-count", "1", "-driver-batch-size-limit", "1000", "-no-emit-module-separately",
+            "-no-emit-module-separately-wmo",
         ])
     ]
 
@@ -163,7 +172,14 @@ let package = Package(
         ),
 
         // What tests of several targets, and the fuzz targets, share.
-        .target(name: "TestSupport", dependencies: ["Hashing"], path: "Tests/Support", swiftSettings: common),
+        .target(
+            name: "TestSupport",
+            dependencies: ["Hashing"],
+            path: "Tests/Support",
+            swiftSettings: common,
+            // Swift Build passes `standalone` on to the tests of an executable, even in a debug build. The last flag wins.
+            linkerSettings: [.unsafeFlags(["-no-static-executable"])]
+        ),
 
         tests("PosixTests", ["Posix", "Signals", "Time"]),
         tests("EventLoopTests", ["EventLoop", "Posix", "Signals", "Time"]),

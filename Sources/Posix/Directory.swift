@@ -156,6 +156,13 @@ package enum Tree {
         return true
     }
 
+    /// Deletes the entries of a folder, with everything under them, except those whose names pass the test.
+    package static func empty(_ path: String, except stays: (String) -> Bool) throws(SystemCallError) {
+        Directory.makeWritable(path)
+        let folder = try openFolder(path, in: AT_FDCWD, path: path)
+        try deleteContent(of: folder, path: path, level: 0, last: nil, except: stays)
+    }
+
     /// Deletes whatever has this path: a folder with everything under it, a file or a link.
     package static func deleteAny(_ path: String) throws(SystemCallError) {
         if try FileInfo.ifExists(at: path)?.kind == .folder { try delete(path) } else { try File.remove(path) }
@@ -195,14 +202,15 @@ package enum Tree {
         of folder: consuming FileDescriptor,
         path: String,
         level: Int,
-        last: String?
+        last: String?,
+        except stays: (String) -> Bool = { _ in false }
     ) throws(SystemCallError) {
         let number = folder.rawValue
         // Reading names moves the position of an open folder and closes it, so they are read through another
         // descriptor.
         var names = try Directory.names(in: openFolder(".", in: number, path: path), path: path)
         if let last, let index = names.firstIndex(where: { $0.text == last }) { names.append(names.remove(at: index)) }
-        for name in names {
+        for name in names where !stays(name.text) {
             // unlinkat fails with EISDIR for a folder. Asking lstat first would leave a gap between question and
             // deletion.
             if unlinkat(number, name.characters, 0) == 0 || errno == ENOENT { continue }

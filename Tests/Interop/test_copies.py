@@ -110,6 +110,7 @@ def test_each_life_starts_from_the_same_state(project):
         cd ../data
         echo $(find . -printf '%p %m %y\\n' | sort) $(cat changed link sealed/file) >> "$OUTSIDE/seen"
         printf CHANGED > changed; rm -r deleted folder swapped link; mkdir swapped new; chmod 0 new
+        touch "$(printf '\\351')$$"; mkdir .cache
         echo more >> sealed/file; ln -s sealed link
         cd ../node-1""")
     project.succeeds(*HUNT)
@@ -144,6 +145,33 @@ def test_a_refused_write_is_named_with_its_path(protected, verb):
     protected.runs(f"echo new > {path}")
     code, output = protected.run(*verb)
     assert code == 4 and f"node-1 tried to write {path}" in output and "relative path" in output, output
+
+
+def test_a_refusal_without_a_path_accuses_nobody(protected):
+    with protected.write("data/large.db", "").open("w") as file:
+        file.truncate(100 << 20)
+    protected.runs("(echo new >> ../data/large.db) 2>/dev/null || { echo attempt to write a readonly database; exit 1; }")
+    code, output = protected.run(*HUNT)
+    assert code == 4 and f"--copy {protected.folder}/data/large.db" in output, output
+
+
+def test_a_path_through_a_symbolic_link_leads_to_the_copy(protected):
+    link = protected.folder.with_name("link")
+    link.symlink_to("project")
+    protected.write("data/state", "old\n")
+    protected.runs('echo new > "$STATE"')
+    protected.write("cluster.yaml", f"worker: {{command: [sh, ../node.sh], env: {{STATE: {link}/data/state}}}}\n")
+    protected.succeeds(*HUNT)
+
+
+def test_the_next_command_deletes_a_copy_that_was_killed_in_the_making(project):
+    for number in range(3000):
+        project.write(f"data/{number}", "")
+    with project.start(*CHECK) as check:
+        while not list(project.scratch.glob("*/snapshot")):
+            assert check.poll() is None
+        check.kill()
+    project.succeeds(*CHECK)
 
 
 def test_libraries_are_linked_and_can_be_copied_on_request(protected):

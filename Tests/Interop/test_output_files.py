@@ -21,7 +21,9 @@ WRITERS = {
 def project(tmp_path_factory):
     cluster = Cluster(tmp_path_factory.mktemp("output") / "mesh", "worker: {env: {SEEDS: ../seeds.txt}}\n")
     files = {
-        "hunt.yaml": "keep: acknowledged\n",
+        "hunt.yaml": "keep: [test, -e, rules]\n",
+        "rules": "rules",
+        "tool": "#!/bin/sh",
         "hunt/1.story": "nodes 1\n0ms write v1 at node-1\n",
         "hunt/1.json": "{}",
         "hunt/1.html": "page",
@@ -49,7 +51,7 @@ def run(project, arguments, **options):
 @pytest.mark.parametrize(
     "path",
     "cluster.yaml hunt.yaml hunt/1.story hunt/1.json hunt/1.html innocent.xml node-1/../node-1/transactions.json"
-    " .supervisor/lock templates/node/notes.txt seeds.txt node.py".split(),
+    " .supervisor/lock templates/node/notes.txt seeds.txt node.py tool rules".split(),
 )
 def test_no_file_of_the_cluster_is_replaced(project, writer, path):
     before = (project.directory / path).read_bytes()

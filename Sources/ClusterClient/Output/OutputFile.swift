@@ -80,18 +80,25 @@ package struct OutputFile {
         if name.hasSuffix(".html") || name.hasSuffix(".json"), Self.exists("\(target.dropLast(".html".count)).story") {
             return "the page or the history of a story"
         }
-        if Self.isInNode(folder) { return "a file of a node" }
+        if Self.isInNode(folder) || target.isWithin(Directory.resolved(layout.nodePath("node-1"))) {
+            return "a file of a node"
+        }
         // A configuration with mistakes names no files.
         let plan = (try? ClusterPlan.load(layout)) ?? ClusterPlan()
         if target.isWithin(Directory.resolved(layout.path(of: plan.template))) {
             return "a file of the nodes' template"
         }
-        let words = plan.nodeWords.map { $0.hasPrefix("/") ? $0 : "\(layout.nodePath("node-1"))/\($0)" }
-        if words.contains(where: { Directory.resolved($0) == target }) { return "named in the cluster's configuration" }
-        return NodeTemplate.isCode(name) || name == ".env" ? "a part of a program" : nil
+        if NamedPaths(of: plan, in: layout).contains(target) { return "named in the cluster's configuration" }
+        return NodeTemplate.isCode(name) || name == ".env" || isExecutable ? "a part of a program" : nil
     }
 
-    /// Whether a folder is that of a node, or lies in one. Both files are missing only in a node-1 of the user's own.
+    /// Judges by the first bytes, because on the drives of Windows every file has the right to be executed.
+    private var isExecutable: Bool {
+        let start = (try? File.open(target, .reading).read(0..<4)) ?? []
+        return start.starts(with: "#!".utf8) || start.starts(with: "\u{7F}ELF".utf8)
+    }
+
+    /// Whether a folder is that of a node, or lies in one. A node-1 of the user's own may have neither file.
     private static func isInNode(_ folder: String) -> Bool {
         [NodeTemplate.idFile, NodeTemplate.filesRecord].contains { exists("\(folder)/\($0)") }
             || folder != "/" && isInNode(File.split(folder).folder)

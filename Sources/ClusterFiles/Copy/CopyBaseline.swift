@@ -32,18 +32,18 @@ package struct CopyBaseline {
     private func scan(_ path: String) throws(SystemCallError) -> Entry {
         var entry = Entry(path: path, info: try FileInfo(at: path))
         if entry.info.kind == .symbolicLink { entry.target = try Directory.linkTarget(path) }
-        if entry.info.kind == .folder { entry.children = try contents(of: path).map(scan) }
+        if entry.info.kind == .folder {
+            entry.children = try Directory.list(path).filter { !stays($0, in: path) }.map { "\(path)/\($0)" }.map(scan)
+        }
         return entry
     }
 
-    /// Returns the paths in a folder, without what the daemon renews itself and without the caches of compilers.
-    private func contents(of folder: String) throws(SystemCallError) -> [String] {
-        try Directory.list(folder).filter { name in
-            if folder == directory, CopyContents.isClustersOwn(name) || name == "cluster.yaml" { return false }
-            // The tag is that of the Cache Directory Tagging Specification, which Cargo follows.
-            return !CopyContents.cacheNames.contains(name)
-                && (try? FileInfo(at: "\(folder)/\(name)/CACHEDIR.TAG")) == nil
-        }.map { "\(folder)/\($0)" }
+    /// Whether an entry is left alone: the daemon renews it itself, or it is the cache of a compiler.
+    private func stays(_ name: String, in folder: String) -> Bool {
+        if folder == directory, CopyContents.isClustersOwn(name) || name == "cluster.yaml" { return true }
+        // The tag is that of the Cache Directory Tagging Specification, which Cargo follows.
+        return name == "__pycache__" || "\(folder)/\(name)" == enclosure.cacheFolder
+            || (try? FileInfo(at: "\(folder)/\(name)/CACHEDIR.TAG")) != nil
     }
 
     private func restore(_ entry: inout Entry) throws(SystemCallError) {
@@ -67,9 +67,8 @@ package struct CopyBaseline {
             try File.remove(folder.path)
             try Directory.create(folder.path)
         } else if isChanged {
-            Directory.makeWritable(folder.path)
-            let known = Set(folder.children.map(\.path))
-            for path in try contents(of: folder.path) where !known.contains(path) { try Tree.deleteAny(path) }
+            let (path, known) = (folder.path, Set(folder.children.map(\.path)))
+            try Tree.empty(path) { known.contains("\(path)/\($0)") || stays($0, in: path) }
         }
         // A link cannot change unless its folder does.
         for index in folder.children.indices where isChanged || folder.children[index].target == nil {

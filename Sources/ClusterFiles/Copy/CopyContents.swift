@@ -37,32 +37,69 @@ package struct CopyContents: Sendable {
         case link(to: String)
     }
 
-    /// The entries of a larger folder above the cluster are not linked: it is no part of a project.
-    private static let mostSiblings = 10_000
-
     /// The cluster's directory, and what it names or links to elsewhere. None lies within another.
     package private(set) var originals: [String] = []
-    /// The caches and folders of the system within those. They are linked, and stay writable.
+    /// Other names of these, which lead through symbolic links, each with its canonical path.
+    package private(set) var aliases: [String: String] = [:]
+    /// The caches and folders of the system within the originals. They are linked, and stay writable.
     package private(set) var shared: [String] = []
     /// The other paths within the originals that are linked instead of copied.
     package private(set) var linked: [String] = []
+    /// The data elsewhere that is named by an absolute path. It may be a service's or meant to be shared, so it has no copy.
+    package private(set) var outside: [String] = []
     /// By the path of the original; each folder before its contents.
-    private(set) var items: [(path: String, item: Item)] = []
+    var items: [(path: String, item: Item)] = []
 
-    private let layout: Layout
-    private let everybodys = CopyContents.sharedFolders()
+    let layout: Layout
+    private let data: UserData
+    private let room: FreeSpace
     /// The paths that have a budget of their own.
     private var budgets: [String: Size] = [:]
     private var pending: [String] = []
 
     /// Looks at the user's files, and changes nothing.
     ///
-    /// - Parameter wholes: canonical paths that are copied whatever their size.
-    package init(of layout: Layout, _ plan: ClusterPlan, copyingWhole wholes: [String] = []) {
+    /// - Parameters:
+    ///   - wholes: canonical paths that are copied whatever their size.
+    ///   - room: what one copy may use of its file system.
+    package init(of layout: Layout, _ plan: ClusterPlan, copyingWhole wholes: [String] = [], into room: FreeSpace) {
         self.layout = layout
-        for path in plan.nodeWords.compactMap(dataPath(in:)) { budgets[path] = .named }
+        self.room = room
+        data = UserData(around: layout)
+        let named = NamedPaths(of: plan, in: layout)
+        let own = named.absolute.filter { Self.entrance(of: $0, to: [layout.directory]) != nil }
+        for path in named.relative.union(own).compactMap(data.topmost) { budgets[path] = bounded(.named) }
+        budgets[layout.directory] = bounded(.usual)
         for path in wholes { budgets[path] = .unlimited }
-        if budgets[layout.directory] == nil { budgets[layout.directory] = .usual }
+        addOriginals()
+        shared = data.sharedFolders.filter { path in originals.contains(where: path.isBelow) }
+        outside = Set(named.absolute.compactMap(data.nearest)).filter { !originals.contains(where: $0.isWithin) }
+            .sorted()
+        for path in named.absolute.union([CurrentProcess.environment()["PWD"] ?? "/"]) {
+            guard let (written, canonical) = Self.entrance(of: path, to: originals), written != canonical else {
+                continue
+            }
+            aliases[written] = canonical
+        }
+    }
+
+    /// Those of the linked paths that a program may expect to be ordinary files.
+    package var linkedData: [String] { linked.filter { !UserData.isLibrary($0) } }
+
+    private func bounded(_ size: Size) -> Size { Size(entries: size.entries, bytes: min(size.bytes, room.bytes)) }
+
+    /// Returns the shortest beginning of an absolute path that leads into one of the folders.
+    private static func entrance(of path: String, to folders: [String]) -> (written: String, canonical: String)? {
+        var written = ""
+        for name in path.split(separator: "/") {
+            written += "/\(name)"
+            guard let canonical = try? Directory.canonicalPath(written) else { return nil }
+            if folders.contains(where: canonical.isWithin) { return (written, canonical) }
+        }
+        return nil
+    }
+
+    private mutating func addOriginals() {
         pending = budgets.keys.sorted()
         while !pending.isEmpty {
             let path = pending.removeFirst()
@@ -70,9 +107,8 @@ package struct CopyContents: Sendable {
             // A link may lead to a folder around an earlier original.
             items.removeAll { $0.path.isWithin(path) }
             originals = originals.filter { !$0.isWithin(path) } + [path]
-            add(path, info, within: budgets[path] ?? .usual)
+            add(path, info, within: budgets[path] ?? bounded(.usual))
         }
-        shared = everybodys.filter { path in originals.contains(where: path.isBelow) }
     }
 
     // MARK: Choosing
@@ -85,11 +121,12 @@ package struct CopyContents: Sendable {
         case .symbolicLink: addLink(path)
         case .regular:
             let isCopied = info.sizeInBytes <= budget.bytes && budget.entries > 0 && access(path, R_OK) == 0
-            if isCopied { items.append((path, .file)) } else { link(path) }
+            let wouldNotRun = !room.allowsPrograms && (info.mode & 0o111 != 0 || path.hasSuffix(".so"))
+            if isCopied, !wouldNotRun { items.append((path, .file)) } else { link(path) }
         case .folder:
             let isNeeded =
                 budget == .unlimited || path == layout.directory || budgets.keys.contains { $0.isBelow(path) }
-            guard isNeeded || !Self.isLibrary(path) && !everybodys.contains(path),
+            guard isNeeded || !UserData.isLibrary(path) && !data.sharedFolders.contains(path),
                 let entries = entries(of: path, atMost: isNeeded ? .max - 1 : budget.entries),
                 isNeeded || entries.count < budget.entries
             else { return link(path) }
@@ -128,7 +165,7 @@ package struct CopyContents: Sendable {
     /// Returns what a copy would cost; nil as soon as that exceeds the limit.
     private func size(of path: String, _ info: FileInfo, upTo limit: Size) -> Size? {
         var rest = limit - Size(entries: 1, bytes: info.kind == .regular ? info.sizeInBytes : 0)
-        if info.kind == .folder, !Self.isLibrary(path), !everybodys.contains(path) {
+        if info.kind == .folder, !UserData.isLibrary(path), !data.sharedFolders.contains(path) {
             for entry in entries(of: path, atMost: rest.entries) ?? [] {
                 guard let size = size(of: entry.path, entry.info, upTo: rest) else { return nil }
                 rest = rest - size
@@ -153,114 +190,23 @@ package struct CopyContents: Sendable {
 
     private mutating func link(_ path: String) {
         items.append((path, .link(to: path)))
-        if !everybodys.contains(path) { linked.append(path) }
+        if !data.sharedFolders.contains(path) { linked.append(path) }
     }
 
     /// Adds a symbolic link of the user's. It leads to the copy of its target, which may need a copy for that.
     private mutating func addLink(_ path: String) {
         // /dev/stdout is another file for each process.
-        if let typed = try? Directory.linkTarget(path), Self.systemFolders.contains(where: typed.isWithin) {
+        if let typed = try? Directory.linkTarget(path), UserData.systemFolders.contains(where: typed.isWithin) {
             return items.append((path, .link(to: typed)))
         }
         let target = Directory.resolved(path)
-        if isData(target) { pending.append(target) }
+        if data.contains(target) { pending.append(target) }
         let up = String(repeating: "../", count: path.utf8.count { $0 == UInt8(ascii: "/") } - 1)
         items.append((path, .link(to: up + "." + target)))
     }
 
-    // MARK: Kinds of files
-
     /// Whether a name in the cluster's directory is that of a node's folder, or of the daemon's.
-    package static func isClustersOwn(_ name: String) -> Bool {
+    static func isClustersOwn(_ name: String) -> Bool {
         name == ".supervisor" || name.hasPrefix("node-") && NodeName.number(in: name) != nil
-    }
-
-    /// Whether a folder holds what programs only read: modules, a Python environment, or the history of the project.
-    static func isLibrary(_ folder: String) -> Bool {
-        ["node_modules", ".git"].contains(File.split(folder).name) || (try? FileInfo(at: "\(folder)/pyvenv.cfg")) != nil
-    }
-
-    /// Whether a program could change a file or folder of the user's there.
-    private func isData(_ path: String) -> Bool {
-        guard let info = try? FileInfo(at: path), access(path, W_OK) == 0, !layout.directory.isWithin(path),
-            !everybodys.contains(path), !Self.systemFolders.contains(where: path.isWithin)
-        else { return false }
-        return info.kind == .folder || info.kind == .regular && info.mode & 0o111 == 0 && !NodeTemplate.isCode(path)
-    }
-
-    /// Returns the topmost folder or file that a word of cluster.yaml leads into: `data` for `../data/{{name}}.db`.
-    private func dataPath(in word: String) -> String? {
-        guard word.hasPrefix("../") || word.isWithin(layout.directory) else { return nil }
-        let typed = word.hasPrefix("/") ? word : "\(layout.directory)/\(word.dropFirst("../".count))"
-        var path = Directory.resolved(typed)
-        // A program or a script is only read.
-        if (try? FileInfo(at: path))?.kind == .regular, !isData(path) { return nil }
-        while !layout.directory.isWithin(File.split(path).folder) { path = File.split(path).folder }
-        return isData(path) && !Self.isClustersOwn(File.split(path).name) ? path : nil
-    }
-
-    /// The folders in which runtimes keep compiled code.
-    static let cacheNames = ["__pycache__", ".cache"]
-    private static let systemFolders = ["/dev", "/proc", "/sys", "/run", "/usr", "/etc", "/nix"]
-
-    /// Returns the folders that all programs of the user share: those for temporary files, and the caches of compilers.
-    private static func sharedFolders() -> [String] {
-        let variables = CurrentProcess.environment()
-        let caches = [".cache", ".cargo", ".gradle", ".m2", ".npm", ".nuget", "go/pkg"]
-        let paths =
-            ["/dev", "/proc", "/sys", "/run", "/tmp", "/var/tmp"]
-            + ["TMPDIR", "XDG_CACHE_HOME", "GOCACHE", "GOMODCACHE", "CARGO_HOME"].compactMap { variables[$0] }
-            + (variables["HOME"].map { home in caches.map { "\(home)/\($0)" } } ?? [])
-        return Set(paths.compactMap { try? Directory.canonicalPath($0) }).sorted()
-    }
-}
-
-/// Writes the contents.
-extension CopyContents {
-    /// Creates the regular files, and their folders, below `target`.
-    ///
-    /// - Parameter earlier: an earlier snapshot, whose files are shared; nil to copy the user's.
-    package mutating func takeSnapshot(in target: String, like earlier: String?) throws(SystemCallError) {
-        try createAncestors(in: target, linkingSiblings: false)
-        var vanished: Set<String> = []
-        for (path, item) in items {
-            switch item {
-            case .folder: try Directory.create(target + path, mode: 0o700)
-            case .link: continue
-            case .file:
-                if let earlier {
-                    try File.share(earlier + path, as: target + path)
-                    continue
-                }
-                do {
-                    try File.copy(path, to: target + path)
-                } catch let error where error.isNoSuchPath {
-                    vanished.insert(path)
-                }
-            }
-        }
-        items.removeAll { vanished.contains($0.path) }
-    }
-
-    /// Creates everything below `target`, with the files of a snapshot.
-    package func write(to target: String, from snapshot: String) throws(SystemCallError) {
-        try createAncestors(in: target, linkingSiblings: true)
-        for (path, item) in items {
-            switch item {
-            case .folder: try Directory.create(target + path, mode: 0o700)
-            case .file: try File.copy(snapshot + path, to: target + path)
-            case .link(let destination): try Directory.createLink(target + path, to: destination)
-            }
-        }
-        // The folders get their modes last, because a read-only one could not be filled.
-        for case (let path, .folder(let info)) in items.reversed() where path != layout.directory {
-            try File.setMetadata(of: target + path, like: info)
-        }
-    }
-
-    private func createAncestors(in target: String, linkingSiblings: Bool) throws(SystemCallError) {
-        let around = PathSurroundings(of: originals, mostEntries: linkingSiblings ? Self.mostSiblings : 0)
-        for folder in around.ancestors { try Directory.create(target + folder) }
-        for path in around.siblings { try Directory.createLink(target + path, to: path) }
     }
 }

@@ -5,7 +5,7 @@ import Posix
 
 // `hunt` and `check` run the user's program in a copy, which must neither change the original nor outlive the command.
 //
-//     CopyContents   decides which of the user's files are copied, and which are only linked
+//     CopyContents   decides which of the user's files are copied, and which are only linked; UserData knows their kinds
 //     Enclosure      starts each process of the copy behind a write barrier, with paths that lead into the copy
 //     CopyBaseline   puts the copied files back before each life
 //     RefusedWrite   finds a write that the barrier has refused, and says what to do about it
@@ -22,6 +22,8 @@ package struct Enclosure: Sendable {
     package let root: String
     /// The user's files and folders that have a copy.
     package let originals: [String]
+    /// Their names that lead through symbolic links, each with its canonical path.
+    private let aliases: [String: String]
     /// Nil if this system offers no protection.
     package let barrier: WriteBarrier?
 
@@ -30,11 +32,14 @@ package struct Enclosure: Sendable {
     package var snapshot: String { "\(root)/snapshot" }
     /// The processes' TMPDIR, if the barrier refuses new files in the usual one.
     package var temporaryFolder: String { "\(root)/tmp" }
+    /// Their XDG_CACHE_HOME, if the usual one does not exist and cannot be made.
+    var cacheFolder: String { "\(temporaryFolder)/.cache" }
 
     /// Makes the best barrier that this system offers, and describes it in `root` for the daemon.
     package init(in root: String, around contents: CopyContents) throws(SystemCallError) {
         self.root = root
         originals = contents.originals
+        aliases = contents.aliases
         let writable = contents.shared + (originals.contains(where: root.isWithin) ? [root] : [])
         barrier = WriteBarrier.Kind.allCases.lazy.compactMap { [originals] in
             // Each system refuses in its own way. The user is told if no kind is left.
@@ -42,6 +47,7 @@ package struct Enclosure: Sendable {
         }.first { _ in true }
         let description: JSONValue = [
             "originals": .array(originals.map(JSONValue.string)), "writable": .array(writable.map(JSONValue.string)),
+            "aliases": .array(aliases.map { [.string($0.key), .string($0.value)] }),
             "barrier": .optional(barrier?.kind.rawValue, JSONValue.string),
         ]
         try File.create("\(root)/\(Self.fileName)", with: description.bytes())
@@ -52,11 +58,14 @@ package struct Enclosure: Sendable {
     package init(describedIn root: String) throws(SystemCallError) {
         let path = "\(root)/\(Self.fileName)"
         let fields = try? FieldReader(parsing: try File.read(path, limitInBytes: Self.limitInBytes))
-        guard let originals = try? fields?.strings("originals"), let writable = try? fields?.strings("writable") else {
+        guard let originals = try? fields?.strings("originals"), let writable = try? fields?.strings("writable"),
+            let pairs = try? fields?.lists("aliases")
+        else {
             throw .damaged(path)
         }
         self.root = root
         self.originals = originals
+        aliases = pairs.reduce(into: [:]) { $0[$1.first ?? ""] = $1.last }
         let kind = fields?.json("barrier")?.string.flatMap(WriteBarrier.Kind.init)
         barrier = try kind.map { kind throws(SystemCallError) in
             try WriteBarrier(kind, protecting: originals, except: writable)
@@ -78,33 +87,37 @@ package struct Enclosure: Sendable {
         if let cache = request.environment["XDG_CACHE_HOME"] ?? request.environment["HOME"].map({ "\($0)/.cache" }),
             (try? FileInfo(at: cache)) == nil, barrier.refusesNewFiles(in: File.split(Directory.resolved(cache)).folder)
         {
-            request.environment["XDG_CACHE_HOME"] = "\(temporaryFolder)/.cache"
+            request.environment["XDG_CACHE_HOME"] = cacheFolder
         }
     }
 
     /// Returns the text with the paths of originals, such as `${PWD}/data` gives, replaced by those of their copies.
     package func redirected(_ text: String) -> String {
         guard text.utf8.contains(UInt8(ascii: "/")) else { return text }
-        let bytes = Array(text.utf8)
+        let names = originals.filter { $0 != "/" }.map { ($0, $0) } + aliases.map { ($0.key, $0.value) }
         var result: [UInt8] = []
-        for index in bytes.indices {
-            let isStart = bytes[index] == UInt8(ascii: "/") && (index == 0 || !Self.isPartOfName(bytes[index - 1]))
-            if isStart, !Self.has(root, at: index, in: bytes),
-                originals.contains(where: { $0 != "/" && Self.has($0, at: index, in: bytes) })
-            {
-                result += mirror.utf8
+        var rest = Array(text.utf8)[...]
+        while let byte = rest.first {
+            let mayBegin = byte == UInt8(ascii: "/") && Self.endsBeforePath(result) && !Self.begins(rest, with: root)
+            if mayBegin, let (written, canonical) = names.first(where: { Self.begins(rest, with: $0.0) }) {
+                result += (mirror + canonical).utf8
+                rest = rest.dropFirst(written.utf8.count)
+            } else {
+                result.append(rest.removeFirst())
             }
-            result.append(bytes[index])
         }
         return String(decoding: result, as: UTF8.self)
     }
 
-    private static func has(_ path: String, at index: Int, in text: [UInt8]) -> Bool {
-        let end = index + path.utf8.count
-        return text[index...].starts(with: path.utf8) && (end == text.count || !isPartOfName(text[end]))
+    /// Whether a slash after this text begins a path. After `$(pwd)`, `${URL}` or `"$URL"` it continues one.
+    private static func endsBeforePath(_ text: [UInt8]) -> Bool {
+        let word = text.reversed().drop { "'\"".utf8.contains($0) }
+        return word.first.map { $0 <= UInt8(ascii: " ") || "/:=,;<>([{|&@".utf8.contains($0) } ?? true
     }
 
-    private static func isPartOfName(_ byte: UInt8) -> Bool {
-        byte > UInt8(ascii: " ") && !"/:=,;'\"`<>()[]{}|&@".utf8.contains(byte)
+    private static func begins(_ text: ArraySlice<UInt8>, with path: String) -> Bool {
+        guard text.starts(with: path.utf8) else { return false }
+        let next = text.dropFirst(path.utf8.count).first
+        return next.map { $0 <= UInt8(ascii: " ") || "/:,;'\"`<>)]}|&".utf8.contains($0) } ?? true
     }
 }

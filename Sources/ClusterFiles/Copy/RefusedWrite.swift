@@ -10,14 +10,19 @@ package struct RefusedWrite: Equatable, Sendable {
     private static let longestQuote = 300
     private static let phrases: [WriteBarrier.Kind: [String]] = [
         .mounts: ["read-only file system", "erofs", "readonly database"],
-        .landlock: ["permission denied", "eacces", "accessdenied", "readonly database"],
+        .landlock: ["eacces", "os error 13", "os { code: 13", "errno 13", "readonly database"] + vaguePhrases,
     ]
+
+    /// Programs also use these words for a client that they turn away.
+    private static let vaguePhrases = ["permission denied", "accessdenied"]
 
     /// Who has printed the line, such as `node-2`.
     package let writer: String
     package let line: String
-    /// The user's file; nil if the line names none, so that the error may have another cause.
+    /// The user's file; nil if the line names none, as with SQLite and Rust.
     package let path: String?
+    /// Whether the line is surely about a file.
+    package let isCertain: Bool
 
     /// Returns the first refusal with a path, or else the first without one; nil if the lines tell of none.
     ///
@@ -26,15 +31,17 @@ package struct RefusedWrite: Equatable, Sendable {
         let phrases = Self.phrases[barrier.kind] ?? []
         let suspects = lines.filter { line in phrases.contains { line.lowercased().contains($0) } }
             .map { line in (line: line, paths: Self.paths(in: line, from: folder)) }
-        let certain = suspects.lazy.compactMap { line, paths in
+        let named = suspects.lazy.compactMap { line, paths in
             paths.first { Self.isRefused($0, by: barrier) }.map { (line, Optional($0)) }
         }
         // A line that names another file is about something else.
-        let vague = suspects.first { !$0.line.contains("/") }.map { ($0.line, String?.none) }
-        guard let (line, path) = certain.first(where: { _ in true }) ?? vague else { return nil }
+        let unnamed = suspects.first { !$0.line.contains("/") }.map { ($0.line, String?.none) }
+        guard let (line, path) = named.first(where: { _ in true }) ?? unnamed else { return nil }
         self.writer = writer
         self.line = ReadableText.onOneLine(String(line.drop(while: \.isWhitespace).prefix(Self.longestQuote)))
         self.path = path
+        isCertain =
+            path != nil || phrases.contains { !Self.vaguePhrases.contains($0) && line.lowercased().contains($0) }
     }
 
     /// Returns everything in a line that could be a path. Quoted ones come first, since they may contain blanks.
@@ -47,7 +54,7 @@ package struct RefusedWrite: Equatable, Sendable {
     private static func isRefused(_ path: String, by barrier: WriteBarrier) -> Bool {
         let folder = File.split(path).folder
         // Tools do without the caches that they keep among their libraries.
-        if path.split(separator: "/").map(String.init).contains(where: CopyContents.cacheNames.contains) {
+        if path.split(separator: "/").map(String.init).contains(where: ["__pycache__", ".cache"].contains) {
             return false
         }
         if barrier.protects(path) { return true }

@@ -16,6 +16,10 @@ final class TemporaryCopy {
     private var foreign = SharedMemory.all()
     /// The newer shared memory that nodes held when they were killed.
     private var held: Set<SharedMemory> = []
+    /// The processes that got their stop signal in this life.
+    private var asked: Set<Int32> = []
+    /// Whether one of them had to be killed all the same. Other programs' shared memory must not cost each life a timeout.
+    private var ignoresSignal = false
 
     /// Returns nil for a cluster that is meant to last.
     init?(of layout: Layout) throws(SystemCallError) {
@@ -28,16 +32,19 @@ final class TemporaryCopy {
     /// Returns the signal that the processes of a node get instead of `signal`.
     func substitute(for signal: Signal, to leader: Int32) -> Signal {
         if signal == .pause || signal == .resume { return signal }
+        if signal == .kill, asked.contains(leader) { ignoresSignal = true }
         let new = SharedMemory.all().subtracting(foreign)
         if new.isEmpty { return .kill }
         held.formUnion(SharedMemory.held(among: new, by: ProcessTree.members(under: leader)))
-        return new.isSubset(of: held) ? .kill : signal
+        if signal == .kill || ignoresSignal || new.isSubset(of: held) { return .kill }
+        asked.insert(leader)
+        return signal
     }
 
     /// Removes the shared memory of killed nodes. No process of the copy may run.
     func removeSharedMemory() throws(SystemCallError) {
         try SharedMemory.removeAbandoned(among: held)
-        (held, foreign) = ([], SharedMemory.all())
+        (held, asked, foreign) = ([], [], SharedMemory.all())
     }
 
     /// Undoes what a life has left outside the nodes' folders. No process of the copy may run.

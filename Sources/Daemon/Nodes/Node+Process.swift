@@ -141,7 +141,8 @@ extension Node {
 
     func signalGroup(_ signal: Signal, _ id: SpawnID) {
         guard let process, process.spawn == id else { return }
-        process.signalGroup(cluster.copy?.substitute(for: signal, to: process.pid) ?? signal)
+        let substitute = process.isReaped ? nil : cluster.copy?.substitute(for: signal, to: process.pid)
+        process.signalGroup(substitute ?? signal)
     }
 
     func killGroup(_ id: SpawnID) {

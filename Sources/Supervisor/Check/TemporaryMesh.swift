@@ -47,21 +47,26 @@ struct TemporaryMesh {
         own.worker = plan.worker
         own.lists = plan.lists
         own.lifecycle.stop = plan.lifecycle.stop
-        try self.init(own, .check, from: plan, in: layout, CopyContents(of: layout, own, copyingWhole: wholes))
+        let contents = CopyContents(of: layout, plan, copyingWhole: wholes, into: try Self.room(forCopies: 1))
+        try self.init(own, .check, from: plan, in: layout, contents)
     }
 
     /// Creates the directory for a copy of the user's whole cluster, without its pools; nothing runs in it yet.
     ///
-    /// - Parameter first: another copy of the same hunt, whose files this one gets even if the user's have changed since.
+    /// - Parameters:
+    ///   - count: how many copies the hunt makes.
+    ///   - first: another copy of the same hunt, whose files this one gets even if the user's have changed since.
     init(
         forHunting plan: ClusterPlan,
         in layout: Layout,
         copyingWhole wholes: [String] = [],
+        asOneOf count: Int = 1,
         like first: TemporaryMesh? = nil
     ) throws(Failure) {
         var own = plan
         if own.wire != .off { own.wire = .all }
-        let contents = first?.contents ?? CopyContents(of: layout, plan, copyingWhole: wholes)
+        let room = try Self.room(forCopies: count)
+        let contents = first?.contents ?? CopyContents(of: layout, plan, copyingWhole: wholes, into: room)
         try self.init(own, .hunt, from: plan, in: layout, contents, snapshot: first?.enclosure.snapshot)
     }
 
@@ -97,6 +102,13 @@ struct TemporaryMesh {
             try delete()
             throw error
         }
+    }
+
+    /// Returns the share of TMPDIR for one folder of a copy. The snapshot takes as much, and the nodes need room, too.
+    private static func room(forCopies count: Int) throws(Failure) -> FreeSpace {
+        var room = try reporting(FreeSpace(at: TemporaryRoot.parent))
+        room.bytes /= Int64(4 * (count + 1))
+        return room
     }
 
     /// Returns the canonical paths that `--copy` names.

@@ -26,7 +26,13 @@ final class HuntedCluster {
     init(_ setup: HuntSetup, like first: HuntedCluster?, _ transport: Transport, _ signals: SignalWatch) throws(Failure)
     {
         let wholes = try TemporaryMesh.wholePaths(setup.invocation)
-        mesh = try TemporaryMesh(forHunting: setup.cluster, in: setup.layout, copyingWhole: wholes, like: first?.mesh)
+        mesh = try TemporaryMesh(
+            forHunting: setup.cluster,
+            in: setup.layout,
+            copyingWhole: wholes,
+            asOneOf: setup.clusterCount,
+            like: first?.mesh
+        )
         plan = setup.plan
         loop = transport.loop
         let console = setup.invocation.console

@@ -36,7 +36,7 @@ final class Hunter {
     private var longestLull = Duration.zero
     private var lives = 0
     private var failedStarts = 0
-    private var hasNotedRefusal = false
+    private var hasNotedCopy = false
 
     /// Calls `body` with a hunter, whose clusters are gone afterwards in any case.
     static func with<Value>(_ setup: HuntSetup, _ body: (Hunter) throws(Failure) -> Value) throws(Failure) -> Value {
@@ -92,7 +92,7 @@ final class Hunter {
 
     private func addCluster() throws(Failure) {
         let cluster = try HuntedCluster(setup, like: clusters.first, transport, signals)
-        if clusters.isEmpty, let warning = cluster.mesh.missingProtection { setup.invocation.console.note(warning) }
+        for warning in cluster.mesh.warnings where clusters.isEmpty { setup.invocation.console.note(warning) }
         clusters.append(cluster)
         try cluster.start()
     }
@@ -172,10 +172,14 @@ final class Hunter {
             case nil: nil
             }
         let mesh = life.cluster.mesh
-        guard lives == 0 || problem != nil, let refusal = mesh.refusedWrite(besidesLogs: problem ?? "") else { return }
-        if problem != nil, let failure = mesh.failure(of: refusal) { throw failure }
-        if !hasNotedRefusal { setup.invocation.console.note(mesh.note(on: refusal)) }
-        hasNotedRefusal = true
+        guard lives == 0 || problem != nil else { return }
+        let refusal = mesh.refusedWrite(besidesLogs: problem ?? "")
+        if problem != nil, let failure = refusal.flatMap(mesh.failure) { throw failure }
+        guard !hasNotedCopy, let note = refusal.map(mesh.note) ?? (problem == nil ? nil : mesh.noteOnLinks) else {
+            return
+        }
+        hasNotedCopy = true
+        setup.invocation.console.note(note)
     }
 
     /// Gives a story several lives, each with the whole time to settle.

@@ -114,7 +114,7 @@ enum Check {
     ) throws(Failure) -> [Verdict] {
         let interruption = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
         let mesh = try TemporaryMesh(for: plan, in: layout, copyingWhole: try TemporaryMesh.wholePaths(invocation))
-        if let warning = mesh.missingProtection { invocation.console.note(warning) }
+        for warning in mesh.warnings { invocation.console.note(warning) }
         var result: Result<[Verdict], Failure>
         // Neither Ctrl-C nor --timeout may separate us from a daemon that is just starting or stopping.
         let start = DaemonStart(mesh.layout, invocation.console, Patience(mesh.layout, invocation.console, until: nil))
@@ -125,13 +125,12 @@ enum Check {
         } catch {
             result = .failure(error)
         }
-        if let refusal = mesh.refusedWrite(besidesLogs: "") {
-            let isBroken = (try? result.get())?.contains(where: \.isBroken) == true
-            if isBroken, let failure = mesh.failure(of: refusal) {
-                result = .failure(failure)
-            } else {
-                invocation.console.note(mesh.note(on: refusal))
-            }
+        let isBroken = (try? result.get())?.contains(where: \.isBroken) == true
+        let refusal = mesh.refusedWrite(besidesLogs: "")
+        if isBroken, let failure = refusal.flatMap(mesh.failure) {
+            result = .failure(failure)
+        } else if let note = refusal.map(mesh.note) ?? (isBroken ? mesh.noteOnLinks : nil) {
+            invocation.console.note(note)
         }
         // There may be no daemon any more: it exits by itself if it cannot create its first nodes.
         if let daemon = try start.answeringDaemon() { _ = try Down.stop(daemon.client, keep: false) }

@@ -1,0 +1,54 @@
+import Posix
+
+/// Writes the contents.
+extension CopyContents {
+    /// The entries of a larger folder above the cluster are not linked: it is no part of a project.
+    private static let mostSiblings = 10_000
+
+    /// Creates the regular files, and their folders, below `target`.
+    ///
+    /// - Parameter earlier: an earlier snapshot, whose files are shared; nil to copy the user's.
+    package mutating func takeSnapshot(in target: String, like earlier: String?) throws(SystemCallError) {
+        try createAncestors(in: target, linkingSiblings: false)
+        var vanished: Set<String> = []
+        for (path, item) in items {
+            switch item {
+            case .folder: try Directory.create(target + path, mode: 0o700)
+            case .link: continue
+            case .file:
+                if let earlier {
+                    try File.share(earlier + path, as: target + path)
+                    continue
+                }
+                do {
+                    try File.copy(path, to: target + path)
+                } catch let error where error.isNoSuchPath {
+                    vanished.insert(path)
+                }
+            }
+        }
+        items.removeAll { vanished.contains($0.path) }
+    }
+
+    /// Creates everything below `target`, with the files of a snapshot.
+    package func write(to target: String, from snapshot: String) throws(SystemCallError) {
+        try createAncestors(in: target, linkingSiblings: true)
+        for (path, item) in items {
+            switch item {
+            case .folder: try Directory.create(target + path, mode: 0o700)
+            case .file: try File.copy(snapshot + path, to: target + path)
+            case .link(let destination): try Directory.createLink(target + path, to: destination)
+            }
+        }
+        // The folders get their modes last, because a read-only one could not be filled.
+        for case (let path, .folder(let info)) in items.reversed() where path != layout.directory {
+            try File.setMetadata(of: target + path, like: info)
+        }
+    }
+
+    private func createAncestors(in target: String, linkingSiblings: Bool) throws(SystemCallError) {
+        let around = PathSurroundings(of: originals, mostEntries: linkingSiblings ? Self.mostSiblings : 0)
+        for folder in around.ancestors { try Directory.create(target + folder) }
+        for path in around.siblings { try Directory.createLink(target + path, to: path) }
+    }
+}

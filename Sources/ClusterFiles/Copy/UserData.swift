@@ -1,0 +1,52 @@
+import ClusterConfig
+import Glibc
+import Posix
+
+/// Tells the user's data, which a program may change, from programs, libraries and what belongs to the machine.
+struct UserData: Sendable {
+    static let systemFolders = ["/dev", "/proc", "/sys", "/run", "/usr", "/etc", "/nix"]
+
+    /// The folders that all programs of the user share: those for temporary files, and the caches of compilers.
+    let sharedFolders: [String]
+    private let directory: String
+
+    init(around layout: Layout) {
+        directory = layout.directory
+        let variables = CurrentProcess.environment()
+        let caches = [".cache", ".cargo", ".gradle", ".m2", ".npm", ".nuget", "go/pkg"]
+        let paths =
+            ["/dev", "/proc", "/sys", "/run", "/tmp", "/var/tmp"]
+            + ["TMPDIR", "XDG_CACHE_HOME", "GOCACHE", "GOMODCACHE", "CARGO_HOME"].compactMap { variables[$0] }
+            + (variables["HOME"].map { home in caches.map { "\(home)/\($0)" } } ?? [])
+        sharedFolders = Set(paths.compactMap { try? Directory.canonicalPath($0) }).sorted()
+    }
+
+    /// Whether a folder holds what programs only read: modules, a Python environment, or the history of the project.
+    static func isLibrary(_ folder: String) -> Bool {
+        ["node_modules", ".git"].contains(File.split(folder).name) || (try? FileInfo(at: "\(folder)/pyvenv.cfg")) != nil
+    }
+
+    /// Whether a canonical path is a file or folder with data. The cluster's directory and those above it are not.
+    func contains(_ path: String) -> Bool {
+        guard let info = try? FileInfo(at: path), access(path, W_OK) == 0, !directory.isWithin(path),
+            !sharedFolders.contains(path), !Self.systemFolders.contains(where: path.isWithin)
+        else { return false }
+        return info.kind == .folder || info.kind == .regular && info.mode & 0o111 == 0 && !NodeTemplate.isCode(path)
+    }
+
+    /// Returns the data that a path names, or else the folder in which it would be created; nil if that is no data.
+    func nearest(to path: String) -> String? {
+        let place = Directory.resolved(path)
+        let existing = (try? FileInfo(at: place)) == nil ? File.split(place).folder : place
+        return contains(existing) ? existing : nil
+    }
+
+    /// Returns the topmost data that a path leads into, seen from the cluster: `data` for `../data/{{name}}/log`.
+    func topmost(on path: String) -> String? {
+        var place = Directory.resolved(path)
+        // A program or a script is only read.
+        if (try? FileInfo(at: place))?.kind == .regular, !contains(place) { return nil }
+        while !directory.isWithin(File.split(place).folder) { place = File.split(place).folder }
+        return contains(place) && !CopyContents.isClustersOwn(File.split(place).name) ? place : nil
+    }
+}

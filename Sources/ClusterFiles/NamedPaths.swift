@@ -1,0 +1,53 @@
+import ClusterConfig
+import Posix
+
+/// The paths that the texts of a cluster may name. Only the program knows which words are paths, so these are guesses, and
+/// most lead nowhere.
+package struct NamedPaths: Sendable {
+    /// A larger file is no configuration.
+    private static let largestFileInBytes = 64 << 10
+
+    /// The guesses that begin with `/`, as they are written.
+    package private(set) var absolute: Set<String> = []
+    /// The others, behind the folder that they begin in.
+    package private(set) var relative: Set<String> = []
+
+    /// Looks at the nodes' commands, hooks and variables, at the template's configuration files, and at hunt.yaml.
+    package init(of plan: ClusterPlan, in layout: Layout) {
+        let nodes = (1...max(plan.nodes, plan.overrides.keys.max() ?? 1)).map(plan.node)
+        let texts = nodes.flatMap { $0.program.command + $0.environment.values } + plan.commands.flatMap(\.command)
+        let template = layout.path(of: plan.template)
+        let settings = ((try? Directory.list(template)) ?? []).filter {
+            !NodeTemplate.isCode($0) && !NodeTemplate.isLog($0)
+        }
+        // No node has this number, so `..` cannot lead through a link of the user's.
+        let nodeFolder = layout.nodePath("node-0")
+        for text in Set(texts) { add(text, from: nodeFolder) }
+        for name in settings {
+            for line in Self.lines(of: "\(template)/\(name)") where line.contains("../") { add(line, from: nodeFolder) }
+        }
+        for line in Self.lines(of: layout.path(of: "hunt.yaml")) { add(line, from: layout.directory) }
+    }
+
+    /// Whether one of them leads to this canonical path.
+    package func contains(_ path: String) -> Bool {
+        absolute.union(relative).contains { Directory.resolved($0) == path }
+    }
+
+    /// Splits a text with and without regard to blanks, since a path may contain some.
+    private mutating func add(_ text: String, from folder: String) {
+        let pieces = text.split { "=:,;'\"<>()[]".contains($0) || $0.isNewline }
+        for piece in pieces + pieces.flatMap({ $0.split(whereSeparator: \.isWhitespace) }) {
+            if piece.hasPrefix("/") { absolute.insert(String(piece)) } else { relative.insert("\(folder)/\(piece)") }
+            // As in `-d../data` and `sqlite:///../data`.
+            if let up = piece.firstRange(of: "../"), !piece.hasPrefix("/") || piece.hasPrefix("//") {
+                relative.insert("\(folder)/\(piece[up.lowerBound...])")
+            }
+        }
+    }
+
+    private static func lines(of path: String) -> [String] {
+        let bytes = (try? File.read(path, limitInBytes: largestFileInBytes)) ?? []
+        return bytes.split(separator: UInt8(ascii: "\n")).map { String(decoding: $0, as: UTF8.self) }
+    }
+}

@@ -82,7 +82,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("$(pwd)@", "$(pwd)@"), (#""$URL"@"#, #""$URL"@"#), ("cat '@/a'", "cat '#@/a'"),
+        ("$(pwd)@", "$(pwd)@"), ("http:/@", "http:/@"), (#""$URL"@"#, #""$URL"@"#), ("cat '@/a'", "cat '#@/a'"),
         ("@/data", "#@/data"), ("--dir=@", "--dir=#@"), ("/bin:@/bin:@", "/bin:#@/bin:#@"),
         ("sqlite://@/db", "sqlite://#@/db"), ("@2/data", "@2/data"), ("/other@", "/other@"), ("#@/a", "#@/a"),
     ])

@@ -111,6 +111,8 @@ package struct Enclosure: Sendable {
 
     /// Whether a slash after this text begins a path. After `$(pwd)`, `${URL}` or `"$URL"` it continues one.
     private static func endsBeforePath(_ text: [UInt8]) -> Bool {
+        // In `http://app` it begins a host name.
+        if text.suffix(2).elementsEqual(":/".utf8) { return false }
         let word = text.reversed().drop { "'\"".utf8.contains($0) }
         return word.first.map { $0 <= UInt8(ascii: " ") || "/:=,;<>([{|&@".utf8.contains($0) } ?? true
     }

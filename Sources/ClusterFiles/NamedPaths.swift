@@ -46,8 +46,11 @@ package struct NamedPaths: Sendable {
         }
     }
 
+    /// Returns the lines of a configuration file without their comments; none if it cannot be read.
     private static func lines(of path: String) -> [String] {
         let bytes = (try? File.read(path, limitInBytes: largestFileInBytes)) ?? []
-        return bytes.split(separator: UInt8(ascii: "\n")).map { String(decoding: $0, as: UTF8.self) }
+        return bytes.split(separator: UInt8(ascii: "\n")).map { line in
+            String(decoding: line.prefix { $0 != UInt8(ascii: "#") }, as: UTF8.self)
+        }
     }
 }

@@ -21,7 +21,7 @@ WRITERS = {
 def project(tmp_path_factory):
     cluster = Cluster(tmp_path_factory.mktemp("output") / "mesh", "worker: {env: {SEEDS: ../seeds.txt}}\n")
     files = {
-        "hunt.yaml": "keep: [test, -e, rules]\n",
+        "hunt.yaml": "keep: [test, -e, rules]  # the report goes to hunt/result.xml\n",
         "rules": "rules",
         "tool": "#!/bin/sh",
         "hunt/1.story": "nodes 1\n0ms write v1 at node-1\n",

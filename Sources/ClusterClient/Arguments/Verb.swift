@@ -49,7 +49,8 @@ package struct Verb: Sendable {
 
     /// `supervisor up [N] [OPTION…]`.
     package var usageLine: String {
-        ["supervisor", name, operands, "[OPTION…]"].filter { !$0.isEmpty }.joined(separator: " ")
+        let words = takesCommand ? ["[OPTION…]", operands] : [operands, "[OPTION…]"]
+        return (["supervisor", name] + words).filter { !$0.isEmpty }.joined(separator: " ")
     }
 
     /// Whether the words after the first operand are a command, whose options are not ours.

@@ -151,7 +151,8 @@ enum Status {
     ) throws(Failure) -> String {
         var table = try table(status, invocation)
         table.lineLimit = lineLimit
-        guard let diagnosis = CrashDiagnosis(status, in: layout), diagnosis.nodes.contains(where: table.selection.contains)
+        guard let diagnosis = CrashDiagnosis(status, in: layout),
+            diagnosis.nodes.contains(where: table.selection.contains)
         else { return table.text }
         let lines = "\n\n\(diagnosis.text)"
         if let lineLimit {

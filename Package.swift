@@ -27,14 +27,11 @@ let standalone: [LinkerSetting] = [
     )
 ]
 
-/// One run of the compiler for all files of a module. Otherwise each of several runs expands the macros of the tests again.
+/// One run of the compiler for the code of all files. Otherwise each of several runs expands the macros of the tests again.
 /// This is one batch and not `-whole-module-optimization`, whose output Swift Build does not expect in a debug build.
 let inOnePiece =
     common + [
-        .unsafeFlags([
-            "-driver-batch-count", "1", "-driver-batch-size-limit", "1000", "-no-emit-module-separately",
-            "-no-emit-module-separately-wmo",
-        ])
+        .unsafeFlags(["-driver-batch-count", "1", "-driver-batch-size-limit", "1000", "-no-emit-module-separately-wmo"])
     ]
 
 /// For code that runs once for each command, or waits for nodes. It compiles five times as fast, and every newcomer waits

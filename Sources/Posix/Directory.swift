@@ -159,7 +159,10 @@ package enum Tree {
     /// Deletes the entries of a folder, with everything under them, except those whose names pass the test.
     package static func empty(_ path: String, except stays: (String) -> Bool) throws(SystemCallError) {
         Directory.makeWritable(path)
-        let folder = try openFolder(path, in: AT_FDCWD, path: path)
+        let (parentPath, name) = File.split(path)
+        let parent = try File.open(parentPath, .folder)
+        let folder = try openFolder(name, in: parent.rawValue, path: path)
+        _ = consume parent
         try deleteContent(of: folder, path: path, level: 0, last: nil, except: stays)
     }
 

@@ -7,6 +7,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import uuid
 from pathlib import Path
 
@@ -217,6 +218,13 @@ def test_caches_and_temporary_files_work(protected):
         (cd .. && PYTHONDONTWRITEBYTECODE= {sys.executable} -c 'import module')""")
     protected.succeeds(*HUNT)
     assert protected.reported("cached")
+
+
+def test_a_temporary_folder_on_another_file_system_works(project):
+    project.runs("""test ! -e ../made; touch ../made; for old in odd*; do test ! -e "$old"; done; touch "odd$(printf '\\351')" """)
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as folder:
+        project.environment["TMPDIR"] = folder
+        project.succeeds(*HUNT)
 
 
 def test_a_temporary_folder_within_the_project_works(protected):

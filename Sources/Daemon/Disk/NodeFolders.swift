@@ -41,10 +41,7 @@ struct NodeFolders {
     /// Replaces everything in a node's folder with `files`. The id stays, so the folder is known as ours at every moment.
     func renew(_ name: String, _ files: [NodeFile]) throws(SystemCallError) {
         let path = layout.nodePath(name)
-        Directory.makeWritable(path)
-        for entry in try Directory.list(path) where entry != FolderIdentity.fileName {
-            try Tree.deleteAny("\(path)/\(entry)")
-        }
+        try Tree.empty(path) { $0 == FolderIdentity.fileName }
         try fill(path, with: files)
     }
 

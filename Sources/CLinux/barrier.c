@@ -51,7 +51,8 @@ static int enter_new_namespaces(struct making *making) {
 static int protect(char *const *paths) {
     struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
     for (; *paths != NULL; paths++) {
-        // Only a whole mount can be read-only. A mount on the root folder would stay unseen, and the root is one already.
+        // The kernel can make only a whole mount read-only, so bind each path onto itself first. "/" is a mount
+        // already, and processes would not see a second mount on top of it.
         if (strcmp(*paths, "/") != 0 && mount(*paths, *paths, NULL, MS_BIND | MS_REC, NULL) != 0) return -1;
         if (mount_setattr(AT_FDCWD, *paths, AT_RECURSIVE, &read_only, sizeof read_only) != 0) return -1;
     }

@@ -9,7 +9,8 @@ import Posix
 package struct RootHandover {
     private let layout: Layout
     private let owner: FileOwner
-    /// When the lock file was made, in milliseconds since 1970. A killed daemon leaves the file to its successor.
+    /// The creation time of the lock file, in milliseconds since 1970. After a kill the next daemon reuses the file, so
+    /// this time also covers the killed daemon's run.
     private let since: Int64
 
     /// Returns nil unless root runs the cluster of another user. The caller must hold the lock.

@@ -42,8 +42,8 @@ package enum Directory {
         return text
     }
 
-    /// Returns the absolute path that a write to `path` would reach. Unlike ``canonicalPath(_:)``, it also resolves a path
-    /// whose last parts do not exist yet, and follows a link that leads to such a place.
+    /// Returns the absolute path that a write to `path` would reach. Unlike ``canonicalPath(_:)``, this function
+    /// accepts paths that do not exist yet, and follows dangling links.
     package static func resolved(_ path: String) -> String { resolved(path, linksLeft: mostLinks) }
 
     /// As many as the kernel follows (path_resolution(7)).

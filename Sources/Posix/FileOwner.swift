@@ -19,7 +19,8 @@ package struct FileOwner: Equatable, Sendable {
 
     /// Gives root's files in a tree to this owner, the top folder last.
     ///
-    /// Follows no link and enters no mount. A file with several names stays root's, since another name may lie anywhere.
+    /// The walk skips symbolic links and mounts. It also skips files with hard links, which may belong to another
+    /// folder.
     /// - Parameters:
     ///   - isWanted: called with the path of each file and folder of root.
     ///   - report: called for each file that cannot be given; the others are given all the same.

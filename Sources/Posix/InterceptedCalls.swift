@@ -118,7 +118,8 @@ package struct InterceptedCall {
     /// Whether it is a call of `fsync` or `fdatasync`.
     package var isSync: Bool { raw.is_sync != 0 }
 
-    /// Whether it is a call of `io_uring_setup`, which has to be refused: io_uring can connect without `connect`.
+    /// Whether the call is `io_uring_setup`. The wire refuses it, because io_uring could open connections that the wire
+    /// does not see.
     package var isRingSetup: Bool { raw.is_ring_setup != 0 }
 
     /// The path of the caller's executable; nil if it cannot be read.

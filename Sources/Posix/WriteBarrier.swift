@@ -8,9 +8,9 @@ package final class WriteBarrier: Sendable {
         /// Read-only mounts in a mount namespace. They refuse exactly what is protected, with EROFS, but Ubuntu 24.04 and
         /// containers do not let users make namespaces.
         case mounts
-        /// landlock(7), which refuses with EACCES. A right on a folder holds for everything below it, so the folders above
-        /// a protected path get no right: nothing can be created or deleted directly in them. Modes and times of files
-        /// are not protected.
+        /// A ruleset of landlock(7), which refuses writes with EACCES. Landlock applies a folder's rights to everything
+        /// below the folder, so the parents of a protected path get no write access: programs cannot create or delete
+        /// files directly in them. Landlock does not protect modes and times.
         case landlock
     }
 

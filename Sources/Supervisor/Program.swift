@@ -49,7 +49,7 @@ enum Program {
 
     /// Prints the help.
     ///
-    /// - Throws: if the command line also asks for work, since exit code 0 would tell a script that it was done.
+    /// - Throws: if the verb has operands or options. Exit code 0 would tell a script that the verb had run.
     private static func explain(
         _ verb: Verb?,
         _ arguments: ParsedArguments,

@@ -48,10 +48,10 @@ package struct YAMLEntry: Equatable, Sendable {
 extension YAMLNode {
     /// Parses a document.
     ///
-    /// The language is a strict subset of YAML 1.2.2: block and flow collections, plain, quoted and block scalars,
-    /// anchors and aliases of values, comments, `---` and `...` around the document, and all of JSON. The other features
-    /// of YAML (tags, merge keys, complex keys, directives, several documents) are refused with an error that names them.
-    /// An empty document is an empty plain scalar.
+    /// The parser accepts a strict subset of YAML 1.2.2: block and flow collections, plain, quoted and block scalars,
+    /// anchors and aliases of values, comments, `---` and `...` around the document, and all of JSON. It refuses tags,
+    /// merge keys, complex keys, directives and further documents, and names the feature in its error. An empty
+    /// document is an empty plain scalar.
     ///
     /// - Parameters:
     ///   - bytes: the text in any form that `TextDecoder` knows.

@@ -85,7 +85,8 @@ extension YAMLParser {
     private func problemWithFirstCharacter(inFlow: Bool) -> String? {
         guard let byte = cursor.byte else { return "a value is expected before the end of the document" }
         switch byte {
-        case UInt8(ascii: "&"): return "an anchor (&) has to follow a key or a dash; quote a value that begins with &"
+        case UInt8(ascii: "&"):
+            return "an anchor (&) cannot stand here; put it after a key or a dash, or quote a value that begins with &"
         case UInt8(ascii: "*"): return "an alias (*) cannot be a key; quote a value that begins with *"
         case UInt8(ascii: "!"): return "tags (!) are not supported; quote a value that begins with !"
         case UInt8(ascii: "%"): return "% is for directives, which are not supported; quote a value that begins with it"

@@ -120,7 +120,7 @@ extension NodeStatus {
         )
     }
 
-    /// The failure of a command that waited for this node, which was stopped or paused meanwhile or has ended for good.
+    /// The error to report when this node stops or pauses while a command waits for it.
     package var haltFailure: Failure {
         if state == .paused {
             let advice = "Resume it with: supervisor resume \(name)"

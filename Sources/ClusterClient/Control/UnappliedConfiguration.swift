@@ -1,6 +1,6 @@
 import ControlAPI
 
-/// An edit of cluster.yaml that has no effect yet: the daemon reads the file only when it starts.
+/// A change to cluster.yaml that the nodes do not have yet, because the daemon applies the file only when it starts.
 package struct UnappliedConfiguration {
     package let file: String
 

@@ -92,13 +92,14 @@ package struct OutputFile {
         return NodeTemplate.isCode(name) || name == ".env" || isExecutable ? "a part of a program" : nil
     }
 
-    /// Judges by the first bytes, because on the drives of Windows every file has the right to be executed.
+    /// Whether the file begins like a script or a binary. Its mode would mislead: Windows drives mark all files
+    /// executable.
     private var isExecutable: Bool {
         let start = (try? File.open(target, .reading).read(0..<4)) ?? []
         return start.starts(with: "#!".utf8) || start.starts(with: "\u{7F}ELF".utf8)
     }
 
-    /// Whether a folder is that of a node, or lies in one. A node-1 of the user's own may have neither file.
+    /// Whether the folder or one of its parents has a node's marker files. The user's own node-1 may lack them.
     private static func isInNode(_ folder: String) -> Bool {
         [NodeTemplate.idFile, NodeTemplate.filesRecord].contains { exists("\(folder)/\($0)") }
             || folder != "/" && isInNode(File.split(folder).folder)

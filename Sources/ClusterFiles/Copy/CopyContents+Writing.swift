@@ -2,7 +2,8 @@ import Posix
 
 /// Writes the contents.
 extension CopyContents {
-    /// The entries of a larger folder above the cluster are not linked: it is no part of a project.
+    /// The most entries to link in a parent folder of the cluster. A larger folder is no part of a project, and gets no
+    /// links.
     private static let mostSiblings = 10_000
 
     /// Creates the regular files, and their folders, below `target`.

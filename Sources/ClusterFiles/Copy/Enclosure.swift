@@ -13,7 +13,8 @@ import Posix
 // A temporary folder holds it all. `mesh/home/ada/raft` in it is the copy of /home/ada/raft, and `snapshot/home/ada/raft`
 // has the same files, which nothing changes.
 
-/// Keeps the processes of a copy away from the user's own files. The command makes it, and the daemon loads it.
+/// Keeps the processes of a copy from writing to the user's files. `hunt` or `check` creates the enclosure and saves
+/// its description; the copy's daemon builds the same enclosure from that file.
 package struct Enclosure: Sendable {
     private static let fileName = "enclosure.json"
     private static let limitInBytes = 16 << 20

@@ -44,7 +44,8 @@ package struct RefusedWrite: Equatable, Sendable {
             path != nil || phrases.contains { !Self.vaguePhrases.contains($0) && line.lowercased().contains($0) }
     }
 
-    /// Returns everything in a line that could be a path. Quoted ones come first, since they may contain blanks.
+    /// Returns the possible paths in a line of output. Quoted texts come first, because a quoted path may contain
+    /// spaces.
     private static func paths(in line: String, from folder: String) -> [String] {
         let quoted = line.split { "'\"`‘’".contains($0) }.dropFirst()
         let words = line.split { $0.isWhitespace || "'\"`‘’:,()[]=".contains($0) }

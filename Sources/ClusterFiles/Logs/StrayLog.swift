@@ -2,9 +2,9 @@ import Posix
 
 /// A log that was deleted, moved or replaced while a process writes to it.
 ///
-/// The process keeps its descriptor, so its lines go to a file that readers no longer find. They are copied from there to
-/// the log's path, until the process exits. The new file continues the positions of the old one (``LogSegment``), so that
-/// readers show no line twice, even if the old file has become `node.log.1`.
+/// The process still writes to the old file, which readers no longer find. This class copies those lines to a new file
+/// at the log's path until the process exits. Byte positions (``LogSegment``) continue from the old file, so readers
+/// show no line twice, even if the user has renamed the old file to `node.log.1`.
 package final class StrayLog {
     /// The most bytes of one ``copy()``, so that a flood of output does not block the caller.
     private static let portionBytes: Int64 = 1 << 20

@@ -52,7 +52,7 @@ struct ControlRequest {
         return try document { () throws(DocumentError) in try AddNodes(FieldReader(parsing: body, isStrict: isStrict)) }
     }
 
-    /// Whether the request asks to keep folders, in the query or in the body. One such word outweighs all others.
+    /// Whether the query or the body asks to keep the folders. If the values disagree, true wins.
     func keeps() throws(APIError) -> Bool {
         var answers = try (head.queryItems ?? []).filter { $0.name == "keep" }.map(Self.flag)
         if !body.isEmpty {

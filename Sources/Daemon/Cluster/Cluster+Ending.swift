@@ -59,8 +59,8 @@ extension Cluster {
         return ending?.isOver == true
     }
 
-    /// Returns the processes that have left their node's group, or that hooks and clients have left behind. Asking whether
-    /// any is left kills them.
+    /// Returns a watcher for the background processes of nodes, hooks and clients. Its `isEmpty()` kills those that it
+    /// finds.
     func strays() -> Remains {
         Remains(
             loop: loop,

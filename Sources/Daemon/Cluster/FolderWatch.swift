@@ -8,7 +8,7 @@ import Time
 /// Notices when folders or files of the running cluster are deleted, so that nothing keeps a port without a folder, and
 /// commands can always reach the daemon.
 final class FolderWatch: EventSource {
-    /// The time between the last deletion and the repair. A new file would make an `rm -r` fail that is still at work.
+    /// How long to wait before recreating deleted files. An `rm -r` that is still running would fail on a new file.
     private static let repairDelay: Duration = .milliseconds(200)
 
     private unowned let cluster: Cluster

@@ -2,12 +2,12 @@ import ClusterFiles
 import Posix
 import Signals
 
-/// The daemon's part in a copy for `hunt` or `check`: it ends each life so that nothing of it reaches the next one, or stays
-/// on the machine. ``Enclosure`` has the map of the other parts.
+/// Cleans up after each life of a copy for `hunt` or `check`, so that the next life starts afresh and no shared memory
+/// stays on the machine. ``Enclosure`` describes the other parts of a copy.
 ///
-/// Lives are short and many, so nodes are killed instead of stopped. But shared memory outlives its process. What a node
-/// holds is noted before the kill, and removed afterwards. Of shared memory that nobody holds the owner is unknown, so
-/// then the node gets its stop signal, and removes what is its own.
+/// The daemon kills the nodes of a copy, because a graceful stop would slow each life. Shared memory outlives a killed
+/// process, so this class records which objects a node holds, and removes them after the kill. If a new object has no
+/// known holder, the node gets its stop signal instead and can remove the object itself.
 final class TemporaryCopy {
     let root: TemporaryRoot
     let enclosure: Enclosure
@@ -18,7 +18,7 @@ final class TemporaryCopy {
     private var held: Set<SharedMemory> = []
     /// The processes that got their stop signal in this life.
     private var asked: Set<Int32> = []
-    /// Whether one of them had to be killed all the same. Other programs' shared memory must not cost each life a timeout.
+    /// Whether a node has ignored its stop signal until the timeout. Later lives then skip that wait.
     private var ignoresSignal = false
 
     /// Returns nil for a cluster that is meant to last.

@@ -4,7 +4,7 @@ import Time
 
 /// Notices when a node's log leaves its path, and brings the lines that the process writes afterwards back there.
 final class LogRescue {
-    /// The time between the loss and the first copy. A new file would make an `rm -r` fail that is still at work.
+    /// How long to wait before recreating a deleted log. An `rm -r` that is still running would fail on the new file.
     private static let delay: Duration = .seconds(1)
 
     private let path: String

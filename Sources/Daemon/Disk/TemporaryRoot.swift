@@ -40,7 +40,8 @@ package struct TemporaryRoot {
         self.path = path
     }
 
-    /// Names the place in which a process id means something: TMPDIR may be shared with containers and other machines.
+    /// The boot and the pid namespace of this process. Containers and other machines may share TMPDIR, and their
+    /// process ids mean nothing here.
     private static var namespace: String? {
         guard let boot = try? ProcessIdentity.currentBootID(), let name = try? Directory.linkTarget("/proc/self/ns/pid")
         else {
@@ -49,7 +50,8 @@ package struct TemporaryRoot {
         return "\(boot) \(name)"
     }
 
-    /// Deletes this user's folders whose command has died without a daemon. One that cannot be deleted hinders nobody.
+    /// Deletes this user's folders whose command died before it started a daemon. Ignores errors, since a leftover
+    /// folder does not affect the new copy.
     private static func deleteAbandoned() {
         guard let namespace else { return }
         for name in (try? Directory.list(parent)) ?? [] where name.hasPrefix(prefix) {

@@ -25,7 +25,8 @@ final class ObservedNode: NodeDriver {
     /// The peer that has no link because its dial was refused.
     private var turnedAway: String?
     private var harm = ProbeHarm()
-    /// Whether the probe may have harmed a process of this node. It then connects to none of the later ones.
+    /// Whether the health probe may have broken an earlier process of this node. If so, the probe stops connecting to
+    /// the node.
     private var shunsProbe = false
 
     init(_ node: Node, _ observer: MeshObserver) {

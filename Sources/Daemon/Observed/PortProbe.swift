@@ -94,7 +94,7 @@ final class PortProbe: EventSource, Probe {
     }
 
     func cancel() {
-        // The exit of a program may be noticed before the end of the connection that has caused it.
+        // If our connection has crashed the program, the daemon may see the exit before it sees the connection close.
         if isConnected, isAccepted { reportIfAccepted() }
         closeSocket()
         timer.cancel()

@@ -44,14 +44,14 @@ extension LastExit.Explanation {
         advice: "A node has to keep running in the foreground. If it may end, set restart.policy to on-failure"
     )
 
-    /// Explains an exit with code 0 of a program that has left a process behind in another session.
+    /// The explanation for a program that starts a background process and then exits with code 0.
     static let wentIntoBackground = Self(
         "went into the background, where the supervisor cannot watch it",
         advice: "Give the program its option to stay in the foreground"
     )
 
-    /// Returns the explanation, or else the log's last line, together with something that the supervisor did to the
-    /// process and that may be the cause.
+    /// Adds the supervisor's interference to an explanation, as a possible cause. Quotes the log's last line if `found`
+    /// is nil.
     static func blaming(_ interference: Interference, besides found: Self?, log: [String]) -> Self {
         let last = log.last { !$0.allSatisfy(\.isWhitespace) }.map { ColouredText($0).plain.prefix(longestQuote) }
         let own = found?.summary ?? last.map { "logged last: \($0)" }

@@ -16,8 +16,8 @@ struct ConfigurationCheck {
         file = try? FileInfo(at: layout.configFile, followingLinks: true)
     }
 
-    /// Returns the file's name if its settings differ from the daemon's, or if it has become invalid. An edit of its
-    /// comments makes no difference.
+    /// Returns the name of the configuration file if the user has changed a setting or made the file invalid; otherwise
+    /// nil. Changed comments do not count.
     mutating func unappliedFile() -> String? {
         let present = try? FileInfo(at: layout.configFile, followingLinks: true)
         if present != file { (file, differs) = (present, (try? ClusterPlan.load(layout)) != plan) }

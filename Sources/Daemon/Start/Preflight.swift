@@ -73,7 +73,7 @@ struct Preflight {
         return Outcome(selection: selection, files: files, clones: clones, kept: kept, programs: programs)
     }
 
-    /// Returns the folders that the request may take back. `add` asks for nodes without a past, so it takes none.
+    /// Returns the kept folders that `up` may reuse. `add` always creates empty nodes, so it reuses none.
     private func keptFolders(among numbers: Set<Int>, for request: AddNodes) -> [Int: FolderIdentity] {
         if case .more = request.amount { return [:] }
         return numbers.reduce(into: [:]) { kept, number in

@@ -56,9 +56,10 @@ struct PodNames {
 }
 
 extension ClusterPlan {
-    /// The plan in which all nodes get the same substitutes for known peers that do not exist yet.
+    /// This plan with one list of known peers for all nodes, if a configured peer does not exist yet.
     ///
-    /// Otherwise the two nodes of a small cluster would be in two sets, and in one as soon as node-3 is added.
+    /// Each node would otherwise get its own replacement for that peer. Two nodes would then need two StatefulSets, and
+    /// adding node-3 would merge the sets and rename a pod.
     fileprivate var sharingSubstitutePeers: ClusterPlan {
         guard mesh.knownPeers.contains(where: { $0 > nodes && node($0).isPublic }) else { return self }
         let lists = Set((1...nodes).map { knownNumbers(of: $0, existing: 1...nodes) })

@@ -102,7 +102,7 @@ final class Life {
                 .configuration,
                 "a new cluster already holds \($0), so its data does not start empty",
                 advice:
-                    "Keep all data in the node's folder or beside it, as in ../data, and remove old data from there and from the template\n"
+                    "Store all data in the node's folder or in ../data. Delete old data from ../data and from the template\n"
                     + "If the program writes elsewhere, the hunt has added the values v0 and v1 there"
             )
         }

@@ -119,7 +119,7 @@ package struct ClusterSearch {
 
     private var project: [String] {
         let candidates = folders.map { File.split($0.directory).name }
-            .filter { $0 != "node_modules" && !($0.hasPrefix("node-") && NodeName.number(in: $0) != nil) }
+            .filter { $0 != "node_modules" && NodeName.number(ofName: $0) == nil }
         return ProjectFiles.note(in: here, names: names, folders: candidates).map { [$0] } ?? []
     }
 }

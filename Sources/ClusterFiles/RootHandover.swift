@@ -29,9 +29,7 @@ package struct RootHandover {
 
     /// - Parameter report: called for each file that stays root's because of an error.
     package func perform(report: (SystemCallError) -> Void) throws(SystemCallError) {
-        let names = try Directory.list(layout.directory).filter {
-            $0.hasPrefix("node-") && NodeName.number(in: $0) != nil
-        }
+        let names = try Directory.list(layout.directory).filter { NodeName.number(ofName: $0) != nil }
         // The state folder comes last: as long as it is root's, the owner is told how to repeat this.
         for path in names.map(layout.nodePath) + [layout.stateFolder] {
             do throws(SystemCallError) {

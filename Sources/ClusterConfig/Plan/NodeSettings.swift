@@ -8,7 +8,7 @@ package enum NodeName {
     }
 
     /// Returns the number in `node-3`, but not in `3`.
-    static func number(ofName name: String) -> Int? {
+    package static func number(ofName name: String) -> Int? {
         guard name.hasPrefix("node-") else { return nil }
         return number(ofDigits: name.dropFirst(5))
     }

@@ -207,6 +207,6 @@ package struct CopyContents: Sendable {
 
     /// Whether a name in the cluster's directory is that of a node's folder, or of the daemon's.
     static func isClustersOwn(_ name: String) -> Bool {
-        name == ".supervisor" || name.hasPrefix("node-") && NodeName.number(in: name) != nil
+        name == ".supervisor" || NodeName.number(ofName: name) != nil
     }
 }

@@ -41,12 +41,75 @@ let unoptimised = common + [.unsafeFlags(["-Onone", "-no-emit-module-separately-
 /// For code whose tests save more time than the optimiser takes.
 let alwaysOptimised = inOnePiece + [.unsafeFlags(["-O"])]
 
+let folders = [
+    "CLinux": "Sources/Base/CLinux",
+    "Posix": "Sources/Base/Posix",
+    "EventLoop": "Sources/Base/EventLoop",
+    "Commands": "Sources/Base/Commands",
+    "Matching": "Sources/Base/Matching",
+    "Time": "Sources/Base/Time",
+    "Signals": "Sources/Base/Signals",
+    "PlainText": "Sources/Base/PlainText",
+    "JSON": "Sources/Base/JSON",
+    "YAML": "Sources/Base/YAML",
+    "CHashing": "Sources/Base/CHashing",
+    "Hashing": "Sources/Base/Hashing",
+    "CText": "Sources/Base/CText",
+    "HTTP1": "Sources/Network/HTTP1",
+    "WebSocket": "Sources/Network/WebSocket",
+    "Transport": "Sources/Network/Transport",
+    "Gossip": "Sources/Mesh/Gossip",
+    "BuiltInNode": "Sources/Mesh/BuiltInNode",
+    "Simulation": "Sources/Mesh/Simulation",
+    "Daemon": "Sources/Cluster/Daemon",
+    "ClusterFiles": "Sources/Cluster/ClusterFiles",
+    "ClusterConfig": "Sources/Cluster/ClusterConfig",
+    "ControlAPI": "Sources/Cluster/ControlAPI",
+    "Supervision": "Sources/Cluster/Supervision",
+    "CExamples": "Sources/Cluster/CExamples",
+    "Wire": "Sources/Cluster/Wire/WireModel",
+    "Relay": "Sources/Cluster/Wire/WireProcess",
+    "Page": "Sources/Cluster/Page/PageFiles",
+    "CPage": "Sources/Cluster/Page/CPage",
+    "ClusterClient": "Sources/Tools/CommandKit",
+    "Hunting": "Sources/Tools/Hunt/HuntModel",
+    "Workload": "Sources/Tools/Hunt/Workload",
+    "Checking": "Sources/Tools/Check",
+    "Measuring": "Sources/Tools/Bench",
+    "BuiltInNodeTests": "Tests/Unit/Mesh/BuiltInNodeTests",
+    "CheckingTests": "Tests/Unit/Tools/CheckTests",
+    "ClusterConfigTests": "Tests/Unit/Cluster/ClusterConfigTests",
+    "ClusterFilesTests": "Tests/Unit/Cluster/ClusterFilesTests",
+    "CommandLineTests": "Tests/Unit/SupervisorTests",
+    "ControlAPITests": "Tests/Unit/Cluster/ControlAPITests",
+    "DaemonTests": "Tests/Unit/Cluster/DaemonTests",
+    "EventLoopTests": "Tests/Unit/Base/EventLoopTests",
+    "GossipTests": "Tests/Unit/Mesh/GossipTests",
+    "HTTP1Tests": "Tests/Unit/Network/HTTP1Tests",
+    "HashingTests": "Tests/Unit/Base/HashingTests",
+    "HuntingTests": "Tests/Unit/Tools/Hunt/HuntModelTests",
+    "IntegrationTests": "Tests/EndToEnd/smoke",
+    "JSONTests": "Tests/Unit/Base/JSONTests",
+    "MeasuringTests": "Tests/Unit/Tools/BenchTests",
+    "PageTests": "Tests/Unit/Cluster/Page/PageFilesTests",
+    "PlainTextTests": "Tests/Unit/Base/PlainTextTests",
+    "PosixTests": "Tests/Unit/Base/PosixTests",
+    "RelayTests": "Tests/Unit/Cluster/Wire/WireProcessTests",
+    "SimulationTests": "Tests/Unit/Mesh/SimulationTests",
+    "SupervisionTests": "Tests/Unit/Cluster/SupervisionTests",
+    "TransportTests": "Tests/Unit/Network/TransportTests",
+    "WebSocketTests": "Tests/Unit/Network/WebSocketTests",
+    "WireTests": "Tests/Unit/Cluster/Wire/WireModelTests",
+    "WorkloadTests": "Tests/Unit/Tools/Hunt/WorkloadTests",
+    "YAMLTests": "Tests/Unit/Base/YAMLTests",
+]
+
 func library(_ name: String, _ dependencies: [Target.Dependency] = [], settings: [SwiftSetting] = common) -> Target {
-    .target(name: name, dependencies: dependencies, swiftSettings: settings)
+    .target(name: name, dependencies: dependencies, path: folders[name], swiftSettings: settings)
 }
 
 func tests(_ name: String, _ dependencies: [Target.Dependency], settings: [SwiftSetting] = inOnePiece) -> Target {
-    .testTarget(name: name, dependencies: dependencies + ["TestSupport"], swiftSettings: settings)
+    .testTarget(name: name, dependencies: dependencies + ["TestSupport"], path: folders[name], swiftSettings: settings)
 }
 
 let package = Package(
@@ -58,7 +121,7 @@ let package = Package(
     ],
     targets: [
         // The platform.
-        .target(name: "CLinux"),
+        .target(name: "CLinux", path: folders["CLinux"]),
         library("Posix", ["CLinux", "Signals", "Time"]),
         library("EventLoop", ["CLinux", "Posix", "Signals", "Time"]),
         library("Commands", ["EventLoop", "Posix", "Signals", "Time"]),
@@ -71,10 +134,10 @@ let package = Package(
         library("PlainText"),
         library("JSON", ["PlainText"]),
         library("YAML", ["PlainText"]),
-        .target(name: "CHashing"),
+        .target(name: "CHashing", path: folders["CHashing"]),
         library("Hashing", ["CHashing"]),
         library("HTTP1"),
-        .target(name: "CText"),
+        .target(name: "CText", path: folders["CText"]),
         library("WebSocket", ["CText", "HTTP1", "Hashing", "Time"]),
         library("Gossip", ["Hashing", "JSON", "Time", "WebSocket"]),
         library("Supervision", ["Signals", "Time"]),
@@ -85,11 +148,11 @@ let package = Package(
         library("Simulation", ["Gossip", "Hashing", "Time", "WebSocket"], settings: alwaysOptimised),
 
         // The page that shows a mesh in a browser.
-        .target(name: "CPage", exclude: ["files"]),
+        .target(name: "CPage", path: folders["CPage"], exclude: ["files"]),
         library("Page", ["CPage", "Hashing"]),
 
         // The clusters that `supervisor init --example` writes.
-        .target(name: "CExamples"),
+        .target(name: "CExamples", path: folders["CExamples"]),
 
         // A cluster: its files, which the command and the daemon share; the daemon; measurements of its mesh, and checks
         // of its nodes.
@@ -172,7 +235,7 @@ let package = Package(
         .target(
             name: "TestSupport",
             dependencies: ["Hashing"],
-            path: "Tests/Support",
+            path: "Tests/Support/TestSupport",
             swiftSettings: common,
             // Swift Build passes `standalone` on to the tests of an executable, even in a debug build. The last flag wins.
             linkerSettings: [.unsafeFlags(["-no-static-executable"])]

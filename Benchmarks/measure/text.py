@@ -9,16 +9,16 @@ from collections.abc import Iterator
 from . import REPOSITORY
 from .report import Figure
 
-SOURCES = ["Benchmarks/text/main.swift", "Sources/WebSocket/UTF8Validator.swift", "Sources/WebSocket/MaskingKey.swift"]
+SOURCES = ["Benchmarks/text/main.swift", "Sources/Network/WebSocket/UTF8Validator.swift", "Sources/Network/WebSocket/MaskingKey.swift"]
 
 
 def text(runs: int) -> Iterator[Figure]:
     taken: dict[str, list[float]] = {}
     with tempfile.TemporaryDirectory(prefix="text-") as directory:
         program = f"{directory}/text"
-        headers = "-ISources/CText/include"
+        headers = "-ISources/Base/CText/include"
         for command in (
-            ["clang", "-O2", headers, "-c", "Sources/CText/utf8.c", "-o", f"{program}.o"],
+            ["clang", "-O2", headers, "-c", "Sources/Base/CText/utf8.c", "-o", f"{program}.o"],
             ["swiftc", "-O", "-wmo", "-package-name", "text", headers, *SOURCES, f"{program}.o", "-o", program],
         ):
             subprocess.run(command, cwd=REPOSITORY, check=True)

@@ -323,7 +323,7 @@ def test_init_writes_the_whole_example(name: str, cluster: Cluster) -> None:
     cluster.do("init", "--example", name)
     tracked = run("git", "-C", REPOSITORY / "Examples" / name, "ls-files").split()
     written = [str(file.relative_to(cluster.directory)) for file in cluster.directory.rglob("*") if file.is_file()]
-    assert sorted(written) == sorted(tracked), "Sources/CExamples/examples.c has the list"
+    assert sorted(written) == sorted(tracked), "Sources/Cluster/CExamples/examples.c has the list"
     for file in tracked:
         assert (cluster.directory / file).read_text() == (REPOSITORY / "Examples" / name / file).read_text()
 

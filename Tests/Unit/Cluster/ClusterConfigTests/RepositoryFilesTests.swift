@@ -1,11 +1,11 @@
 import ClusterConfig
 import Foundation
+import TestSupport
 import Testing
 
 @Suite("The files at the root of the repository")
 struct RepositoryFilesTests {
-    private static let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .deletingLastPathComponent()
+    private static let root = URL(filePath: repositoryPath(""))
 
     @Test func clusterYamlIsTheOneThatInitWrites() throws {
         let text = try String(contentsOf: Self.root.appending(path: "cluster.yaml"), encoding: .utf8)

@@ -1,5 +1,6 @@
 import ControlAPI
 import Foundation
+import TestSupport
 import Testing
 
 @testable import ClusterClient
@@ -152,7 +153,7 @@ import Testing
     }
 
     @Test func theGuideHasTheFiguresOfAllNetworks() throws {
-        let page = URL(filePath: #filePath).appending(path: "../../../docs/guide/faults.md").standardized
+        let page = URL(filePath: repositoryPath("docs/guide/faults.md"))
         let text = try String(contentsOf: page, encoding: .utf8)
         for network in TypicalNetwork.allCases {
             #expect(text.contains("| `\(network.rawValue)` | \(network.impairment.text) |"))

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 import Time
 
@@ -53,9 +54,7 @@ struct LifecycleTableTests {
         #expect(situation.node.state == shown)
     }
 
-    private static let document = URL(filePath: #filePath)
-        .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-        .appending(path: "docs/internals/lifecycle-table.md")
+    private static let document = URL(filePath: repositoryPath("docs/internals/lifecycle-table.md"))
 }
 
 extension LifecycleAction {

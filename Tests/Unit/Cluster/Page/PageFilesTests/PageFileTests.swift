@@ -1,10 +1,10 @@
 import Foundation
 import Page
+import TestSupport
 import Testing
 
 @Suite struct PageFileTests {
-    private static let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .deletingLastPathComponent().appending(path: "Sources/CPage/files")
+    private static let folder = URL(filePath: repositoryPath("Sources/Cluster/Page/CPage/files"))
 
     @Test func everyFileIsCompiledInWhole() throws {
         let names = try FileManager.default.contentsOfDirectory(atPath: Self.folder.path())

@@ -1,6 +1,6 @@
 import CPage
 
-/// A file of the page that shows a mesh, compiled into the program from `Sources/CPage/files`.
+/// A file of the page that shows a mesh, compiled into the program from `Sources/Cluster/Page/CPage/files`.
 package struct PageFile {
     /// Such as `graph.js`.
     package let name: String

@@ -1,0 +1,4 @@
+/// Returns the absolute path of a file of the repository, such as `docs/guide/faults.md`.
+package func repositoryPath(_ path: String) -> String {
+    "\(#filePath.dropLast("Tests/Support/TestSupport/Repository.swift".count))\(path)"
+}

@@ -1,116 +1,94 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// The settings of every target. Warnings are errors only in `.ci/run`, so that a later compiler can still build this.
-///
-/// Only debug builds check that accesses to a property do not overlap, since the checks cost a node 2 % of its
-/// instructions. Release builds find generic types by direct calls: to find them by name took two thirds of a node's start.
-/// Of the debugging information they keep the line tables, which is all that a profile or a stack trace needs.
-let common: [SwiftSetting] = [
-    .unsafeFlags(
-        [
-            "-enforce-exclusivity=unchecked", "-Xfrontend",
-            "-disable-concrete-type-metadata-mangled-name-accessors", "-Xfrontend", "-gline-tables-only",
-        ],
-        .when(configuration: .release)
-    )
+// A target is named after its folder. It lists the targets directly below it, and may import what those may import.
+// docs/internals/architecture.md says what each one contains.
+
+let executables: [Target] = [
+    // `supervisor` depends on `node-worker` only so that running one builds both.
+    .executable(
+        "Sources/Supervisor",
+        on: ["Bench", "CExamples", "Check", "Daemon", "HuntRunner", "NodeWorker", "Simulate", "WireProcess"],
+        .unoptimised
+    ),
+    .executable("Sources/NodeWorker", on: ["BuiltInNode"]),
+    // An example of Transport and WebSocket, which the conformance tests drive.
+    .executable("Examples/WebSocketEcho", on: ["Transport"]),
 ]
 
-/// The release executables carry the Swift runtime and the C library: a node starts in half the time and touches less
-/// memory. Debug builds stay dynamic, because the test bundle links against them.
-///
-/// Without `nostart-stop-gc`, lld drops the tables of protocol conformances from the objects of Swift Build.
-let standalone: [LinkerSetting] = [
-    .unsafeFlags(
-        ["-static-executable", "-use-ld=lld", "-Xlinker", "-z", "-Xlinker", "nostart-stop-gc"],
-        .when(configuration: .release)
-    )
+/// What a person does with a cluster.
+let tools: [Target] = [
+    .library("Tools/Hunt/HuntRunner", on: ["HuntModel", "Inspect", "Workload"], .unoptimised),
+    .library("Tools/Hunt/Workload", on: ["ClusterFiles", "Transport"]),
+    .library("Tools/Hunt/HuntModel", on: ["ClusterConfig", "ControlAPI"], .unoptimised),
+    // `check` sends the transactions of `bench`.
+    .library("Tools/Check", on: ["Bench"], .unoptimised),
+    .library("Tools/Bench", on: ["CommandKit", "Transport"]),
+    .library("Tools/Simulate", on: ["Inspect"], .unoptimised),
+    .library("Tools/Inspect", on: ["CommandKit", "PageFiles", "Simulation"]),
+    .library("Tools/CommandKit", on: ["ClusterFiles", "HTTP1"]),
 ]
 
-/// One run of the compiler for the code of all files. Otherwise each of several runs expands the macros of the tests again.
-/// This is one batch and not `-whole-module-optimization`, whose output Swift Build does not expect in a debug build.
-let inOnePiece =
-    common + [
-        .unsafeFlags(["-driver-batch-count", "1", "-driver-batch-size-limit", "1000", "-no-emit-module-separately-wmo"])
+/// What keeps a cluster running, whatever program its nodes run.
+let cluster: [Target] = [
+    .library("Cluster/Daemon", on: ["ClusterFiles", "Gossip", "PageFiles", "Transport", "WireModel"]),
+    .library("Cluster/Wire/WireProcess", on: ["EventLoop", "WireModel"]),
+    .library("Cluster/Wire/WireModel", on: ["ControlAPI", "WebSocket"]),
+    .library("Cluster/Page/PageFiles", on: ["CPage", "Hashing"]),
+    .cLibrary("Cluster/Page/CPage", exclude: ["files"]),
+    .cLibrary("Cluster/CExamples"),
+    .library("Cluster/ClusterFiles", on: ["ClusterConfig", "ControlAPI", "Hashing", "Posix"]),
+    .library("Cluster/ClusterConfig", on: ["JSON", "Supervision", "YAML"]),
+    .library("Cluster/ControlAPI", on: ["JSON", "Supervision"]),
+    .library("Cluster/Supervision", on: ["Basics"]),
+]
+
+/// The built-in node.
+let mesh: [Target] = [
+    .library("Mesh/BuiltInNode", on: ["ClusterConfig", "Gossip", "Transport", "WireModel"]),
+    .library("Mesh/Simulation", on: ["Gossip"], .alwaysOptimised),
+    .library("Mesh/Gossip", on: ["JSON", "WebSocket"]),
+]
+
+let network: [Target] = [
+    .library("Network/Transport", on: ["EventLoop", "WebSocket"]),
+    .library("Network/WebSocket", on: ["Basics", "HTTP1", "Hashing"]),
+    .library("Network/HTTP1"),
+]
+
+let base: [Target] = [
+    .library("Base/EventLoop", on: ["Posix"]),
+    .library("Base/Posix", on: ["Basics", "CLinux"]),
+    .library("Base/JSON", on: ["Basics"]),
+    .library("Base/YAML", on: ["Basics"]),
+    .library("Base/Hashing", on: ["CIntrinsics"]),
+    .library("Base/Basics"),
+    .cLibrary("Base/CIntrinsics"),
+    .cLibrary("Base/CLinux"),
+]
+
+let tests: [Target] =
+    [
+        "Supervisor",
+        "Tools/Hunt/Workload", "Tools/Hunt/HuntModel", "Tools/Check", "Tools/Simulate", "Tools/Inspect",
+        "Tools/CommandKit",
+        "Cluster/Daemon", "Cluster/Wire/WireProcess", "Cluster/Wire/WireModel", "Cluster/Page/PageFiles",
+        "Cluster/ClusterFiles", "Cluster/ClusterConfig", "Cluster/ControlAPI", "Cluster/Supervision",
+        "Mesh/BuiltInNode", "Mesh/Simulation", "Mesh/Gossip",
+        "Network/Transport", "Network/WebSocket", "Network/HTTP1",
+        "Base/EventLoop", "Base/Posix", "Base/JSON", "Base/YAML", "Base/Hashing", "Base/Basics",
+    ].map { .unitTests(of: $0) } + [
+        .unitTests(of: "Tools/Bench", with: ["Gossip"]),
+        .tests("SmokeTests", in: "Tests/EndToEnd/smoke", on: ["Supervisor"]),
+        .target(
+            name: "TestSupport",
+            dependencies: ["Posix"],
+            path: "Tests/Support/TestSupport",
+            swiftSettings: Build.usual.settings,
+            // Swift Build passes an executable's linker flags on to its tests, even in a debug build. The last flag wins.
+            linkerSettings: [.unsafeFlags(["-no-static-executable"])]
+        ),
     ]
-
-/// For code that runs once for each command, or waits for nodes. It compiles five times as fast, and every newcomer waits
-/// for the first build.
-let unoptimised = common + [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
-
-/// For code whose tests save more time than the optimiser takes.
-let alwaysOptimised = inOnePiece + [.unsafeFlags(["-O"])]
-
-let folders = [
-    "CLinux": "Sources/Base/CLinux",
-    "Posix": "Sources/Base/Posix",
-    "EventLoop": "Sources/Base/EventLoop",
-    "Commands": "Sources/Base/Commands",
-    "Matching": "Sources/Base/Matching",
-    "Time": "Sources/Base/Time",
-    "Signals": "Sources/Base/Signals",
-    "PlainText": "Sources/Base/PlainText",
-    "JSON": "Sources/Base/JSON",
-    "YAML": "Sources/Base/YAML",
-    "CHashing": "Sources/Base/CHashing",
-    "Hashing": "Sources/Base/Hashing",
-    "CText": "Sources/Base/CText",
-    "HTTP1": "Sources/Network/HTTP1",
-    "WebSocket": "Sources/Network/WebSocket",
-    "Transport": "Sources/Network/Transport",
-    "Gossip": "Sources/Mesh/Gossip",
-    "BuiltInNode": "Sources/Mesh/BuiltInNode",
-    "Simulation": "Sources/Mesh/Simulation",
-    "Daemon": "Sources/Cluster/Daemon",
-    "ClusterFiles": "Sources/Cluster/ClusterFiles",
-    "ClusterConfig": "Sources/Cluster/ClusterConfig",
-    "ControlAPI": "Sources/Cluster/ControlAPI",
-    "Supervision": "Sources/Cluster/Supervision",
-    "CExamples": "Sources/Cluster/CExamples",
-    "Wire": "Sources/Cluster/Wire/WireModel",
-    "Relay": "Sources/Cluster/Wire/WireProcess",
-    "Page": "Sources/Cluster/Page/PageFiles",
-    "CPage": "Sources/Cluster/Page/CPage",
-    "ClusterClient": "Sources/Tools/CommandKit",
-    "Hunting": "Sources/Tools/Hunt/HuntModel",
-    "Workload": "Sources/Tools/Hunt/Workload",
-    "Checking": "Sources/Tools/Check",
-    "Measuring": "Sources/Tools/Bench",
-    "BuiltInNodeTests": "Tests/Unit/Mesh/BuiltInNodeTests",
-    "CheckingTests": "Tests/Unit/Tools/CheckTests",
-    "ClusterConfigTests": "Tests/Unit/Cluster/ClusterConfigTests",
-    "ClusterFilesTests": "Tests/Unit/Cluster/ClusterFilesTests",
-    "CommandLineTests": "Tests/Unit/SupervisorTests",
-    "ControlAPITests": "Tests/Unit/Cluster/ControlAPITests",
-    "DaemonTests": "Tests/Unit/Cluster/DaemonTests",
-    "EventLoopTests": "Tests/Unit/Base/EventLoopTests",
-    "GossipTests": "Tests/Unit/Mesh/GossipTests",
-    "HTTP1Tests": "Tests/Unit/Network/HTTP1Tests",
-    "HashingTests": "Tests/Unit/Base/HashingTests",
-    "HuntingTests": "Tests/Unit/Tools/Hunt/HuntModelTests",
-    "IntegrationTests": "Tests/EndToEnd/smoke",
-    "JSONTests": "Tests/Unit/Base/JSONTests",
-    "MeasuringTests": "Tests/Unit/Tools/BenchTests",
-    "PageTests": "Tests/Unit/Cluster/Page/PageFilesTests",
-    "PlainTextTests": "Tests/Unit/Base/PlainTextTests",
-    "PosixTests": "Tests/Unit/Base/PosixTests",
-    "RelayTests": "Tests/Unit/Cluster/Wire/WireProcessTests",
-    "SimulationTests": "Tests/Unit/Mesh/SimulationTests",
-    "SupervisionTests": "Tests/Unit/Cluster/SupervisionTests",
-    "TransportTests": "Tests/Unit/Network/TransportTests",
-    "WebSocketTests": "Tests/Unit/Network/WebSocketTests",
-    "WireTests": "Tests/Unit/Cluster/Wire/WireModelTests",
-    "WorkloadTests": "Tests/Unit/Tools/Hunt/WorkloadTests",
-    "YAMLTests": "Tests/Unit/Base/YAMLTests",
-]
-
-func library(_ name: String, _ dependencies: [Target.Dependency] = [], settings: [SwiftSetting] = common) -> Target {
-    .target(name: name, dependencies: dependencies, path: folders[name], swiftSettings: settings)
-}
-
-func tests(_ name: String, _ dependencies: [Target.Dependency], settings: [SwiftSetting] = inOnePiece) -> Target {
-    .testTarget(name: name, dependencies: dependencies + ["TestSupport"], path: folders[name], swiftSettings: settings)
-}
 
 let package = Package(
     name: "supervisor",
@@ -119,179 +97,84 @@ let package = Package(
         .executable(name: "node-worker", targets: ["NodeWorker"]),
         .executable(name: "websocket-echo", targets: ["WebSocketEcho"]),
     ],
-    targets: [
-        // The platform.
-        .target(name: "CLinux", path: folders["CLinux"]),
-        library("Posix", ["CLinux", "Signals", "Time"]),
-        library("EventLoop", ["CLinux", "Posix", "Signals", "Time"]),
-        library("Commands", ["EventLoop", "Posix", "Signals", "Time"]),
-        library("Matching"),
-        library("Transport", ["EventLoop", "HTTP1", "Posix", "Time", "WebSocket"]),
-
-        // Pure: bytes or events in, values or actions out.
-        library("Time"),
-        library("Signals"),
-        library("PlainText"),
-        library("JSON", ["PlainText"]),
-        library("YAML", ["PlainText"]),
-        .target(name: "CHashing", path: folders["CHashing"]),
-        library("Hashing", ["CHashing"]),
-        library("HTTP1"),
-        .target(name: "CText", path: folders["CText"]),
-        library("WebSocket", ["CText", "HTTP1", "Hashing", "Time"]),
-        library("Gossip", ["Hashing", "JSON", "Time", "WebSocket"]),
-        library("Supervision", ["Signals", "Time"]),
-        library("ClusterConfig", ["JSON", "PlainText", "Signals", "Supervision", "YAML"]),
-        library("ControlAPI", ["JSON", "Supervision"]),
-        library("Wire", ["ControlAPI", "HTTP1", "Hashing", "JSON", "Time", "WebSocket"]),
-        library("Hunting", ["ClusterConfig", "ControlAPI", "Hashing", "JSON", "Time"], settings: unoptimised),
-        library("Simulation", ["Gossip", "Hashing", "Time", "WebSocket"], settings: alwaysOptimised),
-
-        // The page that shows a mesh in a browser.
-        .target(name: "CPage", path: folders["CPage"], exclude: ["files"]),
-        library("Page", ["CPage", "Hashing"]),
-
-        // The clusters that `supervisor init --example` writes.
-        .target(name: "CExamples", path: folders["CExamples"]),
-
-        // A cluster: its files, which the command and the daemon share; the daemon; measurements of its mesh, and checks
-        // of its nodes.
-        library(
-            "ClusterFiles",
-            ["ClusterConfig", "ControlAPI", "Hashing", "JSON", "PlainText", "Posix", "Signals", "Supervision", "Time"]
-        ),
-        library("Relay", ["ControlAPI", "EventLoop", "Posix", "Time", "Wire"]),
-        library(
-            "Daemon",
-            [
-                "ClusterConfig", "ClusterFiles", "Commands", "ControlAPI", "EventLoop", "Gossip", "HTTP1", "Hashing",
-                "JSON",
-                "Page", "PlainText", "Posix", "Signals", "Supervision", "Time", "Transport", "WebSocket", "Wire",
-            ]
-        ),
-        library(
-            "ClusterClient",
-            [
-                "ClusterConfig", "ClusterFiles", "ControlAPI", "Gossip", "HTTP1", "Hashing", "JSON", "Matching", "Page",
-                "PlainText", "Posix", "Signals", "Simulation", "Supervision", "Time", "YAML",
-            ]
-        ),
-        library(
-            "Measuring",
-            ["ControlAPI", "EventLoop", "HTTP1", "Hashing", "JSON", "Posix", "Time", "Transport", "WebSocket"]
-        ),
-        library(
-            "Checking",
-            [
-                "ClusterConfig", "EventLoop", "HTTP1", "JSON", "Measuring", "PlainText", "Posix", "Time", "Transport",
-                "WebSocket",
-            ],
-            settings: unoptimised
-        ),
-        library(
-            "Workload",
-            [
-                "ClusterConfig", "ClusterFiles", "Commands", "ControlAPI", "EventLoop", "HTTP1", "Hashing", "JSON",
-                "Matching", "PlainText", "Posix", "Signals", "Time", "Transport", "WebSocket", "YAML",
-            ]
-        ),
-
-        library(
-            "BuiltInNode",
-            [
-                "ClusterConfig", "ControlAPI", "EventLoop", "Gossip", "HTTP1", "Hashing", "JSON", "PlainText", "Posix",
-                "Time", "Transport", "WebSocket", "Wire",
-            ]
-        ),
-
-        // The executables. `supervisor` depends on `node-worker`, so that running one builds both.
-        .executableTarget(
-            name: "NodeWorker",
-            dependencies: ["BuiltInNode", "Posix"],
-            swiftSettings: common,
-            linkerSettings: standalone
-        ),
-        .executableTarget(
-            name: "Supervisor",
-            dependencies: [
-                "BuiltInNode", "CExamples", "Checking", "ClusterClient", "ClusterConfig", "ClusterFiles", "ControlAPI",
-                "Daemon", "EventLoop", "Gossip", "Hashing", "Hunting", "JSON", "Measuring", "NodeWorker", "PlainText",
-                "Posix", "Relay", "Simulation", "Supervision", "Time", "Transport", "WebSocket", "Workload",
-            ],
-            swiftSettings: unoptimised,
-            linkerSettings: standalone
-        ),
-
-        // What Transport and WebSocket are like to use, and what the conformance tests drive.
-        .executableTarget(
-            name: "WebSocketEcho",
-            dependencies: ["EventLoop", "HTTP1", "Posix", "Time", "Transport", "WebSocket"],
-            path: "Examples/WebSocketEcho",
-            swiftSettings: common,
-            linkerSettings: standalone
-        ),
-
-        // What tests of several targets, and the fuzz targets, share.
-        .target(
-            name: "TestSupport",
-            dependencies: ["Hashing"],
-            path: "Tests/Support/TestSupport",
-            swiftSettings: common,
-            // Swift Build passes `standalone` on to the tests of an executable, even in a debug build. The last flag wins.
-            linkerSettings: [.unsafeFlags(["-no-static-executable"])]
-        ),
-
-        tests("PosixTests", ["Posix", "Signals", "Time"]),
-        tests("EventLoopTests", ["EventLoop", "Posix", "Signals", "Time"]),
-        tests("PlainTextTests", ["PlainText"]),
-        tests("JSONTests", ["JSON"]),
-        tests("YAMLTests", ["YAML"]),
-        tests("HashingTests", ["Hashing"]),
-        tests("HTTP1Tests", ["HTTP1"]),
-        tests("WebSocketTests", ["HTTP1", "Hashing", "Time", "WebSocket"]),
-        tests("TransportTests", ["EventLoop", "HTTP1", "Posix", "Time", "Transport", "WebSocket"]),
-        tests("GossipTests", ["Gossip", "Hashing", "JSON", "Time", "WebSocket"]),
-        tests("HuntingTests", ["ControlAPI", "Hashing", "Hunting"]),
-        tests("SimulationTests", ["Gossip", "Hashing", "Simulation", "Time"]),
-        tests("SupervisionTests", ["Signals", "Supervision", "Time"]),
-        tests("ClusterConfigTests", ["ClusterConfig", "JSON", "Signals", "Supervision", "YAML"]),
-        tests("WireTests", ["ControlAPI", "JSON", "Time", "WebSocket", "Wire"]),
-        tests("RelayTests", ["ControlAPI", "EventLoop", "Posix", "Relay", "Time", "Wire"]),
-        tests("ControlAPITests", ["ControlAPI", "JSON", "Supervision"]),
-        tests("PageTests", ["Page"]),
-        tests("ClusterFilesTests", ["ClusterConfig", "ClusterFiles", "ControlAPI", "JSON", "Posix", "Supervision"]),
-        tests("MeasuringTests", ["Gossip", "JSON", "Measuring", "Posix", "Time"]),
-        tests(
-            "WorkloadTests",
-            ["ClusterConfig", "ClusterFiles", "EventLoop", "Matching", "Posix", "Time", "Transport", "Workload"]
-        ),
-        tests("CheckingTests", ["Checking", "PlainText"]),
-        tests(
-            "CommandLineTests",
-            [
-                "Checking", "ClusterClient", "ClusterConfig", "ClusterFiles", "ControlAPI", "Gossip", "JSON", "Page",
-                "Posix", "Simulation", "Supervisor", "Time",
-            ],
-            // These compile last, and in one piece they would leave the other processors idle.
-            settings: common
-        ),
-        tests(
-            "DaemonTests",
-            [
-                "ClusterConfig", "ClusterFiles", "Commands", "ControlAPI", "Daemon", "EventLoop", "HTTP1", "JSON",
-                "Posix",
-                "Signals",
-                "Supervision", "Time", "Wire",
-            ]
-        ),
-        tests("IntegrationTests", ["ControlAPI", "NodeWorker", "Posix", "Supervisor"]),
-        tests(
-            "BuiltInNodeTests",
-            [
-                "BuiltInNode", "ControlAPI", "EventLoop", "Gossip", "HTTP1", "Hashing", "JSON", "Posix", "Time",
-                "Transport", "WebSocket",
-            ]
-        ),
-    ],
+    targets: executables + tools + cluster + mesh + network + base + tests,
     swiftLanguageModes: [.v6]
 )
+
+// MARK: How targets are built
+
+/// Warnings are errors only in `.ci/run`, so that a later compiler can still build this package.
+enum Build {
+    /// Optimised in a release.
+    case usual
+    /// For code that runs once for each command, or waits for nodes. It compiles five times as fast, and every newcomer
+    /// waits for the first build.
+    case unoptimised
+    /// For code whose tests save more time than the optimiser takes.
+    case alwaysOptimised
+    /// One run of the compiler for all files, because each further run would expand the macros of the tests again.
+    case inOneBatch
+
+    var settings: [SwiftSetting] {
+        let inRelease = [
+            // The checks for overlapping accesses cost a node 2 % of its instructions.
+            "-enforce-exclusivity=unchecked",
+            // A node starts sooner if it finds generic types by direct calls instead of by their names.
+            "-Xfrontend", "-disable-concrete-type-metadata-mangled-name-accessors",
+            // A profile or a stack trace needs no more than the line tables.
+            "-Xfrontend", "-gline-tables-only",
+        ]
+        // Swift Build does not expect the output of `-whole-module-optimization` in a debug build.
+        let oneBatch = [
+            "-driver-batch-count", "1", "-driver-batch-size-limit", "1000", "-no-emit-module-separately-wmo",
+        ]
+        let always: [String] =
+            switch self {
+            case .usual: []
+            case .unoptimised: ["-Onone", "-no-emit-module-separately-wmo"]
+            case .alwaysOptimised: oneBatch + ["-O"]
+            case .inOneBatch: oneBatch
+            }
+        return [.unsafeFlags(inRelease, .when(configuration: .release)), .unsafeFlags(always)]
+    }
+}
+
+extension Target {
+    static func library(_ folder: String, on below: [Dependency] = [], _ build: Build = .usual) -> Target {
+        .target(name: name(of: folder), dependencies: below, path: "Sources/\(folder)", swiftSettings: build.settings)
+    }
+
+    static func cLibrary(_ folder: String, exclude: [String] = []) -> Target {
+        .target(name: name(of: folder), path: "Sources/\(folder)", exclude: exclude)
+    }
+
+    /// A release executable carries the Swift runtime and the C library, so that a node starts sooner and touches less
+    /// memory. Debug builds stay dynamic, because the test bundle links against them.
+    static func executable(_ path: String, on below: [Dependency], _ build: Build = .usual) -> Target {
+        // Without `nostart-stop-gc`, lld drops the tables of protocol conformances from the objects of Swift Build.
+        let flags = ["-static-executable", "-use-ld=lld", "-Xlinker", "-z", "-Xlinker", "nostart-stop-gc"]
+        return .executableTarget(
+            name: name(of: path),
+            dependencies: below,
+            path: path,
+            swiftSettings: build.settings,
+            linkerSettings: [.unsafeFlags(flags, .when(configuration: .release))]
+        )
+    }
+
+    static func unitTests(of folder: String, with others: [Dependency] = []) -> Target {
+        let subject = name(of: folder)
+        return .tests("\(subject)Tests", in: "Tests/Unit/\(folder)Tests", on: [.target(name: subject)] + others)
+    }
+
+    static func tests(_ name: String, in path: String, on below: [Dependency]) -> Target {
+        .testTarget(
+            name: name,
+            dependencies: below + ["TestSupport"],
+            path: path,
+            swiftSettings: Build.inOneBatch.settings
+        )
+    }
+
+    private static func name(of folder: String) -> String { String(folder.split(separator: "/").last ?? "") }
+}

@@ -16,9 +16,9 @@ def text(runs: int) -> Iterator[Figure]:
     taken: dict[str, list[float]] = {}
     with tempfile.TemporaryDirectory(prefix="text-") as directory:
         program = f"{directory}/text"
-        headers = "-ISources/Base/CText/include"
+        headers = "-ISources/Base/CIntrinsics/include"
         for command in (
-            ["clang", "-O2", headers, "-c", "Sources/Base/CText/utf8.c", "-o", f"{program}.o"],
+            ["clang", "-O2", headers, "-c", "Sources/Base/CIntrinsics/utf8.c", "-o", f"{program}.o"],
             ["swiftc", "-O", "-wmo", "-package-name", "text", headers, *SOURCES, f"{program}.o", "-o", program],
         ):
             subprocess.run(command, cwd=REPOSITORY, check=True)

@@ -1,3 +1,5 @@
+import Basics
+
 /// Crashes unless the condition holds, so that libFuzzer keeps the input.
 func require(_ condition: Bool, _ message: @autoclosure () -> String) {
     if !condition { fatalError(message()) }

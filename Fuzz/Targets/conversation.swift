@@ -1,7 +1,7 @@
+import Basics
 import ControlAPI
-import Time
 
-@testable import Wire
+@testable import WireModel
 
 /// Lets two programs talk through the relay, as WebSocket or as whatever the input looks like.
 ///

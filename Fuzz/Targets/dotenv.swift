@@ -1,4 +1,4 @@
-import PlainText
+import Basics
 
 @testable import ClusterConfig
 

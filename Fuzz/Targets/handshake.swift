@@ -1,5 +1,5 @@
+import Basics
 import HTTP1
-import Time
 
 @testable import WebSocket
 

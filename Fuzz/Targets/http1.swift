@@ -1,3 +1,4 @@
+import Basics
 import HTTP1
 
 /// Parses the input as requests, as responses and as server-sent events.

@@ -1,5 +1,5 @@
+import Basics
 import JSON
-import PlainText
 
 /// Parses the input, and checks that tape, tree, writer and canonical form agree.
 @_cdecl("LLVMFuzzerTestOneInput")

@@ -1,4 +1,4 @@
-import Time
+import Basics
 import WebSocket
 
 /// Decodes the input as frames from a client, as frames from a server, and as the address of a node.

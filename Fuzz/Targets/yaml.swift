@@ -1,6 +1,6 @@
+import Basics
 import ClusterConfig
 import JSON
-import PlainText
 import YAML
 
 /// Parses the input as a document, as cluster.yaml and, if it is JSON, as JSON.

@@ -1,6 +1,11 @@
-import ClusterClient
+import Basics
+import Bench
+import Check
+import CommandKit
+import HuntRunner
+import Inspect
+import Simulate
 import Posix
-import Time
 
 /// The command `supervisor`.
 enum Program {

@@ -1,5 +1,5 @@
+import Basics
 import Posix
-import Signals
 
 /// Reports the exit of a process.
 package final class ChildExitSource: EventSource {

@@ -1,4 +1,4 @@
-import Time
+import Basics
 
 /// A timer whose deadline can be changed at any time. It does not fire once its owner has released it.
 package final class DeadlineTimer {

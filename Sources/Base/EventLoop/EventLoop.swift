@@ -1,7 +1,7 @@
+import Basics
 import CLinux
 import Glibc
 import Posix
-import Time
 
 /// A single-threaded event loop over epoll(7): descriptors, timers, and a hook at the end of each turn.
 ///

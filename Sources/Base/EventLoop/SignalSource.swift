@@ -1,7 +1,7 @@
+import Basics
 import CLinux
 import Glibc
 import Posix
-import Signals
 
 /// Receives signals as events of a loop, through signalfd(2).
 package final class SignalSource: EventSource {

@@ -1,4 +1,4 @@
-import Time
+import Basics
 
 /// Identifies a scheduled timer. Ids are not reused, so cancelling a timer that has run has no effect.
 package struct TimerID: Hashable, Sendable {

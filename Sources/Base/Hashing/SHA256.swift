@@ -1,4 +1,4 @@
-import CHashing
+import CIntrinsics
 
 /// SHA-256 of a message in pieces (FIPS 180-4, section 6.2). It allocates nothing.
 package struct SHA256: Sendable {

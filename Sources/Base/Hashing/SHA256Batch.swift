@@ -1,4 +1,4 @@
-import CHashing
+import CIntrinsics
 
 /// Computes the SHA-256 of several messages together. On a processor without instructions for SHA-256 that takes a
 /// fraction of the time. Reuse a batch, because it keeps its memory.

@@ -1,4 +1,4 @@
-import PlainText
+import Basics
 
 /// Divides a file that holds a JSON array into the texts of its elements, in the memory of one piece and one element.
 ///

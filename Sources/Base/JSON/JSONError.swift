@@ -1,4 +1,4 @@
-import PlainText
+import Basics
 
 /// Why a text is refused, and at which byte.
 package enum JSONError: Error, Sendable, Equatable {

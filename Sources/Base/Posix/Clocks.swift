@@ -1,5 +1,5 @@
+import Basics
 import Glibc
-import Time
 
 /// The clock for intervals and deadlines (CLOCK_MONOTONIC). It never jumps, counts from boot, and stops during suspend.
 package enum MonotonicClock {

@@ -1,5 +1,5 @@
+import Basics
 import Glibc
-import Time
 
 /// A file descriptor that has one owner and is closed when its owner lets go of it.
 package struct FileDescriptor: ~Copyable {

@@ -1,6 +1,6 @@
+import Basics
 import CLinux
 import Glibc
-import Signals
 
 /// A process held by its pidfd, so that signals never reach another process that got the same id.
 ///

@@ -1,6 +1,6 @@
+import Basics
 import CLinux
 import Glibc
-import Signals
 
 /// Receives signals in programs without an event loop, instead of their default effect.
 package final class SignalWatch {

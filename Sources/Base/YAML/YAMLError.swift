@@ -1,4 +1,4 @@
-import PlainText
+import Basics
 
 /// An error in a document, with its position.
 package struct YAMLError: Error, Hashable, Sendable, CustomStringConvertible {

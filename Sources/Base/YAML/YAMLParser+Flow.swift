@@ -1,4 +1,4 @@
-import PlainText
+import Basics
 
 /// Flow collections (YAML 1.2.2, chapter 7.4), structured by brackets. They include JSON.
 extension YAMLParser {

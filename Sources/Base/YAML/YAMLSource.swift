@@ -1,4 +1,4 @@
-import PlainText
+import Basics
 
 /// Checks the characters of a document before it is parsed.
 enum YAMLSource {

@@ -1,7 +1,7 @@
+import Basics
 import ControlAPI
 import JSON
 import Posix
-import Signals
 import Supervision
 
 /// Writes `state.json`.

@@ -1,6 +1,6 @@
+import Basics
 import ControlAPI
 import Posix
-import Signals
 import Supervision
 
 /// The contents of `state.json`: the nodes with their processes and folders, for the next daemon.

@@ -1,5 +1,5 @@
+import Basics
 import ClusterConfig
-import ControlAPI
 import Posix
 
 /// Finds the cluster that a user means, who may stand in a node's folder or at the root of a repository.

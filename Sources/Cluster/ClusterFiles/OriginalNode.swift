@@ -1,7 +1,7 @@
+import Basics
 import ClusterConfig
 import ControlAPI
 import JSON
-import PlainText
 import Posix
 
 /// A node-1 that the user has written. It runs in its place, and the other nodes are clones of it.

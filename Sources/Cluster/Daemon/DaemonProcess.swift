@@ -1,8 +1,8 @@
+import Basics
 import ClusterFiles
 import ControlAPI
 import EventLoop
 import Posix
-import Time
 import Transport
 
 /// The long-lived process of a cluster: supervises its nodes and serves the control socket.

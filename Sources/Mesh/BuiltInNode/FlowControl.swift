@@ -1,5 +1,5 @@
+import Basics
 import Gossip
-import Time
 import Transport
 
 /// Makes clients wait for peers that are behind.

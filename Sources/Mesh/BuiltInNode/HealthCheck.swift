@@ -1,5 +1,5 @@
+import Basics
 import Posix
-import Time
 
 /// Asks a running node whether it is healthy, as `node-worker --check` does.
 enum HealthCheck {

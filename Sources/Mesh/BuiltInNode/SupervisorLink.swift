@@ -1,8 +1,8 @@
+import Basics
 import ControlAPI
 import EventLoop
 import Posix
 import Supervision
-import Time
 import Transport
 import WebSocket
 

@@ -1,9 +1,9 @@
+import Basics
 import ControlAPI
 import Gossip
 import JSON
 import Posix
-import Time
-import Wire
+import WireModel
 
 /// Reports to the supervisor which messages this node sends to its peers. While nobody watches, ``Worker/reports`` is
 /// nil, and callers check only that.

@@ -1,8 +1,8 @@
+import Basics
 import ControlAPI
 import Gossip
 import HTTP1
 import Posix
-import Time
 import Transport
 import WebSocket
 

@@ -1,10 +1,10 @@
+import Basics
 import EventLoop
 import Gossip
 import Posix
-import Time
 import Transport
 import WebSocket
-import Wire
+import WireModel
 
 /// Runs a node as a process: connects the gossip state machine to the event loop, the pool file and the network.
 ///

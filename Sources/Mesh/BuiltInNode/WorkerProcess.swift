@@ -1,7 +1,7 @@
+import Basics
 import EventLoop
 import Gossip
 import Posix
-import Time
 
 /// The arguments of `node-worker`.
 struct CommandLineOptions {

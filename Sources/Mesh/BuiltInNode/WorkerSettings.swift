@@ -1,8 +1,8 @@
+import Basics
 import ClusterConfig
 import Gossip
 import Hashing
 import JSON
-import PlainText
 import Posix
 import WebSocket
 

@@ -1,8 +1,8 @@
+import Basics
 import ControlAPI
 import Gossip
 import JSON
 import Posix
-import Time
 
 extension Worker {
     /// The document of `GET /status`.

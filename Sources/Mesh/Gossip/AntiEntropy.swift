@@ -1,5 +1,5 @@
+import Basics
 import Hashing
-import Time
 
 /// Decides when a node compares its pool with a peer's, and remembers what the node has announced and requested.
 ///

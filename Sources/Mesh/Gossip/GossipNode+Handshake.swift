@@ -1,5 +1,5 @@
+import Basics
 import Hashing
-import Time
 import WebSocket
 
 /// Handles HANDSHAKE: identifies peers, and keeps one link between two native nodes.

@@ -1,5 +1,5 @@
+import Basics
 import Hashing
-import Time
 
 /// Anti-entropy: two native nodes compare the hash trees of their pools and send each other only what is missing.
 ///

@@ -1,5 +1,5 @@
+import Basics
 import Hashing
-import Time
 import WebSocket
 
 /// Which nodes of a mesh are linked. All nodes of a mesh must have the same topology.

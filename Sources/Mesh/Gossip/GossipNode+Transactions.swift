@@ -1,6 +1,6 @@
+import Basics
 import Hashing
 import JSON
-import Time
 
 /// Handles every incoming message, and checks, stores and forwards transactions.
 ///

@@ -1,6 +1,5 @@
-import Hashing
+import Basics
 import JSON
-import Time
 import WebSocket
 
 /// A node of the mesh, as a state machine. It decides whom to dial, what to send, and which transactions are new.

@@ -1,4 +1,4 @@
-import Time
+import Basics
 import WebSocket
 
 /// The open links of a node and the peers at their other ends.

@@ -1,5 +1,5 @@
+import Basics
 import Hashing
-import Time
 
 /// Who waits for the answer to a transaction.
 package enum Submitter: Hashable, Sendable {

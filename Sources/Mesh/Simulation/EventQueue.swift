@@ -1,4 +1,4 @@
-import Time
+import Basics
 
 /// A queue of events in order of time. Simultaneous events keep the order in which they were added.
 ///

@@ -1,5 +1,5 @@
+import Basics
 import Gossip
-import Time
 
 /// A simulated machine: a disk that survives crashes, and a node that does not.
 struct Host: Sendable {

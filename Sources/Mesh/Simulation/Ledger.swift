@@ -1,6 +1,6 @@
+import Basics
 import Gossip
 import Hashing
-import Time
 
 /// Records every submitted transaction, which nodes have it, and how far it has travelled. Safety and liveness are
 /// checked against this record.

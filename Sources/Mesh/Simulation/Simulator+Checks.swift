@@ -1,6 +1,6 @@
+import Basics
 import Gossip
 import Hashing
-import Time
 import WebSocket
 
 /// Checks safety after every step. The cost of a check does not depend on the size of the network.

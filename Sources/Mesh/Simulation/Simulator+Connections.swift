@@ -1,5 +1,5 @@
+import Basics
 import Gossip
-import Time
 
 /// One end of a connection.
 enum End: UInt8, Sendable {

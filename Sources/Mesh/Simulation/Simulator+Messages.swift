@@ -1,5 +1,5 @@
+import Basics
 import Gossip
-import Time
 
 /// Sends, loses, delays and delivers messages.
 extension Simulator {

@@ -1,5 +1,5 @@
+import Basics
 import Gossip
-import Time
 import WebSocket
 
 /// Passes events to the state machines of the nodes.

@@ -1,5 +1,5 @@
+import Basics
 import Gossip
-import Time
 
 /// Starts, crashes and pauses nodes, and submits transactions to them.
 extension Simulator {

@@ -1,5 +1,5 @@
+import Basics
 import Gossip
-import Time
 
 /// Carries out the actions of the nodes' state machines.
 extension Simulator {

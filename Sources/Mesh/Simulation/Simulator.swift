@@ -1,6 +1,5 @@
+import Basics
 import Gossip
-import Hashing
-import Time
 import WebSocket
 
 /// Runs real gossip nodes on a simulated network.

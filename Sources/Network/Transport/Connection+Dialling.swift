@@ -1,7 +1,7 @@
+import Basics
 import EventLoop
 import HTTP1
 import Posix
-import Time
 import WebSocket
 
 /// The state of a client until it is connected and, for WebSocket, its session is open.

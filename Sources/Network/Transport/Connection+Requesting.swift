@@ -1,5 +1,5 @@
+import Basics
 import HTTP1
-import Time
 import WebSocket
 
 /// The state of a client for HTTP requests.

@@ -1,6 +1,6 @@
+import Basics
 import EventLoop
 import Posix
-import Time
 
 /// Timeouts, with one timer per connection. Most deadlines are postponed again and again, so a postponement leaves the
 /// timer alone: it fires early and is then scheduled again.

@@ -1,6 +1,6 @@
+import Basics
 import EventLoop
 import Posix
-import Time
 import WebSocket
 
 /// Queueing output, which is written at the end of the turn. All messages of a turn then share a system call, and

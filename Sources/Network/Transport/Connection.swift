@@ -1,7 +1,7 @@
+import Basics
 import EventLoop
 import HTTP1
 import Posix
-import Time
 import WebSocket
 
 /// A stream connection. An accepted one serves HTTP and can be upgraded to WebSocket; a dialled one carries a WebSocket

@@ -1,5 +1,5 @@
+import Basics
 import Posix
-import Time
 
 /// The Date field of responses (RFC 9110, section 6.6.1). Reads the clock and formats the date at most once a second.
 struct DateField {

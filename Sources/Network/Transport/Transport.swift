@@ -1,7 +1,7 @@
+import Basics
 import EventLoop
 import HTTP1
 import Posix
-import Time
 import WebSocket
 
 /// All connections of a process, on one event loop: HTTP and WebSocket over TCP and Unix sockets, listening and

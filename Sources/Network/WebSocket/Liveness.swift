@@ -1,4 +1,4 @@
-import Time
+import Basics
 
 /// Detects dead peers: pings a silent peer, and declares it dead after several unanswered pings.
 package struct Liveness: Sendable {

@@ -1,4 +1,4 @@
-import CText
+import CIntrinsics
 
 /// Checks that bytes in pieces are UTF-8 (RFC 3629), and fails at the first piece with an invalid byte.
 ///

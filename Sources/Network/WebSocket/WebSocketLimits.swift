@@ -1,4 +1,4 @@
-import Time
+import Basics
 
 /// Limits on the memory, work and time that a peer can cost.
 package struct WebSocketLimits: Sendable {

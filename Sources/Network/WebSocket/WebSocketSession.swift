@@ -1,4 +1,4 @@
-import Time
+import Basics
 
 /// The state machine of one end of a WebSocket connection (RFC 6455). It takes received bytes and the time, and returns
 /// actions; the caller does the input and output.

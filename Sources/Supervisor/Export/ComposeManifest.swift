@@ -1,5 +1,5 @@
-import ClusterClient
 import ClusterConfig
+import CommandKit
 import Supervision
 
 /// A file for Docker Compose or podman-compose: all nodes on one machine, each in a container.

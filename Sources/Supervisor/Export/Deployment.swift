@@ -1,5 +1,5 @@
-import ClusterClient
 import ClusterConfig
+import CommandKit
 
 /// A cluster as it runs elsewhere: what the manifests of Kubernetes, Compose and systemd have in common.
 struct Deployment: Sendable {

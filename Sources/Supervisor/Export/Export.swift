@@ -1,8 +1,8 @@
-import ClusterClient
+import Basics
 import ClusterConfig
 import ClusterFiles
+import CommandKit
 import ControlAPI
-import Daemon
 import Posix
 
 extension Verb {
@@ -64,7 +64,7 @@ enum Export {
             throw .usage("--\(option.name) has no meaning for \(name)", of: invocation.verb)
         }
         let layout = try invocation.layout()
-        let plan = try Config.load(layout)
+        let plan = try layout.loadPlan()
         let template: NodeTemplate
         do {
             template = try TemplateFolder.load(plan, layout).template

@@ -1,6 +1,6 @@
-import ClusterClient
+import Basics
 import ClusterConfig
-import ControlAPI
+import CommandKit
 import Hashing
 import JSON
 

@@ -1,5 +1,5 @@
+import Basics
 import ClusterConfig
-import ControlAPI
 
 /// Fills in the texts of nodes, with the host names and ports of another place.
 ///

@@ -1,5 +1,5 @@
+import Basics
 import ClusterConfig
-import ControlAPI
 import Supervision
 
 extension NodeExporter {

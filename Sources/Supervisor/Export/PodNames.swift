@@ -1,6 +1,6 @@
-import ClusterClient
+import Basics
 import ClusterConfig
-import ControlAPI
+import CommandKit
 
 /// The names of a cluster's pods, and so of their volumes. They stay the same when the cluster grows or shrinks.
 struct PodNames {

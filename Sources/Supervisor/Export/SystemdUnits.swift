@@ -1,6 +1,6 @@
-import ClusterClient
+import Basics
 import ClusterConfig
-import ControlAPI
+import CommandKit
 import Supervision
 
 /// The unit files for systemd 247 or later. Each node has a service, and each host a target that starts its services.

@@ -1,7 +1,7 @@
-import ClusterClient
+import Basics
 import ClusterConfig
 import ClusterFiles
-import ControlAPI
+import CommandKit
 import JSON
 import Posix
 

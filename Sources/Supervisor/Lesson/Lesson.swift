@@ -1,6 +1,8 @@
-import ClusterClient
+import Basics
 import ClusterFiles
+import CommandKit
 import ControlAPI
+import Inspect
 import JSON
 import Posix
 

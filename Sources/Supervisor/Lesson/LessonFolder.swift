@@ -1,6 +1,6 @@
-import ClusterClient
 import ClusterConfig
 import ClusterFiles
+import CommandKit
 import Posix
 
 /// The directory of the lesson's cluster, which keeps the lesson away from the user's own nodes.

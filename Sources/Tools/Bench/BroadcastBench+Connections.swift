@@ -1,8 +1,8 @@
+import Basics
 import EventLoop
 import HTTP1
 import JSON
 import Posix
-import Time
 import Transport
 import WebSocket
 

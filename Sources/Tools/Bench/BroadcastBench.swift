@@ -1,8 +1,8 @@
+import Basics
 import ControlAPI
 import EventLoop
 import JSON
 import Posix
-import Time
 import Transport
 import WebSocket
 
@@ -80,7 +80,7 @@ package final class BroadcastBench {
         var random = SystemRandomNumberGenerator()
         transactions = BenchTransactions(run: random.next(), size: load.size, at: .now())
         self.report = report
-        loop = try reporting(EventLoop())
+        loop = try measuring(EventLoop())
         transport = Transport(loop: loop)
         transport.delegate = self
         transport.turnEnds = { [unowned self] in pump() }
@@ -107,7 +107,7 @@ package final class BroadcastBench {
 
     /// - Returns: how many TRANSACTION messages each target has sent during the run; nil if it does not say.
     package func run() throws(BroadcastError) -> [Int?] {
-        let signals = try reporting(
+        let signals = try measuring(
             SignalSource([.interrupt, .terminate], loop: loop) { [unowned self] _ in interrupted() }
         )
         defer { signals.cancel() }
@@ -122,7 +122,7 @@ package final class BroadcastBench {
     }
 
     private func measure() throws(BroadcastError) -> [Int?] {
-        let address = try reporting(transport.listen(on: SocketAddress.loopbacks(port: 0)[0]))
+        let address = try measuring(transport.listen(on: SocketAddress.loopbacks(port: 0)[0]))
         ownAddress = "ws://\(address)"
         try join()
         let before = copiesSent()
@@ -183,7 +183,7 @@ package final class BroadcastBench {
     }
 
     private func turn(until deadline: Instant) throws(BroadcastError) {
-        try reporting(loop.turn(until: deadline))
+        try measuring(loop.turn(until: deadline))
     }
 
     private var deadline: Instant {

@@ -1,4 +1,4 @@
-import Time
+import Basics
 
 /// Records for each transaction when it was due, how its node answered, and which nodes have it.
 package struct BroadcastLedger {

@@ -1,6 +1,6 @@
+import Basics
 import JSON
 import Posix
-import Time
 
 /// The load of a benchmark run.
 package struct BroadcastLoad: Equatable, Sendable {
@@ -35,7 +35,7 @@ package enum BroadcastError: Error, Equatable, Sendable {
 }
 
 /// Converts system errors to ``BroadcastError``.
-func reporting<Result: ~Copyable>(
+func measuring<Result: ~Copyable>(
     _ call: @autoclosure () throws(SystemCallError) -> Result
 ) throws(BroadcastError) -> Result {
     do {

@@ -15,7 +15,7 @@ package enum CheckError: Error, Equatable, Sendable {
 }
 
 /// Converts system errors to ``CheckError``.
-func reporting<Result: ~Copyable>(
+func checking<Result: ~Copyable>(
     _ call: @autoclosure () throws(SystemCallError) -> Result
 ) throws(CheckError) -> Result {
     do {

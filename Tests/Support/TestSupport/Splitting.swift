@@ -1,5 +1,5 @@
 // Tests use the same generator as the program.
-@_exported import struct Hashing.SeededGenerator
+@_exported import struct Basics.SeededGenerator
 
 /// The ways in which a connection may hand bytes over.
 extension [UInt8] {

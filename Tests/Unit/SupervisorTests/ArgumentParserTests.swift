@@ -1,6 +1,7 @@
 import Testing
 
-@testable import ClusterClient
+@testable import CommandKit
+@testable import Inspect
 @testable import Supervisor
 
 @Suite struct ArgumentParserTests {
@@ -123,5 +124,13 @@ import Testing
             guard let failure = error as? Failure else { return false }
             return failure.exitCode == .usage && failure.message.hasSuffix("not \"\(text)\"")
         }
+    }
+
+    @Test(arguments: [
+        ["--grep", "("], ["--grep", "a{2"], ["--link", "1"], ["--link", "1-1"], ["--link", "1-x"], ["x"],
+        ["-n", "-1"], ["-n", "some"],
+    ])
+    func wrongArgumentsOfMessagesAreAUsageError(_ words: [String]) {
+        #expect(Program.run(["-C", "/nonexistent", "-q", "messages"] + words) == ExitCode.usage.rawValue)
     }
 }

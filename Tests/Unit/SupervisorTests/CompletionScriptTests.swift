@@ -1,7 +1,8 @@
 import Foundation
+import TestSupport
 import Testing
 
-@testable import ClusterClient
+@testable import CommandKit
 @testable import Supervisor
 
 @Suite struct CompletionScriptTests {

@@ -3,7 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@testable import ClusterClient
+@testable import CommandKit
 @testable import Supervisor
 
 @Suite struct FaultVerbTests {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import ClusterClient
+@testable import CommandKit
 @testable import Supervisor
 
 @Suite struct HelpTextTests {

@@ -1,4 +1,4 @@
-import PlainText
+import Basics
 import YAML
 
 /// An error in a configuration file.

@@ -1,4 +1,4 @@
-import Signals
+import Basics
 import YAML
 
 /// The ranges of the values in cluster.yaml.

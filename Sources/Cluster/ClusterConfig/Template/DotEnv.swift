@@ -1,4 +1,4 @@
-import PlainText
+import Basics
 import YAML
 
 /// The settings in a `.env` file.

@@ -1,4 +1,4 @@
-import PlainText
+import Basics
 
 /// A setting in a `.env` file, or a line that fails to be one.
 struct DotEnvStatement {

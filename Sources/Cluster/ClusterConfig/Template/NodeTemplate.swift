@@ -1,4 +1,4 @@
-import PlainText
+import Basics
 import YAML
 
 /// The files from which every node's folder is made.

@@ -1,5 +1,5 @@
+import Basics
 import Posix
-import Time
 
 /// Reads a node's log from a point in its history and follows it through rotation, replacement and truncation.
 package final class LogFile {

@@ -1,6 +1,6 @@
+import Basics
 import ClusterConfig
 import Posix
-import Time
 
 /// Reads and follows the logs of a cluster's nodes, including nodes that are added later.
 package final class LogFollower {

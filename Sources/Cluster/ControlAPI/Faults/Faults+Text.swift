@@ -1,3 +1,5 @@
+import Basics
+
 /// Describes faults for users, with nodes by number.
 extension Faults {
     /// `1,2 | 3`; empty if there is no partition.

@@ -1,6 +1,6 @@
+import Basics
 import ControlAPI
 import HTTP1
-import Time
 import Transport
 
 /// A request to the control API, with its query and body parsed on demand.

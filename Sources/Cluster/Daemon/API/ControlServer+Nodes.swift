@@ -1,7 +1,7 @@
+import Basics
 import ControlAPI
 import JSON
 import Supervision
-import Time
 
 /// Requests about nodes, answered when they have been carried out.
 extension ControlServer {
@@ -125,6 +125,11 @@ extension ControlServer {
         guard node.lifecycle.isRemoved else { return nil }
         guard let left = node.leftBehind else { return .success(NodeNames([node.name]).json) }
         return .failure(APIError(.conflict, "\(node.name) is removed, but its folder was not deleted: \(left)"))
+    }
+
+    func reset(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
+        let timeToForm = try request.seconds("formed") ?? .zero
+        try Reset(cluster: cluster, timeToForm: timeToForm) { reply($0.map(\.json)) }.begin()
     }
 
     /// - Parameter answer: called when everything is stopped, before open streams end.

@@ -1,7 +1,7 @@
+import Basics
 import ControlAPI
 import EventLoop
 import HTTP1
-import Time
 import Transport
 
 /// A log that clients follow as server-sent events: what happens in the cluster, or the messages between its nodes.

@@ -1,9 +1,9 @@
+import Basics
 import ClusterFiles
 import ControlAPI
 import EventLoop
 import HTTP1
 import Posix
-import Time
 import Transport
 
 /// Streams logs to one client, no faster than the client reads, one portion per turn of the loop.

@@ -1,8 +1,8 @@
+import Basics
 import ControlAPI
 import EventLoop
 import Posix
-import Time
-import Wire
+import WireModel
 
 /// The newest messages between nodes. Workers report them while somebody watches, the wire process always does.
 ///

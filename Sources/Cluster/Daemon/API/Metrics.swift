@@ -1,7 +1,7 @@
+import Basics
 import ControlAPI
 import Posix
 import Supervision
-import Time
 
 /// The cluster's metrics in the text format of Prometheus, version 0.0.4.
 enum Metrics {

@@ -1,9 +1,9 @@
+import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import Posix
 import Supervision
-import Time
 
 /// Adds nodes.
 extension Cluster {

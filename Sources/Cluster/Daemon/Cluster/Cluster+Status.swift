@@ -1,7 +1,7 @@
+import Basics
 import ControlAPI
 import Posix
 import Supervision
-import Time
 
 extension Cluster {
     /// The document of `status --json`.

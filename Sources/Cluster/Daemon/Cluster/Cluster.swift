@@ -1,10 +1,10 @@
+import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import EventLoop
 import Posix
 import Supervision
-import Time
 import Transport
 import WebSocket
 

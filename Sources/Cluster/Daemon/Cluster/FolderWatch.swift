@@ -1,9 +1,8 @@
+import Basics
 import ClusterFiles
 import ControlAPI
 import EventLoop
 import Posix
-import Signals
-import Time
 
 /// Notices when folders or files of the running cluster are deleted, so that nothing keeps a port without a folder, and
 /// commands can always reach the daemon.

@@ -1,7 +1,7 @@
-import Commands
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import EventLoop
 import Supervision
 
 /// Runs the hooks of cluster.yaml, one at a time.

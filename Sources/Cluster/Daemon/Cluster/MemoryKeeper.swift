@@ -1,6 +1,6 @@
+import Basics
 import EventLoop
 import Posix
-import Time
 
 /// Returns unused heap memory to the system after a burst of work, such as the forming of a mesh or a status request.
 final class MemoryKeeper {

@@ -1,7 +1,7 @@
+import Basics
 import ClusterConfig
 import EventLoop
 import Supervision
-import Time
 
 /// Finds out which links the user's own programs make, for `mesh: {links: auto}`.
 ///

@@ -1,8 +1,6 @@
-import Commands
-import ControlAPI
+import Basics
 import Posix
 import Supervision
-import Time
 
 /// The messages of node events, as `supervisor events` shows them.
 extension LifecycleReport {

@@ -1,9 +1,9 @@
+import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import Posix
 import Supervision
-import Time
 
 /// Resets a running cluster: kills the nodes, heals the faults, renews the folders and starts the nodes.
 struct Reset {

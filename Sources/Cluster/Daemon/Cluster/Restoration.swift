@@ -1,9 +1,9 @@
+import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import Posix
 import Supervision
-import Time
 
 /// Restores the nodes of an earlier daemon: their folders, and the processes that are still running.
 final class Restoration {

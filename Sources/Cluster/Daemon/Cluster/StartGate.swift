@@ -1,7 +1,7 @@
+import Basics
 import EventLoop
 import Posix
 import Supervision
-import Time
 
 /// Delays the start of nodes until what they need is there.
 ///

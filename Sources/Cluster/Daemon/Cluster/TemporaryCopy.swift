@@ -1,6 +1,6 @@
+import Basics
 import ClusterFiles
 import Posix
-import Signals
 
 /// Cleans up after each life of a copy for `hunt` or `check`, so that the next life starts afresh and no shared memory
 /// stays on the machine. ``Enclosure`` describes the other parts of a copy.

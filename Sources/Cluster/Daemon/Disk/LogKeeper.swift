@@ -1,9 +1,8 @@
+import Basics
 import ClusterConfig
 import ClusterFiles
 import EventLoop
 import Posix
-import Signals
-import Time
 
 /// Rotates logs that have reached their maximum size, and rescues those that were deleted or moved (``LogRescue``).
 ///

@@ -1,6 +1,6 @@
+import Basics
 import ClusterFiles
 import Posix
-import Time
 
 /// Notices when a node's log leaves its path, and brings the lines that the process writes afterwards back there.
 final class LogRescue {

@@ -1,7 +1,7 @@
+import Basics
 import ClusterFiles
 import EventLoop
 import Posix
-import Time
 
 /// Saves the cluster's state soon after each change.
 ///

@@ -1,12 +1,11 @@
-import Commands
+import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import EventLoop
 import Glibc
 import Posix
-import Signals
 import Supervision
-import Time
 
 /// Starts, signals and watches the node's processes.
 extension Node {

@@ -1,8 +1,8 @@
+import Basics
 import ClusterFiles
 import ControlAPI
 import Posix
 import Supervision
-import Time
 
 /// The node's status, and its record in the state file.
 extension Node {

@@ -1,10 +1,10 @@
+import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import EventLoop
 import Posix
 import Supervision
-import Time
 /// Carries out what a node's ``NodeLifecycle`` decides, and tells it what happens.
 final class Node {
     unowned let cluster: Cluster

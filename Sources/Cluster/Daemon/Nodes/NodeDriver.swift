@@ -1,6 +1,6 @@
+import Basics
 import ControlAPI
 import Posix
-import Signals
 import Supervision
 
 /// Everything that the daemon knows of a node's program, and may ask of it.

@@ -1,6 +1,6 @@
+import Basics
 import EventLoop
 import Posix
-import Signals
 import Supervision
 
 /// A node's process and its group, watched through a pidfd.

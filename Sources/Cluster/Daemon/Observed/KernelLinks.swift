@@ -1,7 +1,7 @@
+import Basics
 import EventLoop
 import Posix
 import Supervision
-import Time
 
 /// Finds the links of all nodes when they are observed without a wire.
 ///

@@ -1,8 +1,8 @@
+import Basics
 import ControlAPI
 import EventLoop
 import Posix
 import Supervision
-import Time
 
 /// What all ``ObservedNode``s share: it finds the links and messages between them.
 ///

@@ -1,8 +1,7 @@
+import Basics
 import ControlAPI
 import Posix
-import Signals
 import Supervision
-import Time
 
 /// Drives a program that knows nothing of the supervisor. Readiness comes from its port, its pool from its folder, and
 /// links and messages from the ``MeshObserver``.

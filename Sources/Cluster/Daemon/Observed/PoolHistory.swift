@@ -1,4 +1,4 @@
-import Time
+import Basics
 
 /// The latest contents of a pool's file. By the time a loop of transactions is recognised, it has changed the file.
 struct PoolHistory {

@@ -1,6 +1,6 @@
+import Basics
 import EventLoop
 import Posix
-import Time
 
 /// Checks whether a program is ready that does not report to the supervisor.
 protocol Probe: AnyObject {

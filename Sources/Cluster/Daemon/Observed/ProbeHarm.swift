@@ -1,5 +1,5 @@
-import PlainText
-import Time
+import Basics
+import Supervision
 
 /// Decides whether the empty connection of the ``PortProbe`` may have ended a process or made it hang.
 ///

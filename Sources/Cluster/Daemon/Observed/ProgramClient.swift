@@ -1,9 +1,9 @@
+import Basics
 import ControlAPI
 import EventLoop
 import Gossip
 import HTTP1
 import JSON
-import Time
 import Transport
 import WebSocket
 

@@ -1,9 +1,9 @@
+import Basics
 import EventLoop
 import Glibc
 import Gossip
 import Posix
 import Supervision
-import Time
 
 /// The pool of a program that does not report it: `transactions.json` in the node's folder, if that is a JSON array.
 ///

@@ -1,6 +1,5 @@
-import Commands
+import Basics
 import EventLoop
-import Time
 
 /// Repeats the command `health.ready` until it succeeds. From then on, the node is healthy as long as its process runs.
 final class ReadinessCheck: Probe {

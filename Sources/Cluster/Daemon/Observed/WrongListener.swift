@@ -1,4 +1,4 @@
-import ControlAPI
+import Basics
 import Posix
 
 /// Where a program listens, if others cannot reach it there.

@@ -1,6 +1,6 @@
+import Basics
 import EventLoop
 import Posix
-import Time
 
 /// A port that a page uses only until a node needs it.
 ///

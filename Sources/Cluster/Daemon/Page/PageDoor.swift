@@ -3,7 +3,7 @@ import ClusterFiles
 import ControlAPI
 import Glibc
 import HTTP1
-import Page
+import PageFiles
 import Posix
 import Transport
 

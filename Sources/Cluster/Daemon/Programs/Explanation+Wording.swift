@@ -1,5 +1,5 @@
+import Basics
 import ControlAPI
-import PlainText
 import Supervision
 
 /// What users read about the exit of a program of their own.

@@ -1,11 +1,10 @@
+import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import EventLoop
 import Posix
-import Signals
 import Supervision
-import Time
 
 /// Starts a program of the user's own, and finds out why it has ended. Both drivers use it.
 final class OwnProgram {

@@ -1,6 +1,6 @@
+import Basics
 import ControlAPI
 import EventLoop
-import Time
 import Transport
 import WebSocket
 

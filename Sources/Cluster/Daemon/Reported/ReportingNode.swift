@@ -1,10 +1,9 @@
+import Basics
 import ControlAPI
 import EventLoop
 import JSON
 import Posix
-import Signals
 import Supervision
-import Time
 
 /// Drives a program that reports itself over a ``NodeLink``: the built-in node, or any other with `worker.reports`.
 final class ReportingNode: NodeDriver {

@@ -1,8 +1,7 @@
+import Basics
 import ClusterFiles
 import Posix
-import Signals
 import Supervision
-import Time
 
 /// Stops the nodes of an earlier daemon while it opens only one file at a time.
 ///

@@ -1,6 +1,6 @@
+import Basics
 import ClusterConfig
 import ClusterFiles
-import ControlAPI
 import Posix
 
 /// A folder with a node's name that the user has copied from their node-1, as the course's `clone-node.js` does. It runs

@@ -1,8 +1,7 @@
+import Basics
 import ClusterFiles
 import ControlAPI
 import Posix
-import Signals
-import Time
 
 /// Ends a daemon of another version, so that this one can take over its nodes.
 ///

@@ -1,4 +1,5 @@
 import ClusterConfig
+import ClusterFiles
 import ControlAPI
 import Glibc
 import Posix

@@ -1,5 +1,4 @@
-import Signals
-import Time
+import Basics
 
 /// An action for the shell, to be carried out in order. "Group" is the process group led by the node's process.
 ///

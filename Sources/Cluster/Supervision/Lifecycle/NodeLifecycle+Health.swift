@@ -1,4 +1,4 @@
-import Time
+import Basics
 
 /// Handles reports of a process about itself, and the results of the shell's probes.
 extension NodeLifecycle {

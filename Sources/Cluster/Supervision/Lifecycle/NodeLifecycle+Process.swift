@@ -1,5 +1,4 @@
-import Signals
-import Time
+import Basics
 
 /// Handles the start, adoption and exit of processes.
 extension NodeLifecycle {

@@ -1,4 +1,4 @@
-import Time
+import Basics
 
 extension NodeLifecycle {
     /// The state that users see.

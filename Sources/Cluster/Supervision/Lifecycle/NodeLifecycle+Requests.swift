@@ -1,4 +1,4 @@
-import Time
+import Basics
 
 /// Handles requests of users. The latest request wins, but a removal is final.
 extension NodeLifecycle {

@@ -1,4 +1,4 @@
-import Time
+import Basics
 
 /// The life of one node as a state machine: its process, its deadline and what comes next.
 ///

@@ -1,5 +1,4 @@
-import Signals
-import Time
+import Basics
 
 /// A node's state as users see it.
 package enum NodeState: String, CaseIterable, Sendable {

@@ -1,4 +1,4 @@
-import Time
+import Basics
 
 /// The delays before the restarts in a row: immediate at first, then exponentially longer, with jitter.
 ///

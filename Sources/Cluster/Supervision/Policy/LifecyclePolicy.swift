@@ -1,5 +1,4 @@
-import Signals
-import Time
+import Basics
 
 /// The configuration of a node's lifecycle.
 package struct LifecyclePolicy: Hashable, Sendable {

@@ -1,6 +1,5 @@
+import Basics
 import ControlAPI
-import Hashing
-import Time
 
 /// Decides what a link with faults does to the messages of one direction: which of them are lost, and when the others
 /// arrive.

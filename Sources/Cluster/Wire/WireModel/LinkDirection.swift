@@ -1,5 +1,5 @@
+import Basics
 import ControlAPI
-import Time
 
 /// One direction between two nodes. All connections between them share it, so that a limited rate holds for them
 /// together, and the first messages of a type are counted over reconnects.

@@ -1,5 +1,5 @@
+import Basics
 import ControlAPI
-import Time
 
 /// Gathers the messages that a process reports to the daemon. All its connections share one recorder.
 ///

@@ -1,7 +1,7 @@
+import Basics
 import ControlAPI
 import HTTP1
 import JSON
-import Time
 import WebSocket
 
 /// What one program says to another over a connection: finds the messages, reports them, and applies the link's faults.

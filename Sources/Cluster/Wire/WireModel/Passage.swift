@@ -1,6 +1,6 @@
+import Basics
 import ControlAPI
 import JSON
-import Time
 
 /// The context of bytes that pass a ``MessageStream``: where and when they travel, and who records their messages.
 package struct Passage {

@@ -1,4 +1,4 @@
-import Time
+import Basics
 
 /// How far the repetition of transactions on a connection has gone.
 package enum RepetitionStage: Comparable, Sendable {

@@ -12,9 +12,9 @@ final class KeptCalls: EventSource {
     /// The last call that is known to have been received. The kernel numbers the calls in sequence.
     var latest: UInt64?
     private var isAnswering = false
-    private unowned let relay: RelayProcess
+    private unowned let relay: WireProcess
 
-    init(_ node: String, _ pid: Int, _ ports: [Int], _ calls: consuming InterceptedCalls, _ relay: RelayProcess) {
+    init(_ node: String, _ pid: Int, _ ports: [Int], _ calls: consuming InterceptedCalls, _ relay: WireProcess) {
         self.node = node
         self.pid = pid
         self.ports = ports

@@ -1,7 +1,7 @@
+import Basics
 import EventLoop
 import Posix
-import Time
-import Wire
+import WireModel
 
 /// The socket to one of the two programs of a ``RelayedConnection``.
 ///
@@ -23,7 +23,7 @@ final class RelayEnd: EventSource {
     let link: LinkDirection
     private let socket: FileDescriptor
     private let loop: EventLoop
-    private unowned let relay: RelayProcess
+    private unowned let relay: WireProcess
     private weak var connection: RelayedConnection?
     private weak var peer: RelayEnd?
     /// What waits for this program. Only the first piece can leave, so a shorter delay overtakes nothing.
@@ -45,7 +45,7 @@ final class RelayEnd: EventSource {
     /// Whether the end looks like a crash to the program.
     private var endsByReset = false
 
-    init(_ side: MessageStream.Side, _ socket: consuming FileDescriptor, _ link: LinkDirection, _ relay: RelayProcess) {
+    init(_ side: MessageStream.Side, _ socket: consuming FileDescriptor, _ link: LinkDirection, _ relay: WireProcess) {
         stream = MessageStream(side)
         self.socket = socket
         self.link = link

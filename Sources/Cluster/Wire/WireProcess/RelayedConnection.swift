@@ -1,13 +1,13 @@
+import Basics
 import ControlAPI
 import EventLoop
 import Posix
-import Time
-import Wire
+import WireModel
 
 /// A connection between two programs. Its two ends forward the bytes; here is what happens to both at once.
 final class RelayedConnection {
     let id: Int
-    private unowned let relay: RelayProcess
+    private unowned let relay: WireProcess
     let dialler: RelayEnd
     let accepter: RelayEnd
     /// The protocol that the daemon was told.
@@ -15,7 +15,7 @@ final class RelayedConnection {
     /// Whether a fault has cut the link: nothing passes any more, and both programs see the end of the connection.
     private(set) var isCut = false
 
-    init(_ id: Int, _ relay: RelayProcess, dialler: RelayEnd, accepter: RelayEnd) {
+    init(_ id: Int, _ relay: WireProcess, dialler: RelayEnd, accepter: RelayEnd) {
         self.id = id
         self.relay = relay
         self.dialler = dialler

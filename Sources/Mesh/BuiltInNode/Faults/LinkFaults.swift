@@ -1,13 +1,13 @@
+import Basics
 import ControlAPI
 import Gossip
 import JSON
-import Time
-import Wire
+import WireModel
 
 /// The faults of this node's links: which peers are cut off, and which messages to others are delayed or lost.
 ///
 /// This pure state machine sits between the connections and ``GossipNode``, which knows nothing about faults.
-/// ``Wire/LinkConditions`` decides about each message, as it does for programs of the user's own.
+/// ``WireModel/LinkConditions`` decides about each message, as it does for programs of the user's own.
 struct LinkFaults {
     /// What happens to a message.
     enum Fate: Equatable {

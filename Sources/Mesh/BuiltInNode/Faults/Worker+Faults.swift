@@ -1,7 +1,7 @@
+import Basics
 import ControlAPI
 import Gossip
 import JSON
-import Time
 
 /// Applies the requested faults to this node's links.
 extension Worker {

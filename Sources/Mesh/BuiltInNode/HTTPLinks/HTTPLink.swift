@@ -1,7 +1,7 @@
+import Basics
 import EventLoop
 import Gossip
 import HTTP1
-import Time
 import Transport
 
 /// A mesh link that carries its messages in HTTP requests: each node posts to the address of the other.

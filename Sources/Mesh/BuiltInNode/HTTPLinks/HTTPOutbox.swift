@@ -1,5 +1,5 @@
+import Basics
 import Gossip
-import Wire
 
 /// The queue of requests for one HTTP link, which sends one request at a time.
 ///

@@ -1,4 +1,4 @@
-import Time
+import Basics
 import WebSocket
 
 /// How the address book reacts when links open and close, and when it redials an address.

@@ -1,4 +1,4 @@
-import Time
+import Basics
 import WebSocket
 
 /// How the address book tests addresses that peers have named: a few from each source at a time, until a dial reaches

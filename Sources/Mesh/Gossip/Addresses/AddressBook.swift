@@ -1,5 +1,4 @@
-import Hashing
-import Time
+import Basics
 import WebSocket
 
 /// Identifies a dial. The shell passes the identifier back when it reports how the dial ended.

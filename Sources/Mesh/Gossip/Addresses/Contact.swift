@@ -1,4 +1,4 @@
-import Time
+import Basics
 import WebSocket
 
 /// An address in the address book, and everything known about it.

@@ -1,5 +1,4 @@
-import Hashing
-import Time
+import Basics
 import WebSocket
 
 /// What a node does in a full mesh.

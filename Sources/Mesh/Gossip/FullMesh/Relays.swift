@@ -1,5 +1,3 @@
-import Hashing
-
 /// The known tunnels from public nodes to private ones, and the choice of the node that forwards a transaction.
 ///
 /// Private nodes are not linked with each other, and not always with every public node. A push reaches only the nodes

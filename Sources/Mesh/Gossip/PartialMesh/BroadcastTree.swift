@@ -1,5 +1,5 @@
+import Basics
 import Hashing
-import Time
 import WebSocket
 
 /// What a node of a partial mesh remembers about transactions that are spreading through the mesh.

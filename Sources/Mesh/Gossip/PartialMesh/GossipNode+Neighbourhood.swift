@@ -1,4 +1,4 @@
-import Time
+import Basics
 import WebSocket
 
 /// How two nodes of a partial mesh become neighbours: one sends a request in a HANDSHAKE, the other answers with a

@@ -1,5 +1,5 @@
+import Basics
 import Hashing
-import Time
 
 /// How transactions travel through a partial mesh: nodes push them along a tree, and repair the tree with GRAFT and
 /// PRUNE.

@@ -1,4 +1,4 @@
-import Time
+import Basics
 import WebSocket
 
 /// How the nodes of a partial mesh learn of each other, and how they replace lost neighbours.

@@ -1,4 +1,4 @@
-import Time
+import Basics
 import WebSocket
 
 /// A node's place in a partial mesh: its neighbours, the candidates for new ones, and the requests under way.

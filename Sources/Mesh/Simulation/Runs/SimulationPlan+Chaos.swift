@@ -1,6 +1,5 @@
+import Basics
 import Gossip
-import Hashing
-import Time
 
 /// Creates random plans with every kind of fault. The tests run hundreds of seeds.
 extension SimulationPlan {

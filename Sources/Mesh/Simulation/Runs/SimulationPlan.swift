@@ -1,6 +1,5 @@
+import Basics
 import Gossip
-import Hashing
-import Time
 
 /// Determines a run: the network, the orders with their times, and how the run ends.
 ///

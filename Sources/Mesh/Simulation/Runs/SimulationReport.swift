@@ -1,6 +1,6 @@
+import Basics
 import Gossip
 import Hashing
-import Time
 
 /// The results of a run. All times are simulated.
 package struct SimulationReport: Equatable, Sendable {

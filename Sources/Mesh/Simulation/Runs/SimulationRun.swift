@@ -1,6 +1,5 @@
+import Basics
 import Gossip
-import Hashing
-import Time
 import WebSocket
 
 /// Carries out a plan in steps of a few simulated milliseconds, so that the caller can show the progress.

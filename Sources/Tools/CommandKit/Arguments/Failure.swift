@@ -61,16 +61,16 @@ package struct Failure: Error, Equatable, Sendable {
     }
 
     /// Returns the same failure with another exit code.
-    func exiting(with code: ExitCode) -> Failure { Failure(code, message, advice: advice) }
+    package func exiting(with code: ExitCode) -> Failure { Failure(code, message, advice: advice) }
 
-    static let replaceDaemon = "Replace the daemon, while the nodes keep running, with: supervisor up"
+    package static let replaceDaemon = "Replace the daemon, while the nodes keep running, with: supervisor up"
     private static let listNodes = "List the nodes with: supervisor status"
 }
 
 extension Failure {
     package static let interrupted = Failure(.interrupted, "interrupted")
 
-    static let oldDaemon = Failure(
+    package static let oldDaemon = Failure(
         .failed,
         "the running daemon is of an earlier version, which cannot do this",
         advice: replaceDaemon
@@ -100,7 +100,7 @@ extension Failure {
     }
 
     /// Tells from the files that a daemon has left why none answers: it was killed, it kept the nodes' data, or there was none.
-    static func noDaemon(_ layout: Layout) -> Failure {
+    package static func noDaemon(_ layout: Layout) -> Failure {
         // A copy of a running cluster's directory contains the socket, too, but none of its nodes runs there.
         let record = (try? StateFile.load(layout)) ?? nil
         if layout.hasSocket, record?.isCopy(in: layout) != true { return .daemonGone(in: layout.directory) }
@@ -113,7 +113,7 @@ extension Failure {
     }
 
     /// The daemon was killed and has left its socket behind.
-    static func daemonGone(in directory: String) -> Failure {
+    package static func daemonGone(in directory: String) -> Failure {
         Failure(
             .noCluster,
             "the daemon of \(directory) was killed; its nodes may still be running",
@@ -122,7 +122,7 @@ extension Failure {
     }
 
     /// The daemon is running, but has closed the connection: it has too many clients, or this one reads too slowly.
-    static func disconnected(_ layout: Layout) -> Failure {
+    package static func disconnected(_ layout: Layout) -> Failure {
         Failure(
             .failed,
             "the daemon of \(layout.directory) has closed the connection",

@@ -1,7 +1,7 @@
+import Basics
 import ClusterConfig
 import ClusterFiles
 import Posix
-import Time
 
 /// A verb with its arguments.
 package struct Invocation: Sendable {
@@ -25,7 +25,7 @@ package struct Invocation: Sendable {
     package var endOfFollowing: Instant { deadline ?? .distantFuture }
 
     /// Tells the user that the command follows no longer, although the cluster goes on.
-    func noteEndOfFollowing() { console.note("the time of --timeout is over") }
+    package func noteEndOfFollowing() { console.note("the time of --timeout is over") }
 
     /// Whether standard output gets JSON instead of text.
     package var wantsJSON: Bool { arguments.has(.json) }

@@ -85,7 +85,7 @@ package enum NodeSelection: Equatable, Sendable {
         if case .names(let names) = self { names } else { nil }
     }
 
-    func contains(_ name: String) -> Bool { typedNames?.contains(name) ?? true }
+    package func contains(_ name: String) -> Bool { typedNames?.contains(name) ?? true }
 
     /// Returns the named nodes, whether they exist or not, or all of `nodes`.
     package func names(outOf nodes: [String]) -> [String] { typedNames ?? nodes }

@@ -1,8 +1,8 @@
-import Matching
+import Posix
 
 extension ParsedArguments {
     /// Returns the regular expression that an option takes.
-    func expression(_ option: CommandOption, of verb: Verb) throws(Failure) -> RegularExpression? {
+    package func expression(_ option: CommandOption, of verb: Verb) throws(Failure) -> RegularExpression? {
         guard let text = self[option] else { return nil }
         do {
             return try RegularExpression(text)

@@ -1,5 +1,6 @@
 import ClusterFiles
 import ControlAPI
+import Glibc
 import HTTP1
 import JSON
 import Posix
@@ -81,7 +82,7 @@ package final class ControlClient {
     /// - Parameters:
     ///   - transaction: JSON, which is sent unchanged so that no number loses a digit.
     ///   - node: nil lets the daemon choose one.
-    func submit(_ transaction: [UInt8], to node: String?) throws(Failure) -> Receipt {
+    package func submit(_ transaction: [UInt8], to node: String?) throws(Failure) -> Receipt {
         let bytes = try submit(transaction, at: "/v1/transactions", to: node)
         return try Self.read(Receipt(FieldReader(parsing: bytes)))
     }
@@ -89,7 +90,7 @@ package final class ControlClient {
     /// Submits transactions of one line each, and returns their results in the same order.
     ///
     /// - Throws: ``Failure/oldDaemon`` if the daemon takes no batches.
-    func submit(batch: [[UInt8]], to node: String?) throws(Failure) -> [Result<Receipt, APIError>] {
+    package func submit(batch: [[UInt8]], to node: String?) throws(Failure) -> [Result<Receipt, APIError>] {
         let lines = Array(batch.joined(separator: [UInt8(ascii: "\n")]))
         let bytes = try submit(lines, at: "/v1/transactions/batch", to: node)
         return try Self.read(BatchReceipt(parsing: bytes)).results
@@ -126,10 +127,15 @@ package final class ControlClient {
         return try Self.read(PageAddress(parsing: bytes))
     }
 
-    /// Stops every node, then the daemon; returns when the nodes have exited.
-    package func down(keep: Bool) throws(Failure) -> DownResult {
+    /// Stops every node, then the daemon; returns when the daemon has exited.
+    package func shutDown(keep: Bool) throws(Failure) -> DownResult {
+        let daemon = try daemon()
         let bytes = try request("POST", "/v1/down", DownRequest(keep: keep).json, lacking: "some nodes have not exited")
-        return try Self.read(DownResult(parsing: bytes))
+        let result = try Self.read(DownResult(parsing: bytes))
+        if let daemon { try patience.wait(for: [daemon.descriptor.rawValue], of: daemon.pid) }
+        // NFS and FUSE keep deleted files under other names while they are open, so the daemon could not do this.
+        if !keep { _ = rmdir(layout.stateFolder) }
+        return result
     }
 
     /// Returns the daemon's process; nil if it has exited.

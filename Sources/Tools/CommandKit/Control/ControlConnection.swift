@@ -1,9 +1,9 @@
+import Basics
 import ClusterFiles
 import ControlAPI
 import HTTP1
 import JSON
 import Posix
-import Time
 
 /// An HTTP/1.1 connection to the control socket.
 final class ControlConnection {

@@ -1,7 +1,7 @@
+import Basics
 import ClusterFiles
 import ControlAPI
 import Posix
-import Time
 
 /// Finds the daemon of a cluster, or starts one.
 package struct DaemonStart {

@@ -1,8 +1,8 @@
+import Basics
 import ClusterFiles
 import ControlAPI
 import HTTP1
 import Posix
-import Time
 
 /// An event that the daemon streams.
 package protocol StreamedEvent: Sendable {
@@ -26,7 +26,7 @@ extension MessageEvent: StreamedEvent {
 /// The daemon disconnects a client that reads too slowly. The stream then reconnects and resumes after the last event; if the
 /// daemon no longer keeps the next ones, it sends an event that says so.
 package final class EventStream<Event: StreamedEvent> {
-    enum Incoming {
+    package enum Incoming {
         case event(Event)
         case timeUp
         /// The daemon has closed the stream.
@@ -80,10 +80,10 @@ package final class EventStream<Event: StreamedEvent> {
     }
 
     /// The descriptor, readable when events may have arrived.
-    var rawValue: Int32 { connection.rawValue }
+    package var rawValue: Int32 { connection.rawValue }
 
     /// Returns the next event. A stream that does not follow has its events ready, so it uses the command's deadline.
-    func next(until deadline: Instant) throws(Failure) -> Incoming {
+    package func next(until deadline: Instant) throws(Failure) -> Incoming {
         while true {
             if let event = waiting.popFirst() {
                 cursor = event.cursor
@@ -103,7 +103,7 @@ package final class EventStream<Event: StreamedEvent> {
     }
 
     /// Returns the events that arrive before the deadline, by default those that are there; nil if the daemon has exited.
-    func drain(until deadline: Instant = .origin) throws(Failure) -> [Event]? {
+    package func drain(until deadline: Instant = .origin) throws(Failure) -> [Event]? {
         var events: [Event] = []
         while true {
             switch try next(until: deadline) {

@@ -1,5 +1,5 @@
+import Basics
 import ClusterFiles
-import ControlAPI
 import Glibc
 import Posix
 

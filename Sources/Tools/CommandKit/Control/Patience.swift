@@ -1,6 +1,6 @@
+import Basics
 import ClusterFiles
 import Posix
-import Time
 
 /// Waits for the daemon until the command's deadline, and tells the user about long waits.
 ///

@@ -1,5 +1,5 @@
+import Basics
 import JSON
-import Time
 
 extension JSONValue {
     package static func count(_ number: Int) -> JSONValue { .number(JSONNumber(number)) }

@@ -1,25 +1,26 @@
+import Basics
 import ControlAPI
 import Supervision
 
 /// The cluster's status for people.
-struct StatusTable {
+package struct StatusTable {
     let status: ClusterStatus
     let style: Style
     /// The most characters in a line; nil for no limit.
     let width: Int?
     /// The wanted number of lines; nil for no limit. If it is too small for all nodes, those in trouble are shown first.
-    var lineLimit: Int?
+    package var lineLimit: Int?
     /// Whether each named port has a column.
-    var showsNamedPorts = false
+    package var showsNamedPorts = false
     /// The nodes whose last exit needs no explanation below the table.
-    var explainedElsewhere: Set<String> = []
+    package var explainedElsewhere: Set<String> = []
     /// The nodes to list. The line about the mesh counts all.
-    var selection = NodeSelection.all
+    package var selection = NodeSelection.all
 
     private var nodes: [NodeStatus] { status.nodes.filter { selection.contains($0.name) } }
 
     /// The table of nodes, a line about the mesh, and its faults.
-    var text: String {
+    package var text: String {
         guard !nodes.isEmpty else { return summary }
         let notes = status.notes.flatMap { ReadableText.lines(of: $0, width: width ?? 120) }
         let end = [summary] + faults + notes.map { style(.caution, $0) } + explanations
@@ -78,7 +79,7 @@ struct StatusTable {
         ]
     }
 
-    static func remarks(on node: NodeStatus) -> [String] {
+    package static func remarks(on node: NodeStatus) -> [String] {
         var remarks: [String] = []
         if !node.isPublic { remarks.append("private") }
         if !node.speaksWebSocket { remarks.append("HTTP only") }
@@ -145,7 +146,7 @@ struct StatusTable {
 }
 
 extension StatusTable {
-    init(_ status: ClusterStatus, _ console: Console) {
+    package init(_ status: ClusterStatus, _ console: Console) {
         self.init(status: status, style: console.style, width: console.width)
     }
 }
@@ -162,7 +163,7 @@ extension ClusterStatus {
 
 extension NodeState {
     /// Nodes with a lower value are shown first if there is no room for all.
-    var urgency: Int {
+    package var urgency: Int {
         switch self {
         case .failed: 0
         case .starting, .unready, .paused, .stopping, .backoff: 1
@@ -170,7 +171,7 @@ extension NodeState {
         }
     }
 
-    var tone: Style.Tone {
+    package var tone: Style.Tone {
         switch self {
         case .ready: .good
         case .starting, .unready, .paused, .stopping, .backoff: .caution

@@ -1,4 +1,4 @@
-import ControlAPI
+import Basics
 
 /// Tells a life in words.
 extension History {

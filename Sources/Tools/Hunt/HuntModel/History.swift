@@ -1,5 +1,5 @@
+import Basics
 import JSON
-import Time
 
 /// What has really happened in a life. Times count from the beginning of its story.
 package struct History: Sendable {

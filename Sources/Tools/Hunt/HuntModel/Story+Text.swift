@@ -1,5 +1,5 @@
+import Basics
 import ClusterConfig
-import ControlAPI
 
 /// A mistake in the text of a story.
 package struct StoryError: Error, Equatable, Sendable {

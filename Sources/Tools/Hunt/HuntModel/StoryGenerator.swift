@@ -1,4 +1,4 @@
-import Hashing
+import Basics
 
 /// Draws stories from a seed: single faults first, because most bugs need no more, and mixtures later.
 package struct StoryGenerator: Sendable {

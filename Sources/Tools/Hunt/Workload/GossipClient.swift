@@ -1,9 +1,8 @@
+import Basics
 import ClusterConfig
 import ClusterFiles
-import ControlAPI
 import Hashing
 import JSON
-import PlainText
 import Posix
 import Transport
 

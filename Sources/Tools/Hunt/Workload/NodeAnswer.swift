@@ -1,4 +1,4 @@
-import ControlAPI
+import Basics
 
 /// The result of a write or a read.
 package struct NodeAnswer: Equatable, Sendable {

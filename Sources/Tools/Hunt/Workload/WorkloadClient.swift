@@ -1,8 +1,8 @@
+import Basics
 import ClusterConfig
 import ClusterFiles
-import Commands
+import EventLoop
 import Posix
-import Signals
 import Transport
 
 /// Writes to the nodes of one cluster and reads from them, as hunt.yaml describes.

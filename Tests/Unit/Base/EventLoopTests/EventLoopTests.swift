@@ -1,7 +1,7 @@
+import Basics
 import EventLoop
 import Posix
 import Testing
-import Time
 
 /// One end of a connection, which records what it is told and then does as the test says.
 private final class Probe: EventSource {

@@ -1,6 +1,6 @@
+import Basics
 import EventLoop
 import Testing
-import Time
 
 @Suite struct LoopTimerTests {
     let loop: EventLoop

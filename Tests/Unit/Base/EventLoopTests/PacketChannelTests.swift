@@ -1,7 +1,7 @@
+import Basics
 import EventLoop
 import Posix
 import Testing
-import Time
 
 @Suite struct PacketChannelTests {
     /// One end of a connection, and what it has received.

@@ -1,7 +1,7 @@
+import Basics
 import EventLoop
 import Glibc
 import Posix
-import Signals
 import Testing
 
 @Suite struct ProcessSourceTests {
@@ -30,7 +30,7 @@ import Testing
     }
 
     @Test func exitsArriveAsEvents() throws {
-        var statuses: [Signals.ExitStatus?] = []
+        var statuses: [Basics.ExitStatus?] = []
         let script = ["-c", "exit 4"]
         let child = try SpawnRequest(command: "/bin/sh", arguments: script, environment: [:]).spawn()
         let source = try ChildExitSource(child, loop: loop) { [loop] status in
@@ -45,7 +45,7 @@ import Testing
 
     @Test func aKilledChildTellsItsSignal() throws {
         let child = try SpawnRequest(command: "sleep", arguments: ["600"]).spawn()
-        var statuses: [Signals.ExitStatus?] = []
+        var statuses: [Basics.ExitStatus?] = []
         let source = try ChildExitSource(child, loop: loop) { [loop] status in
             statuses.append(status)
             loop.stop()

@@ -1,7 +1,7 @@
+import Basics
 import EventLoop
 import TestSupport
 import Testing
-import Time
 
 @Suite struct TimerQueueTests {
     @Test func takesInTheOrderOfDeadlinesThenOfScheduling() {

@@ -1,7 +1,9 @@
+import Basics
 import Glibc
-@testable import Posix
-import Signals
+import TestSupport
 import Testing
+
+@testable import Posix
 
 @Suite struct SpawnTests {
     @Test func runsInItsFolderWithItsEnvironmentAndAppendsItsOutput() throws {
@@ -227,7 +229,7 @@ import Testing
 
     @Test func writesNames() {
         #expect(Signal.kill.name == "KILL")
-        #expect(Signals.ExitStatus.signal(.kill).description == "killed by SIGKILL")
+        #expect(Basics.ExitStatus.signal(.kill).description == "killed by SIGKILL")
         #expect(Signal(rawValue: 40).name == "40")
     }
 }

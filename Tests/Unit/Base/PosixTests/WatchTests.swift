@@ -1,8 +1,8 @@
+import Basics
 import Glibc
 import Posix
-import Signals
+import TestSupport
 import Testing
-import Time
 
 @Suite struct ReadableTests {
     @Test func tellsWhichDescriptorsCanBeRead() throws {

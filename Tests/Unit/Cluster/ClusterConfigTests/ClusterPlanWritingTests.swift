@@ -1,6 +1,6 @@
+import Basics
 import ClusterConfig
 import JSON
-import Signals
 import Supervision
 import Testing
 

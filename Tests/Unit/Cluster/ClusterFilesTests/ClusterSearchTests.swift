@@ -1,6 +1,7 @@
 import ClusterConfig
 import ClusterFiles
 import Posix
+import TestSupport
 import Testing
 
 @Suite struct ClusterSearchTests {

@@ -1,5 +1,6 @@
 import ClusterConfig
 import Posix
+import TestSupport
 import Testing
 
 @testable import ClusterFiles

@@ -1,6 +1,6 @@
+import Basics
 import Testing
-import Time
-import Wire
+import WireModel
 
 @testable import Daemon
 

@@ -1,8 +1,8 @@
+import Basics
 import ControlAPI
 import EventLoop
 import Testing
-import Wire
-import Time
+import WireModel
 
 @testable import Daemon
 

@@ -1,5 +1,5 @@
+import Basics
 import Testing
-import Time
 
 @testable import Daemon
 

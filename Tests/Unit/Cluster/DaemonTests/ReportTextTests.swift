@@ -1,7 +1,6 @@
-import Commands
+import Basics
 import Supervision
 import Testing
-import Time
 
 @testable import ClusterFiles
 @testable import Daemon

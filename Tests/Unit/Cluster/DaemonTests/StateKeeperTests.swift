@@ -1,7 +1,7 @@
+import Basics
 import EventLoop
 import Posix
 import Testing
-import Time
 
 @testable import ClusterFiles
 @testable import Daemon

@@ -1,5 +1,5 @@
+import Basics
 import TestSupport
-import Time
 
 @testable import Supervision
 

@@ -1,6 +1,5 @@
-import Signals
+import Basics
 import TestSupport
-import Time
 
 @testable import Supervision
 
@@ -122,7 +121,7 @@ extension ProcessWorld {
         )
     }
 
-    private mutating func end(_ id: SpawnID, _ status: Signals.ExitStatus) {
+    private mutating func end(_ id: SpawnID, _ status: Basics.ExitStatus) {
         groups[id]?.leaderIsAlive = false
         perform(node.exited(id, status: status, at: now, using: &random))
     }

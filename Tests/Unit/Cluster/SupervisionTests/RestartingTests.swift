@@ -1,7 +1,6 @@
-import Signals
+import Basics
 import TestSupport
 import Testing
-import Time
 
 @testable import Supervision
 
@@ -22,7 +21,7 @@ struct RestartingTests {
     /// Lets the process crash, with an empty group, and returns what follows.
     private mutating func crash(
         _ node: inout NodeLifecycle,
-        _ status: Signals.ExitStatus = .code(1),
+        _ status: Basics.ExitStatus = .code(1),
         at now: Instant
     ) throws -> [LifecycleAction] {
         let id = try #require(node.process)
@@ -161,8 +160,8 @@ struct RestartingTests {
         #expect(try crash(&node, at: start + .seconds(30)) == [.spawn(SpawnID(3))])
     }
 
-    @Test(arguments: RestartPolicy.allCases, [Signals.ExitStatus.code(0), .code(1), .signal(.kill), .unknown])
-    mutating func thePolicyDecidesWhetherToRestart(_ policy: RestartPolicy, _ status: Signals.ExitStatus) throws {
+    @Test(arguments: RestartPolicy.allCases, [Basics.ExitStatus.code(0), .code(1), .signal(.kill), .unknown])
+    mutating func thePolicyDecidesWhetherToRestart(_ policy: RestartPolicy, _ status: Basics.ExitStatus) throws {
         var node = readyNode(LifecyclePolicy(restart: policy))
         _ = try crash(&node, status, at: start)
         switch (policy, status) {

@@ -1,6 +1,6 @@
+import Basics
 import TestSupport
 import Testing
-import Time
 
 @testable import Supervision
 

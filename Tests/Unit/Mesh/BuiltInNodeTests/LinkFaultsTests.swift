@@ -1,9 +1,9 @@
+import Basics
 import ControlAPI
 import Testing
-import Time
 
-@testable import Gossip
 @testable import BuiltInNode
+@testable import Gossip
 
 /// What is wrong with links, without links: a node that has dialled a peer, and messages to it.
 @Suite struct LinkFaultsTests {

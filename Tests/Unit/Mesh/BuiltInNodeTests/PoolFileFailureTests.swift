@@ -1,9 +1,9 @@
+import Basics
 import Foundation
 import Gossip
 import JSON
 import Posix
 import Testing
-import Time
 
 @testable import BuiltInNode
 

@@ -1,8 +1,8 @@
+import Basics
 import Gossip
 import JSON
 import Posix
 import Testing
-import Time
 
 @testable import BuiltInNode
 

@@ -1,10 +1,10 @@
+import Basics
 import ControlAPI
 import EventLoop
 import Gossip
 import HTTP1
 import Posix
 import Testing
-import Time
 import Transport
 import WebSocket
 

@@ -1,6 +1,5 @@
-import Hashing
+import Basics
 import Testing
-import Time
 
 @testable import Gossip
 

@@ -1,6 +1,6 @@
-import Testing
+import Basics
 import TestSupport
-import Time
+import Testing
 
 @testable import Gossip
 

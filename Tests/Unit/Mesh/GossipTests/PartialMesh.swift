@@ -1,4 +1,4 @@
-import Time
+import Basics
 import WebSocket
 
 @testable import Gossip

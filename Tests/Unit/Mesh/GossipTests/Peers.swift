@@ -1,6 +1,6 @@
+import Basics
 import Gossip
 import Testing
-import Time
 import WebSocket
 
 /// Names and values that the tests of this target use.

@@ -1,7 +1,7 @@
+import Basics
 import JSON
 import TestSupport
 import Testing
-import Time
 
 @testable import Gossip
 

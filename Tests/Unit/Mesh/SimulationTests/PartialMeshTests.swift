@@ -1,6 +1,6 @@
+import Basics
 import Gossip
 import Testing
-import Time
 
 @testable import Simulation
 

@@ -1,7 +1,6 @@
+import Basics
 import Gossip
-import Hashing
 import Testing
-import Time
 
 @testable import Simulation
 

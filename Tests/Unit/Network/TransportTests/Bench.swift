@@ -1,8 +1,8 @@
+import Basics
 import EventLoop
 import HTTP1
 import Posix
 import Testing
-import Time
 import Transport
 import WebSocket
 

@@ -1,6 +1,6 @@
+import Basics
 import Posix
 import Testing
-import Time
 import Transport
 import WebSocket
 

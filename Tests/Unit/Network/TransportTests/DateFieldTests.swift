@@ -1,6 +1,6 @@
+import Basics
 import Posix
 import Testing
-import Time
 
 @testable import Transport
 

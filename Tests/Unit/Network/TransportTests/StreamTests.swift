@@ -1,6 +1,6 @@
+import Basics
 import HTTP1
 import Testing
-import Time
 import Transport
 
 @Suite(.serialized, .timeLimit(.minutes(1))) struct StreamTests {

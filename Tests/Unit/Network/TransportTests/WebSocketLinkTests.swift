@@ -1,7 +1,7 @@
+import Basics
 import HTTP1
 import Posix
 import Testing
-import Time
 import Transport
 import WebSocket
 

@@ -1,5 +1,5 @@
+import Basics
 import HTTP1
-import Hashing
 import Testing
 
 @testable import WebSocket

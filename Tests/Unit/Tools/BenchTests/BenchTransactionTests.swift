@@ -1,10 +1,10 @@
+import Basics
 import Gossip
 import JSON
 import Posix
 import Testing
-import Time
 
-@testable import Measuring
+@testable import Bench
 
 @Suite struct BenchTransactionTests {
     private func make(size: Int, run: UInt32 = 0xAB) -> BenchTransactions {

@@ -1,7 +1,7 @@
+import Basics
 import Testing
-import Time
 
-@testable import Measuring
+@testable import Bench
 
 @Suite struct BroadcastLedgerTests {
     private func at(_ milliseconds: Int) -> Instant { .origin + .milliseconds(milliseconds) }

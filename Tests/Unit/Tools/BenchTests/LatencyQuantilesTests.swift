@@ -1,7 +1,7 @@
 import JSON
 import Testing
 
-@testable import Measuring
+@testable import Bench
 
 @Suite struct LatencyQuantilesTests {
     @Test func quantilesAreTakenByNearestRank() throws {

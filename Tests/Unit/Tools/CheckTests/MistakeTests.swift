@@ -1,4 +1,4 @@
-import Checking
+import Check
 import Testing
 
 @Suite("The mistakes that check recognises")

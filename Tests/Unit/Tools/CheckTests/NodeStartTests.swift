@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Checking
+@testable import Check
 
 @Suite struct NodeStartTests {
     private func failure(exit: String? = nil, log: [String] = []) -> NodeStart.Failure {

@@ -1,5 +1,6 @@
-import Checking
-import PlainText
+import Basics
+import Check
+import Supervision
 import Testing
 
 @Suite("The rules of check")

@@ -1,4 +1,4 @@
-import ControlAPI
+import Basics
 import EventLoop
 
 /// One request from its start to its only answer. It owns the deadline, and releases whatever the request has used.

@@ -1,4 +1,4 @@
-import ControlAPI
+import Basics
 import EventLoop
 import Posix
 

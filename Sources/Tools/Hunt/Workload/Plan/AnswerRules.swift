@@ -1,5 +1,5 @@
 import Hashing
-import Matching
+import Posix
 
 /// Decides what a node's answer means. In doubt it is `unknown`, which accuses nobody.
 struct AnswerRules {

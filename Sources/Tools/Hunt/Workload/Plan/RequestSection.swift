@@ -1,5 +1,5 @@
 import ClusterConfig
-import Matching
+import Posix
 import YAML
 
 /// Reads and checks the section `write` or `read` of hunt.yaml.

@@ -1,5 +1,5 @@
 import Foundation
-import Page
+import PageFiles
 import TestSupport
 import Testing
 

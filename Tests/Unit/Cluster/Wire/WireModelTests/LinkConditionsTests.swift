@@ -1,7 +1,7 @@
+import Basics
 import ControlAPI
 import Testing
-import Time
-import Wire
+import WireModel
 
 @Suite struct LinkConditionsTests {
     private func conditions(

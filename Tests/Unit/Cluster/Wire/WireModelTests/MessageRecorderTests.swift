@@ -1,8 +1,8 @@
+import Basics
 import ControlAPI
 import Testing
-import Time
 
-@testable import Wire
+@testable import WireModel
 
 @Suite struct MessageRecorderTests {
     private static let start = Instant.origin + .seconds(5)

@@ -1,12 +1,12 @@
+import Basics
 import ControlAPI
 import HTTP1
 import JSON
-import Testing
 import TestSupport
-import Time
+import Testing
 import WebSocket
 
-@testable import Wire
+@testable import WireModel
 
 /// Two programs, as the relay sees them: what each says, what the other gets, and what is reported.
 private struct Talk {

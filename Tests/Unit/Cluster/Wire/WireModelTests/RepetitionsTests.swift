@@ -1,7 +1,7 @@
+import Basics
 import Testing
-import Time
 
-@testable import Wire
+@testable import WireModel
 
 @Suite struct RepetitionsTests {
     private var repetitions = Repetitions()

@@ -1,25 +1,25 @@
+import Basics
 import ControlAPI
 import EventLoop
 import Glibc
 import Posix
-import Testing
 import TestSupport
-import Time
-import Wire
+import Testing
+import WireModel
 
-@testable import Relay
+@testable import WireProcess
 
 /// A wire process on the test's thread. The test plays its daemon, and the programs.
 final class RelayBench {
     private let path = "/tmp/relay-test-\(UInt64.random(in: 0 ... .max))"
-    private let relay: RelayProcess
+    private let relay: WireProcess
     private var daemon: PacketChannel?
     private var programs: [Program] = []
     /// What the current daemon was told.
     private(set) var reports: [WireReport?] = []
 
     init() throws {
-        relay = try RelayProcess(try StreamSocket.listenPrivately(at: path, forPackets: true))
+        relay = try WireProcess(try StreamSocket.listenPrivately(at: path, forPackets: true))
         try startDaemon()
     }
 

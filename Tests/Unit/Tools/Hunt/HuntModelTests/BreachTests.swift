@@ -1,8 +1,8 @@
+import Basics
 import ControlAPI
-import Hashing
 import Testing
 
-@testable import Hunting
+@testable import HuntModel
 
 @Suite struct BreachTests {
     private func call(

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Hunting
+@testable import HuntModel
 
 @Suite struct ShrinkerTests {
     private struct Program: Laboratory {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Hunting
+@testable import HuntModel
 
 @Suite struct StoryTests {
     private func stories(seed: UInt64 = 1, nodes: Int = 5, _ change: (inout StoryGenerator) -> Void = { _ in })

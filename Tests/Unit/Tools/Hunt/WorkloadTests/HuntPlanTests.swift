@@ -1,5 +1,5 @@
 import ClusterConfig
-import Matching
+import Posix
 import Testing
 
 @testable import Workload

@@ -1,9 +1,9 @@
+import Basics
 import ClusterConfig
 import ClusterFiles
 import EventLoop
 import Posix
 import Testing
-import Time
 import Transport
 
 @testable import Workload

@@ -1,0 +1,41 @@
+import ClusterConfig
+import Glibc
+import Posix
+
+/// A file for a node's folder.
+package struct NodeFile: Equatable, Sendable {
+    package static let ordinaryMode: UInt32 = 0o644
+
+    package enum Kind: Equatable, Sendable {
+        case regular
+        case folder
+        case link(to: String)
+    }
+
+    /// The path in the folder.
+    package let path: String
+    package let contents: [UInt8]
+    package var kind = Kind.regular
+    package var mode = ordinaryMode
+    /// What to record about the file; nil for one that is never replaced, such as those that nodes write themselves.
+    package var record: InstalledFiles.File?
+
+    /// Whether it is a part of the program, and not data that the program might write.
+    package var isCode: Bool {
+        // On exFAT and on drives of Windows, every file is executable.
+        record != nil && (NodeTemplate.isCode(path) || mode & 0o111 != 0 && !path.hasSuffix(".json"))
+    }
+
+    /// - Throws: EEXIST if anything has its name.
+    package func create(in folder: String) throws(SystemCallError) {
+        let place = "\(folder)/\(path)"
+        if path.contains("/") { try Directory.createParents(of: place) }
+        switch kind {
+        case .regular: try File.create(place, with: contents, mode: mode)
+        case .folder: try Directory.create(place, mode: mode)
+        case .link(let target): return try Directory.createLink(place, to: target)
+        }
+        // The umask may have cleared bits. This fails only where files have no modes.
+        if mode != Self.ordinaryMode { _ = chmod(place, mode) }
+    }
+}

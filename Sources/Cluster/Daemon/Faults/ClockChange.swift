@@ -1,0 +1,103 @@
+import Basics
+import ControlAPI
+import Glibc
+import Posix
+import Supervision
+
+/// Moves the wall clock of a node's processes with a ``ClockPatch``.
+///
+/// Code must not change under a running thread, so each process is stopped for a moment. They take turns, parents first: a
+/// parent in `vfork` cannot stop while its child is stopped, and a child that is forked later inherits the patch.
+final class ClockChange {
+    private static let pause: Duration = .milliseconds(1)
+    /// How long all processes together may take to stop. A thread that waits for the disk stops only afterwards.
+    private static let patience: Duration = .seconds(5)
+    private static let headerBytes = 64
+
+    private let node: Node
+    private let seconds: Int32
+    private let patch: ClockPatch
+    private let deadline: Instant
+    private let done: (APIError?) -> Void
+    private var waiting: [ProcessIdentity]
+
+    init(of node: Node, to seconds: Int32, done: @escaping (APIError?) -> Void) throws(APIError) {
+        guard node.lifecycle.process != nil, let process = node.process?.identity else {
+            throw Self.refusal(node, "it is not running")
+        }
+        let patch: ClockPatch?
+        do throws(SystemCallError) {
+            let own = InspectedProcess(pid: CurrentProcess.pid)
+            patch = if let range = try own.vdso() { ClockPatch(try own.memory().read(range)) } else { nil }
+        } catch {
+            throw Self.refusal(node, "\(error)")
+        }
+        guard let patch else { throw Self.refusal(node, "that needs an x86-64 processor and Linux's usual vDSO") }
+        self.node = node
+        self.seconds = seconds
+        self.patch = patch
+        self.done = done
+        deadline = node.loop.now + Self.patience
+        waiting = [process]
+    }
+
+    /// Changes the processes that remain, and calls `done` after the last one.
+    func proceed() {
+        while let process = waiting.first {
+            let isLate = node.loop.now >= deadline
+            do throws(SystemCallError) {
+                guard try attempt(process, isLast: isLate) else {
+                    if isLate {
+                        return done(Self.refusal(node, "process \(process.pid) does not stop at a safe place"))
+                    }
+                    node.loop.schedule(after: Self.pause, proceed)
+                    return
+                }
+            } catch {
+                // A process that is exiting needs no clock.
+                guard error.code == ESRCH || (try? process.isAlive()) == false else {
+                    return done(Self.refusal(node, "\(error)"))
+                }
+            }
+            waiting.removeFirst()
+        }
+        done(nil)
+    }
+
+    /// Returns whether the process is dealt with. One that is still stopping is not resumed before the last attempt.
+    private func attempt(_ identity: ProcessIdentity, isLast: Bool) throws(SystemCallError) -> Bool {
+        guard let handle = try ProcessHandle.adopt(identity), try handle.send(.pause) else { return true }
+        let process = InspectedProcess(pid: identity.pid)
+        let outcome: Result<Bool, SystemCallError>
+        do throws(SystemCallError) {
+            let isStopped = try process.isStopped()
+            guard isStopped || isLast else { return false }
+            outcome = .success(isStopped ? try change(process) : false)
+        } catch {
+            outcome = .failure(error)
+        }
+        if node.lifecycle.state != .paused { try handle.send(.resume) }
+        return try outcome.get()
+    }
+
+    /// Patches a stopped process and queues its children. Returns false if a thread has to move on first.
+    private func change(_ process: InspectedProcess) throws(SystemCallError) -> Bool {
+        guard let vdso = try process.vdso() else { return true }
+        let memory = try process.memory()
+        let start = vdso.lowerBound
+        guard try memory.read(vdso).starts(with: patch.image.prefix(Self.headerBytes)) else {
+            throw SystemCallError("patch", "process \(process.pid), which is no 64-bit program", code: ENOEXEC)
+        }
+        if try process.mayContinue(in: vdso, where: { patch.splitsJump(at: Int($0 - start)) }) { return false }
+        let children = try process.children()
+        for (place, bytes) in patch.writes(forOffset: seconds) { try memory.writeAll(bytes, at: start + Int64(place)) }
+        for child in children {
+            if let identity = try ProcessIdentity.of(pid: child) { waiting.append(identity) }
+        }
+        return true
+    }
+
+    private static func refusal(_ node: Node, _ reason: String) -> APIError {
+        APIError(.conflict, "cannot move the clock of \(node.name): \(reason)")
+    }
+}

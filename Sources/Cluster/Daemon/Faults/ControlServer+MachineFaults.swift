@@ -1,0 +1,33 @@
+import ClusterConfig
+import ControlAPI
+import HTTP1
+import Supervision
+
+/// Requests about the faults of a node's machine: its clock and its disk.
+extension ControlServer {
+    func setClock(of node: Node, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
+        let (text, most) = (request.head.query("seconds") ?? "0", Route.largestClockOffsetSeconds)
+        guard let seconds = Int(text), (-most...most).contains(seconds) else {
+            throw APIError(.badRequest, "seconds is \"\(text)\"; expected a whole number from \(-most) to \(most)")
+        }
+        let answer = { reply(.success(node.status(now: node.loop.now).json)) }
+        // The next process begins with the right time.
+        if seconds == 0, node.lifecycle.process == nil { return answer() }
+        let change = try ClockChange(of: node, to: Int32(seconds)) { error in
+            if let error { reply(.failure(error)) } else { answer() }
+        }
+        change.proceed()
+    }
+
+    func setDisk(of node: Node, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
+        let delay = try request.seconds("delay") ?? .zero
+        if delay > .zero {
+            guard cluster.setup.plan.wire == .all else {
+                throw APIError(.conflict, "a slow disk needs `wire: all` in cluster.yaml")
+            }
+            try cluster.wiring.require(for: "slow disks")
+        }
+        node.disk.delay = delay
+        reply(.success(node.status(now: node.loop.now).json))
+    }
+}

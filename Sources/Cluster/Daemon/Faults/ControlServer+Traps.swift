@@ -1,0 +1,41 @@
+import ControlAPI
+import HTTP1
+import JSON
+import Transport
+import WireModel
+
+/// Requests that hold single messages in the wire.
+extension ControlServer {
+    func setTrap(_ name: String, _ request: ControlRequest, on connection: Connection, _ reply: Reply) throws(APIError)
+    {
+        if cluster.ending != nil { throw .goingDown }
+        let trap = Trap(
+            id: cluster.wiring.traps.makeID(),
+            type: request.head.query("type"),
+            from: try nodeName(request.head.query("from")),
+            to: try nodeName(request.head.query("to")),
+            nth: try ordinal(request.head.query("nth") ?? "1"),
+            deliversHalf: try request.flag("half")
+        )
+        if let from = trap.from, from == trap.to { throw APIError(.badRequest, "\(FaultError.linkToItself(from))") }
+        try cluster.wiring.requireCurrentProcess(for: "traps")
+        try cluster.wiring.traps.set(trap, named: name, for: connection.id, reply)
+    }
+
+    func releaseTrap(_ name: String, _ reply: Reply) {
+        reply(.success(["released": .bool(cluster.wiring.traps.release(name))]))
+    }
+
+    private func nodeName(_ text: String?) throws(APIError) -> String? {
+        guard let text else { return nil }
+        guard let node = cluster.node(text) else { throw .noNode(text) }
+        return node.name
+    }
+
+    private func ordinal(_ text: String) throws(APIError) -> Int {
+        guard let nth = Int(text), MessageDrop.counts.contains(nth) else {
+            throw APIError(.badRequest, "nth is \"\(text)\"; expected 1 to \(MessageDrop.counts.upperBound)")
+        }
+        return nth
+    }
+}

@@ -1,0 +1,123 @@
+import Basics
+import EventLoop
+import Posix
+
+/// A connection whose target cannot accept it yet: the program that dialled is connected to this process, and waits for
+/// the first answer.
+///
+/// Nodes are all started at the same time. Some programs dial the nodes that they know only once; without this they
+/// would find nobody.
+final class HeldConnection: EventSource {
+    /// How long a program waits for a target that does not listen.
+    static let patience: Duration = .seconds(10)
+    /// The first pause after the target has called `listen`, which the kernel is just carrying out.
+    private static let firstPause: Duration = .microseconds(50)
+    private static let longestPause: Duration = .milliseconds(20)
+
+    let from: String
+    let to: String
+    /// This process's end of the connection to the program that has dialled.
+    private var program: FileDescriptor?
+    /// Where the program has dialled, then the other loopback. A program that dials `localhost` would try both, but holding
+    /// its first attempt has taken that chance away.
+    private let addresses: [SocketAddress]
+    private var untried: ArraySlice<SocketAddress> = []
+    private let loop: EventLoop
+    /// Called once, with both ends of the connection, or with none if the target could not be reached.
+    private let done: (HeldConnection, consuming ConnectionEnds?) -> Void
+    /// The socket on its way to the target.
+    private var attempt: FileDescriptor?
+    private var pause = HeldConnection.firstPause
+    private var timer: TimerID?
+    private var deadline: TimerID?
+    private var isOver = false
+
+    /// The two sockets of a connection that this process stands in the middle of.
+    struct ConnectionEnds: ~Copyable {
+        let dialler: FileDescriptor
+        let accepter: FileDescriptor
+    }
+
+    init(
+        _ program: consuming FileDescriptor,
+        from: String,
+        to: String,
+        at address: SocketAddress,
+        loop: EventLoop,
+        done: @escaping (HeldConnection, consuming ConnectionEnds?) -> Void
+    ) {
+        self.program = consume program
+        self.from = from
+        self.to = to
+        addresses = [address] + address.otherLoopbacks
+        self.loop = loop
+        self.done = done
+        super.init()
+        deadline = loop.schedule(after: Self.patience) { [weak self] in self?.finish(nil) }
+    }
+
+    /// Dials the target now, and again in growing pauses. Call this when the target has called `listen`, which the kernel
+    /// may still be carrying out, and when it is ready.
+    func dialSoon() {
+        pause = Self.firstPause
+        dial()
+    }
+
+    private func tryAgain() {
+        if let timer { loop.cancel(timer) }
+        timer = loop.schedule(after: pause) { [weak self] in self?.dial() }
+        pause = min(pause * 2, Self.longestPause)
+    }
+
+    private func dial() {
+        guard !isOver, attempt == nil else { return }
+        if untried.isEmpty { untried = addresses[...] }
+        let address = untried.removeFirst()
+        do throws(SystemCallError) {
+            let socket = try StreamSocket.make(for: address)
+            switch try socket.connect(to: address) {
+            case .connected: finish(socket)
+            case .inProgress:
+                let number = socket.rawValue
+                attempt = consume socket
+                try loop.register(number, source: self, interest: .writable)
+            }
+        } catch {
+            refused()
+        }
+    }
+
+    override func ready(_ readiness: Readiness) {
+        loop.deregister(self)
+        guard let socket = attempt.take() else { return }
+        let error = try? socket.pendingError(about: to)
+        if error == .some(nil) { finish(socket) } else { refused() }
+    }
+
+    private func refused() {
+        attempt = nil
+        if !untried.isEmpty { return dial() }
+        if pause < Self.longestPause { tryAgain() }
+    }
+
+    /// Gives up.
+    func cancel() { finish(nil) }
+
+    private func finish(_ socket: consuming FileDescriptor?) {
+        guard !isOver else { return }
+        isOver = true
+        for timer in [timer, deadline].compactMap(\.self) { loop.cancel(timer) }
+        loop.deregister(self)
+        attempt = nil
+        guard let program = program.take(), let socket else { return done(self, nil) }
+        done(self, ConnectionEnds(dialler: program, accepter: socket))
+    }
+}
+
+extension SocketAddress {
+    /// The further addresses of `localhost`, if this is one of them.
+    var otherLoopbacks: [SocketAddress] {
+        let all = Self.loopbacks(port: port ?? 0)
+        return all.contains { $0.mapped(like: self) == self } ? all.filter { $0.ipFamily != ipFamily } : []
+    }
+}

@@ -1,0 +1,141 @@
+import Basics
+import EventLoop
+import Posix
+
+/// Leads the sockets of programs to this process instead of to where they wanted to connect.
+final class Redirection {
+    /// How long a connection may take to arrive here, which on the loopback takes no time.
+    private static let patience: Duration = .seconds(2)
+    /// The pause after accepting has failed.
+    private static let pause: Duration = .milliseconds(100)
+
+    /// What to do with a connection.
+    private final class Expected {
+        let accepted: (consuming FileDescriptor) -> Void
+
+        init(_ accepted: @escaping (consuming FileDescriptor) -> Void) {
+            self.accepted = accepted
+        }
+    }
+
+    /// A listener on the loopback for redirected sockets.
+    private final class Entrance: EventSource {
+        let address: SocketAddress
+        private let socket: FileDescriptor
+        private let loop: EventLoop
+        /// The next connections, by the port that they come from. Others are closed.
+        private var expected: [UInt16: Expected] = [:]
+
+        init(at address: SocketAddress, loop: EventLoop) throws(SystemCallError) {
+            socket = try StreamSocket.listen(on: address, backlog: 4_096)
+            self.address = try socket.localAddress()
+            self.loop = loop
+            super.init()
+            try loop.register(socket.rawValue, source: self, interest: .readable)
+        }
+
+        /// Accepts the connection from a port, now or as soon as it arrives.
+        func accept(from port: UInt16, _ accepted: @escaping (consuming FileDescriptor) -> Void) {
+            let connection = Expected(accepted)
+            expected[port] = connection
+            ready(.readable)
+            guard expected[port] === connection else { return }
+            // It never arrives if the program has closed its socket already.
+            loop.schedule(after: Redirection.patience) { [weak self] in
+                if self?.expected[port] === connection { self?.expected[port] = nil }
+            }
+        }
+
+        override func ready(_ readiness: Readiness) {
+            do throws(SystemCallError) {
+                while let connection = try socket.accept() {
+                    guard let port = try? connection.peerAddress().port else { continue }
+                    expected.removeValue(forKey: port)?.accepted(connection)
+                }
+            } catch {
+                DaemonLog.write("cannot accept a redirected connection: \(error)")
+                // Without free descriptors the listener stays ready and would keep the loop spinning.
+                try? loop.modify(self, interest: [])
+                loop.schedule(after: Redirection.pause) { [weak self] in
+                    if let self { try? loop.modify(self, interest: .readable) }
+                }
+            }
+        }
+    }
+
+    private let loop: EventLoop
+    /// One for each port that a node listens at. Some programs dial all peers from the port at which they listen
+    /// themselves, and can do so only if the peers' ports differ.
+    private var entrances: [SocketAddress.IPFamily: [UInt16: Entrance]] = [:]
+    /// Where connections hang, by the port that the program wanted to connect to.
+    private var holes: [SocketAddress.IPFamily: [UInt16: DeadEnd]] = [:]
+
+    init(_ loop: EventLoop) {
+        self.loop = loop
+    }
+
+    /// Connects the program's socket to this process.
+    ///
+    /// - Parameters:
+    ///   - wanted: where the program wanted to connect.
+    ///   - answer: called with the result of the program's own call.
+    ///   - accepted: called with this process's end of the connection.
+    func lead(
+        _ socket: consuming FileDescriptor,
+        insteadOf wanted: SocketAddress,
+        answer: (InterceptedCall.Result?) -> Void,
+        accepted: @escaping (consuming FileDescriptor) -> Void
+    ) throws(SystemCallError) {
+        let entrance = try entrance(for: wanted)
+        let result = try socket.connectInstead(to: entrance.address.mapped(like: wanted))
+        let port = try socket.localAddress().port
+        answer(result)
+        // The kernel wakes the program on this processor, where it would wait for all of the following work.
+        CurrentProcess.yieldProcessor()
+        if let port { entrance.accept(from: port, accepted) }
+    }
+
+    private func entrance(for wanted: SocketAddress) throws(SystemCallError) -> Entrance {
+        let (family, port) = (wanted.ipFamily, wanted.port ?? 0)
+        if let known = entrances[family]?[port] { return known }
+        let entrance = try Entrance(at: family.loopback, loop: loop)
+        entrances[family, default: [:]][port] = entrance
+        return entrance
+    }
+
+    // MARK: Connections that hang
+
+    /// Lets the program wait for a connection that never comes, as behind a cut cable.
+    func hang(
+        _ socket: consuming FileDescriptor,
+        insteadOf wanted: SocketAddress,
+        answer: (InterceptedCall.Result?) -> Void
+    ) throws(SystemCallError) {
+        answer(try socket.connectInstead(to: hole(for: wanted).address.mapped(like: wanted)))
+    }
+
+    private func hole(for wanted: SocketAddress) throws(SystemCallError) -> DeadEnd {
+        let (family, port) = (wanted.ipFamily, wanted.port ?? 0)
+        if let known = holes[family]?[port] { return known }
+        let hole = try DeadEnd(family)
+        holes[family, default: [:]][port] = hole
+        return hole
+    }
+}
+
+/// A listener that never accepts and whose queue is full, so that the kernel ignores every further attempt to connect.
+private final class DeadEnd {
+    let address: SocketAddress
+    private let listener: FileDescriptor
+    private let first: FileDescriptor
+    private let second: FileDescriptor
+
+    init(_ family: SocketAddress.IPFamily) throws(SystemCallError) {
+        listener = try StreamSocket.listen(on: family.loopback, backlog: 0)
+        address = try listener.localAddress()
+        first = try StreamSocket.make(for: address)
+        second = try StreamSocket.make(for: address)
+        _ = try first.connect(to: address)
+        _ = try second.connect(to: address)
+    }
+}

@@ -1,0 +1,70 @@
+import Basics
+import ClusterFiles
+import ControlAPI
+import Posix
+import Supervision
+
+/// Tells the user about an endless loop of transactions that the wire process has found, and saves the pools from it.
+final class TransactionLoop {
+    private static let advice = "get back the pools from before the loop with: supervisor restore"
+
+    private unowned let cluster: Cluster
+    private let pools: SavedPools
+    /// The nodes that take part; empty without a loop.
+    private var senders: [String] = []
+    /// Whether the copies on disk are from this run of the cluster.
+    private var hasSaved = false
+
+    init(_ cluster: Cluster) {
+        self.cluster = cluster
+        pools = SavedPools(cluster.layout)
+    }
+
+    /// - Parameter isInherited: whether the loop began before this daemon, which has only seen the spoilt pools.
+    func reported(senders: [String], isInherited: Bool = false) {
+        let begins = self.senders.isEmpty && !senders.isEmpty
+        self.senders = senders.sorted(by: NodePair.isBefore)
+        guard begins else { return }
+        if !isInherited { savePools() }
+        hasSaved = true
+        for note in notes { cluster.events.record(.warning, node: self.senders.first, message: note) }
+    }
+
+    /// What `status` says: during the loop, and afterwards if a node may have failed of its pool.
+    var notes: [String] {
+        guard !senders.isEmpty else {
+            let failed = cluster.nodes.filter { $0.lifecycle.state == .failed }.map(\.name)
+            if failed.isEmpty || !savedNodes.intersection(failed).contains(where: hasDamagedPool) { return [] }
+            return ["a loop of TRANSACTIONs may have damaged transactions.json; \(Self.advice)"]
+        }
+        let finding = [
+            "endless loop: \(ReadableText.few(senders)) keep sending each other the same TRANSACTION; it is slowed down",
+            "a node must not pass on a TRANSACTION that it has (rule 20); test that with: supervisor check --only 20",
+        ]
+        return finding + (savedNodes.isEmpty ? [] : ["fix the program, then \(Self.advice)"])
+    }
+
+    /// Whether the file was cut short. A copy may be old, and the node may have failed of something else.
+    private func hasDamagedPool(_ node: String) -> Bool {
+        let path = "\(cluster.layout.nodePath(node))/transactions.json"
+        guard let pool = try? File.read(path, limitInBytes: PoolHistory.largestBytes) else { return true }
+        return pool.last { $0 > UInt8(ascii: " ") } != UInt8(ascii: "]")
+    }
+
+    private var savedNodes: Set<String> {
+        var nodes: [String] = []
+        DaemonLog.noting { () throws(SystemCallError) in nodes = try pools.nodes() }
+        return Set(nodes)
+    }
+
+    private func savePools() {
+        // Until they are restored, the pools hold what the previous loop has left.
+        let kept = hasSaved ? savedNodes : []
+        for node in cluster.nodes where !kept.contains(node.name) {
+            guard let pool = cluster.observer?[node.name]?.pool?.history.earlier(now: cluster.loop.now) else {
+                continue
+            }
+            DaemonLog.noting { () throws(SystemCallError) in try pools.save(pool, of: node.name) }
+        }
+    }
+}

@@ -1,0 +1,42 @@
+import Basics
+
+extension CrashReason {
+    /// Common mistakes, by the words that the runtimes have for them, in lower case.
+    private static let remedies: [(signs: [String], advice: String)] = [
+        (["cannot find module"], "Check the path of that file, with its ending"),
+        (["no module named"], "Install the module with pip, for the Python that runs the node"),
+        (["classnotfound", "noclassdeffound"], "Compile the class, or add its jar to the class path"),
+        (["address already in use"], "Listen only once, on the port in the variable PORT, and with SO_REUSEADDR"),
+        (
+            ["econnrefused", "connection refused"],
+            "A peer can be down at any time: handle the error, and dial again later"
+        ),
+        (["econnreset", "connection reset", "epipe", "broken pipe"], "A peer can leave at any time: handle the error"),
+        (
+            ["no such file", "nosuchfile"],
+            "A node runs in its own folder: put the file there, or let the program create it"
+        ),
+        (
+            ["end of json input", "not valid json", "json at position", "jsondecodeerror"],
+            "The file or message that the program reads there is empty or not JSON; transactions.json needs at least []"
+        ),
+    ]
+
+    /// What to do, as a sentence without a full stop; nil if nothing is known beyond the reason.
+    package var advice: String? {
+        if let missingPackage { return "Install it with: npm install \(missingPackage)" }
+        let words = "\(line) \(cause ?? "")".lowercased()[...]
+        return Self.remedies.first { $0.signs.contains(where: words.has) }?.advice
+            ?? source.map { "Look at line \($0.number) of \($0.path)" }
+    }
+
+    /// The npm package of a missing module: `dotenv` for `dotenv/config`.
+    private var missingPackage: String? {
+        let found = line[...].cut(at: "Cannot find module '") ?? line[...].cut(at: "Cannot find package '")
+        // The user will paste the name into a shell.
+        guard let name = found?.after.cut(at: "'")?.before, let first = name.first, first.isLetter || first == "@",
+            name.allSatisfy({ $0.isLetter || $0.isNumber || "@/._-".contains($0) })
+        else { return nil }
+        return name.split(separator: "/").prefix(first == "@" ? 2 : 1).joined(separator: "/")
+    }
+}

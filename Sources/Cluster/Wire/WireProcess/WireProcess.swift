@@ -1,0 +1,246 @@
+import Basics
+import ControlAPI
+import EventLoop
+import Posix
+import WireModel
+
+/// The wire process: carries the connections between nodes that run programs of the user's own.
+///
+/// It outlives the daemon, so that connections go on when the daemon is killed. It also keeps duplicates of the
+/// descriptors at which the nodes' intercepted calls arrive. While no daemon runs, it refuses connections that a fault
+/// has cut, and lets all others proceed; then it returns the descriptors to the next daemon. It exits when the daemon
+/// says so, or when there are neither a daemon nor nodes.
+package final class WireProcess: EventSource {
+    let loop: EventLoop
+    /// Where connections read into, one after the other.
+    let input = UnsafeMutableRawBufferPointer.allocate(byteCount: RelayLimits.readBytes, alignment: 16)
+    private let listener: FileDescriptor
+    private var daemon: PacketChannel?
+    private var kept: [Int: KeptCalls] = [:]
+    private var connections: [Int: RelayedConnection] = [:]
+    private var links: [String: [String: LinkDirection]] = [:]
+    private var faults = Faults()
+    /// The connections on which transactions are repeated, and the nodes among their ends that form a loop.
+    private var repeating: [Int: RelayedConnection] = [:]
+    private var looping: Set<String> = []
+    private var loopCheck: TimerID?
+    let recorder = MessageRecorder(largestBatch: RelayLimits.unreadBytes)
+    let traps = ArmedTraps()
+    private var reportTimer: TimerID?
+
+    /// - Parameter listener: where daemons connect; see ``EventLoop/PacketChannel``.
+    package init(_ listener: consuming FileDescriptor) throws(SystemCallError) {
+        self.listener = listener
+        loop = try EventLoop()
+        loop.wakefulness = RelayLimits.wakefulness
+        super.init()
+        try loop.register(self.listener.rawValue, source: self, interest: .readable)
+    }
+
+    deinit {
+        input.deallocate()
+    }
+
+    /// Relays until it is no longer needed.
+    package func run() throws(SystemCallError) {
+        // The daemon has intercepted this call, too: it tries out on it what it does with the calls of nodes. No packet
+        // is sent.
+        StreamSocket.connectDatagram(to: .loopbackIPv4(port: 9))
+        // The daemon connects now, unless it was killed meanwhile.
+        loop.schedule(after: RelayLimits.patienceWithDaemon) { [unowned self] in exitIfUseless() }
+        try loop.run()
+    }
+
+    // MARK: The daemon
+
+    /// Accepts a daemon.
+    package override func ready(_ readiness: Readiness) {
+        do throws(SystemCallError) {
+            guard let socket = try listener.accept() else { return }
+            guard try socket.peerCredentials().uid == CurrentProcess.uid else { return }
+            // A new daemon holds the cluster's lock, so the old one is gone.
+            daemon?.cancel()
+            releaseTraps { _ in true }
+            daemon = try PacketChannel(
+                socket,
+                loop: loop,
+                received: { [unowned self] in received($0, &$1) },
+                ended: { [unowned self] in daemonIsGone() }
+            )
+            handOver()
+        } catch let error where error.isOutOfDescriptors && !connections.isEmpty {
+            // The daemon is needed more than any connection. It waits, and is accepted in the next turn.
+            connections.values.first?.reset()
+        } catch {
+            Self.log("cannot accept the daemon's connection: \(error)")
+        }
+    }
+
+    /// Tells a new daemon everything that the last one knew.
+    private func handOver() {
+        report(.hello(version: WireReport.version, pid: Int(CurrentProcess.pid)))
+        // Before the calls: the daemon numbers the connections that it makes on account of them after these.
+        for connection in connections.values {
+            let link = connection.dialler.link
+            report(.relaying(id: connection.id, from: link.from, to: link.to))
+            if let form = connection.knownForm { report(.speaks(id: connection.id, form)) }
+            if connection.isCut { report(.closed(id: connection.id)) }
+        }
+        for calls in kept.values {
+            calls.answer(false)
+            guard let copy = try? calls.calls.descriptor.duplicate() else { continue }
+            daemon?.send(WireReport.calls(node: calls.node, pid: calls.pid).bytes, owning: [copy.take()])
+        }
+        if !looping.isEmpty { report(.loop(senders: Array(looping))) }
+        report(.complete)
+        if !recorder.isEmpty { recorded() }
+    }
+
+    private func daemonIsGone() {
+        daemon = nil
+        releaseTraps { _ in true }
+        for calls in kept.values { calls.answer(true) }
+        exitIfUseless()
+    }
+
+    private func exitIfUseless() {
+        if daemon == nil, kept.isEmpty { loop.stop() }
+    }
+
+    private func received(_ message: [UInt8], _ descriptors: inout ReceivedDescriptors) {
+        do {
+            switch try WireOrder(parsing: message) {
+            case .keepCalls(let node, let pid, let ports):
+                guard let descriptor = descriptors.take() else {
+                    Self.log("cannot keep the calls of \(node): too many open files; raise `ulimit -n`")
+                    return
+                }
+                let calls = KeptCalls(node, pid, ports, InterceptedCalls(descriptor), self)
+                // Even without an interest, epoll reports the exit of the last process.
+                try loop.register(calls.calls.descriptor.rawValue, source: calls, interest: [])
+                kept[pid] = calls
+            case .answering(let pid, let call): kept[pid]?.latest = call
+            case .relay(let id, let from, let to):
+                guard let dialler = descriptors.take(), let accepter = descriptors.take() else {
+                    report(.closed(id: id))
+                    Self.log("closed a connection from \(from) to \(to): too many open files; raise `ulimit -n`")
+                    return
+                }
+                let forth = RelayEnd(.dialler, dialler, link(from: from, to: to), self)
+                let back = RelayEnd(.accepter, accepter, link(from: to, to: from), self)
+                try add(RelayedConnection(id, self, dialler: forth, accepter: back))
+            case .faults(let faults): apply(faults)
+            case .trap(let trap): traps.arm(trap)
+            case .release(let id): releaseTraps { $0 == id }
+            case .sync(let request):
+                recorder.take(now: loop.now, all: true) { report(.messages(Array($0))) }
+                report(.synced(request: request))
+            case .end: loop.stop()
+            }
+        } catch {
+            Self.log("cannot follow an order of the daemon: \(error)")
+        }
+    }
+
+    /// The last process that the calls came from has exited.
+    func ended(_ calls: KeptCalls) {
+        if kept[calls.pid] === calls { kept[calls.pid] = nil }
+        exitIfUseless()
+    }
+
+    func isCutFromAny(_ node: String) -> Bool {
+        !faults.isEmpty && kept.values.contains { faults.isCut(node, $0.node) }
+    }
+
+    /// Whether a fault has cut the link from a node to the node at the address.
+    func isCut(from node: String, to address: SocketAddress) -> Bool {
+        guard !faults.isEmpty, let port = address.port, address.isOfThisMachine else { return false }
+        return kept.values.contains { $0.ports.contains(Int(port)) && faults.isCut(node, $0.node) }
+    }
+
+    // MARK: Connections
+
+    private func add(_ connection: RelayedConnection) throws(SystemCallError) {
+        connections[connection.id] = connection
+        try connection.begin()
+        // A fault may have cut the link while the connection was on its way here.
+        connection.apply(faults)
+    }
+
+    private func link(from: String, to: String) -> LinkDirection {
+        if let known = links[from]?[to] { return known }
+        let link = LinkDirection(from: from, to: to)
+        link.apply(faults.impairment(from: from, to: to), seed: faults.seed)
+        links[from, default: [:]][to] = link
+        return link
+    }
+
+    /// A program has reached the next stage of repeating transactions.
+    func repeats(_ connection: RelayedConnection) {
+        repeating[connection.id] = connection
+        findLoop()
+    }
+
+    /// Slows down a circle at once, before its nodes are flooded, and reports it when it has proved endless.
+    private func findLoop() {
+        let ends = repeating.values.flatMap(\.ends)
+        let suspects = LinkDirection.sendersInLoop(ends.filter { $0.stream.repetitions.stage >= .burst }.map(\.link))
+        for end in ends where suspects.contains(end.link.from) { end.stream.repetitions.slowDown() }
+        let senders = LinkDirection.sendersInLoop(ends.filter { $0.stream.repetitions.stage == .endless }.map(\.link))
+        if senders != looping { report(.loop(senders: Array(senders))) }
+        looping = senders
+        guard !looping.isEmpty, loopCheck == nil else { return }
+        // No message tells that a loop has ended.
+        loopCheck = loop.schedule(after: RelayLimits.loopCheckInterval) { [unowned self] in
+            loopCheck = nil
+            for end in repeating.values.flatMap(\.ends) { end.stream.repetitions.forgetIfOver(now: loop.now) }
+            findLoop()
+        }
+    }
+
+    func closed(_ connection: RelayedConnection) {
+        if repeating.removeValue(forKey: connection.id) != nil { findLoop() }
+        guard connections.removeValue(forKey: connection.id) != nil, !connection.isCut else { return }
+        report(.closed(id: connection.id))
+    }
+
+    private func apply(_ faults: Faults) {
+        self.faults = faults
+        for link in links.values.flatMap(\.values) {
+            link.apply(faults.impairment(from: link.from, to: link.to), seed: faults.seed)
+        }
+        for connection in Array(connections.values) { connection.apply(faults) }
+    }
+
+    private func releaseTraps(where isMeant: (_ id: Int) -> Bool) {
+        traps.disarm(where: isMeant)
+        for end in connections.values.flatMap(\.ends) { end.releaseTraps(where: isMeant) }
+    }
+
+    // MARK: Reports
+
+    /// Writes a line to standard error, which is the daemon's log.
+    private static func log(_ message: String) {
+        try? StandardStream.standardError.write(Array("\(Timestamp.now()) wire: \(message)\n".utf8))
+    }
+
+    func report(_ report: WireReport) {
+        daemon?.send(report.bytes)
+    }
+
+    /// Reports recorded messages soon: a report for each one would wake the daemon as often.
+    func recorded() {
+        guard reportTimer == nil else { return }
+        reportTimer = loop.schedule(after: RelayLimits.reportPause) { [unowned self] in reportMessages() }
+    }
+
+    private func reportMessages() {
+        reportTimer = nil
+        // While the daemon is slow or gone, the recorder counts what does not fit.
+        guard let daemon else { return }
+        if daemon.waitingBytes < RelayLimits.unreadBytes {
+            recorder.take(now: loop.now) { report(.messages(Array($0))) }
+        }
+        if !recorder.isEmpty { recorded() }
+    }
+}

@@ -1,0 +1,73 @@
+import Basics
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import Posix
+
+extension Verb {
+    static let add = Verb(
+        name: "add",
+        summary: "add nodes to the running cluster",
+        operands: "[COUNT]",
+        operandCount: 0...1,
+        options: [Add.isPrivate],
+        details: "The new nodes get the lowest free numbers. Returns when they have joined the mesh.",
+        examples: [("add", "one more node"), ("add 2 --private", "two nodes that accept no connections")],
+        run: Add.run
+    )
+
+    static let remove = Verb(
+        name: "remove",
+        aliases: ["rm"],
+        summary: "stop nodes and remove them from the cluster",
+        operands: "NODE…",
+        operandCount: 1...1_000,
+        options: [Remove.keep, Remove.force],
+        details: "Deletes the nodes' folders with everything in them.",
+        examples: [
+            ("remove node-3", "stop node-3 and delete its folder"),
+            ("remove 4 5 --keep", "remove two nodes, but keep their folders"),
+        ],
+        run: Remove.run
+    )
+}
+
+enum Add {
+    static let isPrivate = CommandOption("private", "add nodes that accept no connections and only dial others")
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let arguments = invocation.arguments
+        let count = try arguments.count(in: 1...AddNodes.largestCount, of: invocation.verb) ?? 1
+        let client = try ControlClient(invocation)
+        let before = try client.status()
+        let wanted = before.nodes.count(where: \.state.isMeantToRun) + count
+        let formation = try Formation(client, invocation.console)
+        let added = try client.addNodes(AddNodes(.more(count), isPublic: !arguments.has(isPrivate)))
+        for path in added.skipped {
+            invocation.console.note("skipped \(path): \(FolderOrigin(of: path).text)")
+        }
+        let progress = FormationProgress(wanted: wanted, before: before)
+        let cluster = try formation.wait(from: progress, added: added.names, until: invocation.deadlineForNodes())
+        try cluster.show(invocation)
+    }
+}
+
+enum Remove {
+    static let keep = CommandOption("keep", "keep the folders, which a later `up` takes back")
+
+    static let force = CommandOption("force", "remove a node even if the hook `removed` fails")
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let selection = try NodeSelection(invocation)
+        let layout = try invocation.announcedLayout()
+        let client = try ControlClient(layout, Patience(invocation, layout))
+        var report = NodeReport([], "removed")
+        for node in try selection.names(in: client) {
+            try report.note(node) { () throws(Failure) in
+                let arguments = invocation.arguments
+                try client.remove(node, keepsFolder: arguments.has(keep), isForced: arguments.has(force))
+            }
+        }
+        try report.show(invocation)
+    }
+}

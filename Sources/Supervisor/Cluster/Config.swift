@@ -1,0 +1,38 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import Posix
+
+extension Verb {
+    static let config = Verb(
+        name: "config",
+        summary: "check cluster.yaml and print the settings in force",
+        details: """
+            Prints every key with the value in force: that of cluster.yaml, otherwise the default. The output is itself a
+            valid cluster.yaml. Reports all errors with file, line and column, and exits with code 4 if there are any.
+            """,
+        examples: [
+            ("config", "in the current directory"),
+            ("config --file other.yaml", "another file"),
+        ],
+        run: Config.run
+    )
+}
+
+enum Config {
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let layout = try invocation.announcedLayout()
+        let plan = try layout.loadPlan()
+        invocation.noteUnused(by: plan, in: layout)
+        // There may be no file; any other problem with it was reported above.
+        if let text = try? File.read(layout.configFile, limitInBytes: .max - 1), TextEncoding(of: text).isUTF16 {
+            invocation.console.note(
+                "\(layout.file ?? "cluster.yaml") was read as UTF-16; save it as UTF-8, so that git and grep can read it, too"
+            )
+        }
+        for warning in plan.warnings { invocation.console.note(warning) }
+        if invocation.wantsJSON { return try invocation.console.print(plan.json) }
+        try invocation.console.write(plan.yaml.utf8)
+    }
+}

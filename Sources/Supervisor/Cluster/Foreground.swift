@@ -1,0 +1,137 @@
+import Basics
+import ClusterFiles
+import CommandKit
+import Inspect
+import Posix
+import Supervision
+
+/// The part of `up` that stays: follows the logs, and with `--watch` restarts the nodes when their program was edited.
+struct Foreground {
+    private let client: ControlClient
+    private let invocation: Invocation
+    private var crashes: CrashWatch
+    private var sources: SourceWatch?
+    /// When the nodes were started, until their mesh has formed.
+    private var startedAt: Instant?
+    private var printer: LogPrinter
+    private var output = Output.flowing
+
+    /// What happens to new lines of the logs. A program with a mistake crashes again and again in every node, so its error
+    /// would appear dozens of times.
+    private enum Output {
+        case flowing
+        /// The nodes are starting: their lines wait until the mesh has formed.
+        case held([LogLine], until: Instant)
+        /// The error was shown; the rest only repeats it.
+        case muted
+    }
+
+    private static let longestHold: Duration = .seconds(3)
+    /// The time for all nodes to exit and start again.
+    private static let longestRestart: Duration = .seconds(60)
+
+    /// - Parameters:
+    ///   - sources: what to watch; nil without `--watch`.
+    ///   - startedAt: when the nodes were started, unless somebody else has waited for them.
+    init(
+        _ client: ControlClient,
+        _ invocation: Invocation,
+        _ sources: SourceWatch?,
+        startedAt: Instant? = nil
+    ) throws(Failure) {
+        self.client = client
+        self.invocation = invocation
+        self.sources = sources
+        self.startedAt = startedAt
+        printer = try LogPrinter(invocation)
+        if let startedAt { output = .held([], until: startedAt + Self.longestHold) }
+        crashes = try CrashWatch(client, invocation.console)
+    }
+
+    /// Returns when the daemon exits, or throws ``Failure/interrupted`` on Ctrl-C.
+    mutating func stay(until interruption: SignalWatch) throws(Failure) {
+        let console = invocation.console
+        let watching = sources == nil ? "" : ", and restarting the nodes when their program changes"
+        console.note("following the logs\(watching); Ctrl-C stops the cluster and keeps its data")
+        // Following a log takes several descriptors.
+        CurrentProcess.raiseDescriptorLimit()
+        let logs = try reporting(LogFollower(client.layout, nodes: nil))
+        try reporting(logs.follow())
+        guard let daemon = try client.daemon() else { return }
+        let ends = [interruption.rawValue, daemon.descriptor.rawValue]
+        try reportFormation()
+        while true {
+            let news = [crashes.descriptor, sources?.descriptor].compactMap(\.self)
+            if let lines = try reporting(logs.next(orUntil: ends + news, before: endOfHold)) {
+                try show(lines)
+            } else if try reporting(Readable.which(of: ends, until: .origin)).isEmpty {
+                if try crashes.look(isSilent: isMuted), startedAt != nil, sources != nil {
+                    console.note("waiting for the next change of the program")
+                    output = .muted
+                }
+                try reportFormation()
+                try restartIfChanged()
+                // While files keep changing, there may always be something before the logs.
+                try show(try reporting(logs.whatIsNew()))
+            } else {
+                break
+            }
+        }
+        if try reporting(Readable.wait(for: [interruption.rawValue], until: .origin)) { throw .interrupted }
+        try release()
+        try printer.printRest(of: logs)
+        console.note(client.layout.hasSocket ? "the daemon was killed" : "the cluster was taken down")
+    }
+
+    private var isMuted: Bool { if case .muted = output { true } else { false } }
+
+    private var endOfHold: Instant {
+        if case .held(_, let end) = output { end } else { .distantFuture }
+    }
+
+    private mutating func show(_ lines: [LogLine]) throws(Failure) {
+        switch output {
+        case .flowing: try printer.print(lines)
+        case .muted: break
+        case .held(let earlier, let end):
+            output = .held(earlier + lines, until: end)
+            if MonotonicClock.now() >= end { try release() }
+        }
+    }
+
+    /// Prints the lines that were held, and from now on all others.
+    private mutating func release() throws(Failure) {
+        if case .held(let lines, _) = output { try printer.print(lines) }
+        output = .flowing
+    }
+
+    /// Restarts the nodes with the files that were saved since the last call.
+    private mutating func restartIfChanged() throws(Failure) {
+        let changed = try sources?.changes() ?? []
+        if changed.isEmpty { return }
+        let nodes = try client.status().nodes.filter(\.state.isMeantToRun)
+        let console = invocation.console
+        console.note("\(ReadableText.few(changed)) changed; restarting \(ReadableText.count(nodes.count, "node"))")
+        // --timeout was for the start of the cluster.
+        let deadline = MonotonicClock.now() + Self.longestRestart
+        let report = try Restart.action.updating(true).begin(on: nodes.map(\.name), client, until: deadline)
+        // The template may have a mistake. The next save is the next try.
+        for failure in Set(report.failures.map(\.failure.message)) { console.note(failure) }
+        let now = MonotonicClock.now()
+        startedAt = now
+        output = .held([], until: now + Self.longestHold)
+        crashes.forget()
+        try reportFormation()
+    }
+
+    /// Says once that the mesh has formed, and in how long.
+    private mutating func reportFormation() throws(Failure) {
+        guard let start = startedAt else { return }
+        let cluster = try FormedCluster(document: client.statusDocument(), duration: MonotonicClock.now() - start)
+        let (progress, mesh) = (cluster.status.progress, cluster.status.mesh)
+        guard progress.nodes > 0, progress.ready == progress.nodes, mesh.isAsFormedAsCanBe else { return }
+        startedAt = nil
+        try release()
+        cluster.tell(invocation)
+    }
+}

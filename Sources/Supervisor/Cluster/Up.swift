@@ -1,0 +1,185 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import Inspect
+import Posix
+
+extension Verb {
+    static let up = Verb(
+        name: "up",
+        summary: "start the cluster, or add nodes to it until there are N",
+        operands: "[N]",
+        operandCount: 0...1,
+        options: [Up.nodes, Up.foreground, Up.watch, Up.noWait, TemplateNews.option],
+        details: """
+            Starts the daemon if none is running, creates the folders up to node-N, starts the nodes, and returns when all are
+            linked. Without N, cluster.yaml says how many nodes there are. --timeout limits the start; it does not end
+            --foreground. A daemon of another version is replaced, while the nodes keep running.
+            """,
+        examples: [
+            ("up 3", "three nodes, linked with each other"),
+            ("up 5 --timeout 1m", "two more"),
+            ("up --foreground", "follow the logs; Ctrl-C stops the cluster and keeps its data"),
+            ("up 3 --watch", "the same, and restart the nodes whenever you save their program"),
+        ],
+        run: Up.run
+    )
+}
+
+enum Up {
+    static let nodes = CommandOption("nodes", letter: "n", value: "N", "the same as `up N`")
+    static let foreground = CommandOption("foreground", "follow the logs until Ctrl-C, which acts like `down --keep`")
+    static let watch = CommandOption("watch", "like --foreground, and restart the nodes when their program changes")
+    static let noWait = CommandOption("no-wait", "return before the nodes are linked")
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let arguments = invocation.arguments
+        let count = try count(arguments, of: invocation.verb)
+        let layout = try invocation.announcedLayout()
+        try refuseNodeFolder(layout)
+        let interruption = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
+        let stays = arguments.has(foreground) || arguments.has(watch)
+        // With SIGPIPE the command would die, and leave the cluster running, when whoever reads the logs exits.
+        if stays { CurrentProcess.ignoreBrokenPipes() }
+        let sources = arguments.has(watch) ? try SourceWatch(layout) : nil
+        let start = DaemonStart(layout, invocation.console, Patience(invocation, layout, interruption))
+        let daemon = try start.findOrStart()
+        if let found = daemon.found {
+            if let count { try refuseToShrink(found.nodes, to: count) }
+            try reportOldConfiguration(found, invocation.console)
+        } else if let plan = try? layout.loadPlan() {
+            // The new daemon has read the same file, and would have reported its errors.
+            invocation.noteUnused(by: plan, in: layout)
+            if plan.original != nil {
+                invocation.console.note(
+                    "running `\(plan.worker.command.joined(separator: " "))` in node-1 and its clones"
+                )
+            }
+        }
+        // --timeout limits neither following the logs nor stopping the cluster afterwards.
+        let patience = Patience(layout, invocation.console, until: nil, interruption)
+        do {
+            let start = MonotonicClock.now()
+            // Under --watch nobody waits for the mesh: a program with a mistake shows it in the logs, and may be mended.
+            try grow(daemon.client, count.map(AddNodes.Amount.upTo) ?? .configured, invocation, waits: sources == nil)
+            UI.mention(daemon.client, invocation)
+            if stays {
+                let client = try ControlClient(layout, patience)
+                var foreground = try Foreground(client, invocation, sources, startedAt: sources == nil ? nil : start)
+                try foreground.stay(until: interruption)
+            }
+        } catch {
+            // From here on a second Ctrl-C interrupts the cleanup.
+            try reporting(interruption.clear())
+            try endEarly(error, layout, patience, startedDaemon: daemon.found == nil, invocation)
+        }
+    }
+
+    /// Returns how many nodes there should be; nil for as many as cluster.yaml says.
+    static func count(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) -> Int? {
+        let operand = try arguments.count(in: 1...AddNodes.largestCount, of: verb)
+        let option = try arguments.number(nodes, in: 1...AddNodes.largestCount, of: verb)
+        if let operand, let option, operand != option {
+            throw .usage("up \(operand) contradicts --nodes \(option); write only one of them", of: verb)
+        }
+        return operand ?? option
+    }
+
+    /// In the foreground, stops the cluster; otherwise leaves it running.
+    ///
+    /// - Throws: the failure, except for Ctrl-C in the foreground, which is the normal end.
+    private static func endEarly(
+        _ failure: Failure,
+        _ layout: Layout,
+        _ patience: Patience,
+        startedDaemon: Bool,
+        _ invocation: Invocation
+    ) throws(Failure) {
+        let isInterruption = failure.exitCode == .interrupted
+        guard invocation.arguments.has(foreground) || invocation.arguments.has(watch) else {
+            guard isInterruption else { throw failure }
+            throw Failure(
+                .interrupted,
+                "interrupted; the cluster keeps running",
+                advice: "Check it with: supervisor status\nStop it with: supervisor down"
+            )
+        }
+        // There may be no daemon any more: it exits by itself if it cannot create its first nodes.
+        let start = DaemonStart(layout, invocation.console, patience)
+        if isInterruption || startedDaemon, let daemon = try start.answeringDaemon() {
+            try Down.stop(daemon.client, keep: true, invocation)
+        }
+        if !isInterruption { throw failure }
+    }
+
+    private static func grow(
+        _ client: ControlClient,
+        _ amount: AddNodes.Amount,
+        _ invocation: Invocation,
+        waits: Bool
+    ) throws(Failure) {
+        let formation = try Formation(client, invocation.console)
+        let hadNodes = client.layout.hasRecord || OriginalNode(client.layout) != nil
+        let updates = invocation.arguments.has(TemplateNews.option) || invocation.arguments.has(watch)
+        let added = try client.addNodes(AddNodes(amount), updates: updates)
+        let names = added.names
+        for name in added.takenBack {
+            invocation.console.note("took \(name) back with the data that was kept; the next `down` deletes it, too")
+        }
+        if hadNodes || !added.takenBack.isEmpty {
+            let news = TemplateNews(of: names, in: try client.status())
+            for line in news.sentences + [news.hint].compactMap(\.self) { invocation.console.note(line) }
+        }
+        for note in DotEnv.notes(about: names, in: client.layout) { invocation.console.note(note) }
+        if !waits || invocation.arguments.has(noWait) { return try NodeReport(names, "started").show(invocation) }
+        let progress = try progress(of: amount, starting: names, client)
+        try formation.wait(from: progress, until: invocation.deadlineForNodes()).show(invocation)
+    }
+
+    /// Returns what to wait for. Paused nodes do not count, because they never get ready.
+    private static func progress(
+        of amount: AddNodes.Amount,
+        starting names: [String],
+        _ client: ControlClient
+    ) throws(Failure) -> FormationProgress {
+        if case .upTo(names.count) = amount { return FormationProgress(wanted: names.count) }
+        let status = try client.status()
+        var progress = FormationProgress(wanted: status.nodes.count { $0.state != .paused })
+        // There may be no further event to learn the mesh from: no node had to be started, or those that were fail again.
+        progress.take(status)
+        return progress
+    }
+
+    /// Throws if the directory is the folder of a node that the user has written, and not that of a cluster.
+    private static func refuseNodeFolder(_ layout: Layout) throws(Failure) {
+        guard OriginalNode.isNodeFolder(layout), let slash = layout.directory.lastIndex(of: "/") else { return }
+        throw Failure(
+            .failed,
+            "\(layout.directory) looks like the folder of a single node",
+            advice: "Rename it to \(layout.directory[..<slash])/node-1; the other nodes become its clones"
+        )
+    }
+
+    private static func refuseToShrink(_ nodes: [NodeStatus], to count: Int) throws(Failure) {
+        guard nodes.count > count else { return }
+        let surplus = nodes.map(\.name).suffix(nodes.count - count)
+        throw Failure(
+            .failed,
+            "the cluster already has \(ReadableText.count(nodes.count, "node")), and `up` removes none",
+            advice: "Remove some with: supervisor remove \(surplus.joined(separator: " "))"
+        )
+    }
+
+    /// Tells the user that a change of cluster.yaml has no effect yet: the daemon reads the file only when it starts.
+    ///
+    /// - Throws: if all nodes have failed, since they would only fail again.
+    private static func reportOldConfiguration(_ found: ClusterStatus, _ console: Console) throws(Failure) {
+        guard let unapplied = UnappliedConfiguration(found) else { return }
+        if !found.nodes.isEmpty, found.nodes.allSatisfy({ $0.state == .failed }) {
+            throw Failure(.failed, "all nodes have failed, and \(unapplied.change)", advice: unapplied.advice)
+        }
+        console.note(unapplied.note)
+    }
+}

@@ -1,0 +1,159 @@
+import Basics
+import CommandKit
+import ControlAPI
+import Posix
+import Supervision
+
+extension Verb {
+    static let wait = Verb(
+        name: "wait",
+        summary: "wait until the mesh has formed, or until other conditions hold",
+        options: [Wait.formed, Wait.converged, Wait.node, Wait.state],
+        details: """
+            All the given conditions must hold at the same time; the default is --formed. A long wait says what is
+            missing; after a timeout the command exits with code 5.
+
+            --formed and --converged are about the nodes that should run: those that are stopped or paused do not count. They
+            fail at once if no wait can help: because a node has failed, or because your own program keeps its transactions
+            elsewhere than in transactions.json. Programs that make no links count as formed once they are ready.
+            """,
+        examples: [
+            ("wait --formed --converged", "until all nodes are linked and hold the same transactions"),
+            ("wait --node node-2 --state stopped --timeout 10s", "until node-2 is stopped"),
+        ],
+        run: Wait.run
+    )
+}
+
+enum Wait {
+    static let formed = CommandOption("formed", "until all nodes that should run are ready and linked")
+    static let converged = CommandOption("converged", "until they also hold the same transactions")
+    static let node = CommandOption("node", value: "NODE", choices: ["all"], "until this node, or all, has the state")
+    static let state = CommandOption(
+        "state",
+        value: "STATE",
+        choices: NodeState.allCases.map(\.rawValue),
+        "the state to wait for (ready)"
+    )
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let condition = try WaitCondition(invocation)
+        let client = try ControlClient(invocation)
+        let watch = try ClusterWatch(client, needsPools: condition.needsConverged)
+        let deadline = invocation.deadlineForNodes()
+        var progress = WaitProgress(
+            since: MonotonicClock.now(),
+            until: deadline,
+            isWatched: invocation.console.isPrivate
+        )
+        let (isDone, status) = try watch.look(until: deadline, every: progress.interval) { status throws(Failure) in
+            try condition.requireChance(in: status)
+            if condition.holds(in: status) { return true }
+            if let note = progress.note(on: condition.missing(in: status), now: MonotonicClock.now()) {
+                invocation.console.note(note)
+            }
+            return false
+        }
+        guard isDone else { throw condition.timeout(in: status) }
+        if condition.needsMesh, status.progress.isLinkless {
+            invocation.console.note(Shortfall(status).noLinks.message)
+        }
+        if invocation.wantsJSON { try invocation.console.print(status.json) }
+    }
+}
+
+/// Decides when `wait` says what is missing: after an interval, and then at most once an interval if that has changed.
+struct WaitProgress {
+    private static let mostReasons = 3
+
+    let interval: Duration
+    private let deadline: Instant
+    private var last: (time: Instant, note: String?)
+
+    /// - Parameter isWatched: whether the notes go to a terminal. A log gets fewer.
+    init(since start: Instant, until deadline: Instant, isWatched: Bool) {
+        interval = .seconds(isWatched ? 1 : 5)
+        self.deadline = deadline
+        last = (start, nil)
+    }
+
+    mutating func note(on missing: @autoclosure () -> [String], now: Instant) -> String? {
+        guard now - last.time >= interval, now < deadline else { return nil }
+        // The line about a group of a partition lists all its nodes.
+        var reasons = missing().flatMap { $0.split(separator: "; ") }
+        if reasons.count > Self.mostReasons { reasons[Self.mostReasons...] = ["and more"] }
+        let note = "still waiting: " + reasons.joined(separator: "; ")
+        guard note != last.note else { return nil }
+        last = (now, note)
+        return note
+    }
+}
+
+/// The condition that `wait` waits for.
+struct WaitCondition: Equatable, Sendable {
+    private let needsFormed: Bool
+    let needsConverged: Bool
+    private let state: NodeState
+    /// The nodes that must have the state; nil for none.
+    private let nodes: NodeSelection?
+
+    init(_ invocation: Invocation) throws(Failure) {
+        let (arguments, verb) = (invocation.arguments, invocation.verb)
+        needsConverged = arguments.has(Wait.converged)
+        state = try arguments.choice(Wait.state, of: verb) ?? .ready
+        if let node = arguments[Wait.node] {
+            nodes = try NodeSelection([node], of: verb)
+        } else {
+            nodes = arguments.has(Wait.state) ? .all : nil
+        }
+        needsFormed = arguments.has(Wait.formed) || !needsConverged && nodes == nil
+    }
+
+    var needsMesh: Bool { needsFormed || needsConverged }
+
+    func holds(in status: ClusterStatus) -> Bool {
+        let shortfall = Shortfall(status)
+        if needsFormed, !shortfall.isFormed { return false }
+        if needsConverged, !shortfall.isConverged { return false }
+        return mismatches(in: status).isEmpty
+    }
+
+    /// Throws if the condition cannot hold, however long the command waits.
+    func requireChance(in status: ClusterStatus) throws(Failure) {
+        let shortfall = Shortfall(status)
+        if needsMesh, let failure = shortfall.failedNodes { throw failure }
+        // Until the first link, the programs may turn out to make none.
+        if needsConverged, status.mesh.isConverged == nil, status.mesh.links + status.mesh.linksCut > 0 {
+            throw shortfall.unknownPools
+        }
+        let isReached = needsConverged ? shortfall.isConverged : shortfall.isFormed
+        if needsMesh, shortfall.isLinkless, !isReached { throw shortfall.noLinks }
+    }
+
+    /// Returns at least one reason why the condition does not hold.
+    func missing(in status: ClusterStatus) -> [String] {
+        let mismatches = mismatches(in: status)
+        let lines = mismatches.isEmpty ? Shortfall(status).lines(includingPools: needsConverged) : mismatches
+        return lines.isEmpty ? [status.progress.linksText] : lines
+    }
+
+    func timeout(in status: ClusterStatus) -> Failure {
+        let mismatches = mismatches(in: status)
+        if mismatches.isEmpty { return Shortfall(status).timeout(includingPools: needsConverged) }
+        return Failure(
+            .timedOut,
+            "timed out: " + mismatches.joined(separator: "; "),
+            advice: "Check the nodes with: supervisor status"
+        )
+    }
+
+    /// Returns a text for each node that has another state than the one waited for.
+    private func mismatches(in status: ClusterStatus) -> [String] {
+        guard let nodes else { return [] }
+        let states = Dictionary(status.nodes.map { ($0.name, $0.state) }) { first, _ in first }
+        return nodes.names(outOf: status.nodes.map(\.name)).compactMap { name in
+            guard let found = states[name] else { return "there is no \(name)" }
+            return found == state ? nil : "\(name) is \(found.rawValue), not \(state.rawValue)"
+        }
+    }
+}

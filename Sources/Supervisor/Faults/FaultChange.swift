@@ -1,0 +1,56 @@
+import CommandKit
+import ControlAPI
+
+/// Changes the faults of a cluster without losing a change that somebody else makes at the same time.
+struct FaultChange {
+    private static let mostAttempts = 20
+
+    private let client: ControlClient
+    private let invocation: Invocation
+
+    init(_ invocation: Invocation) throws(Failure) {
+        self.invocation = invocation
+        client = try ControlClient(invocation)
+    }
+
+    /// Reads the faults, changes them, and returns when the new ones apply on all links.
+    ///
+    /// - Parameters:
+    ///   - ends: the links concerned, whose nodes must exist; nil for all.
+    ///   - change: called again if the faults have changed in the meantime.
+    /// - Returns: the status before the change, and the new faults.
+    func make(
+        between ends: LinkEnds? = nil,
+        _ change: (inout Faults, ClusterStatus) throws(FaultError) -> Void
+    ) throws(Failure) -> (before: ClusterStatus, faults: Faults) {
+        var attempts = 0
+        while true {
+            let status = try client.status()
+            try ends?.check(in: status)
+            var faults = status.mesh.faults
+            do throws(FaultError) {
+                try change(&faults, status)
+            } catch {
+                switch error {
+                case .tooFewGroups, .emptyGroup, .inTwoGroups, .linkToItself:
+                    throw .usage("\(error)", of: invocation.verb)
+                case .keptApart: throw Failure(.failed, "\(error)", advice: "Clear all faults with: supervisor heal")
+                }
+            }
+            do throws(Failure) {
+                return (status, try client.setFaults(faults))
+            } catch {
+                attempts += 1
+                guard attempts < Self.mostAttempts, try client.status().mesh.faults.revision != faults.revision else {
+                    throw error
+                }
+            }
+        }
+    }
+
+    /// Prints the new faults as JSON, or the lines for people.
+    func show(_ faults: Faults, _ lines: [String]) throws(Failure) {
+        if invocation.wantsJSON { return try invocation.console.print(faults.json) }
+        for line in lines { invocation.console.note(line) }
+    }
+}

@@ -1,0 +1,231 @@
+import Basics
+import ClusterConfig
+import CommandKit
+import ControlAPI
+import Gossip
+
+extension Verb {
+    static let link = Verb(
+        name: "link",
+        summary: "break a link between two nodes, or show its faults",
+        operands: "NODE NODE",
+        operandCount: 2...2,
+        options: [
+            Link.like, Link.delay, Link.rate, Link.loss, Link.drop, Link.first, Link.oneWay, Link.down, Link.silent,
+            Link.seed,
+        ],
+        details: """
+            Replaces the faults of the link, in both directions unless --one-way is given. Without options it shows them.
+            Lists such as 1,3 or 2-5, and `all`, select several links. `heal A B` clears the faults.
+
+            \(Link.networks) Other options replace a part of that.
+            """,
+        examples: [
+            ("link 1 3 --delay 50ms --loss 10%", "a slow and lossy link"),
+            ("link all all --like 4g", "every link as between phones"),
+            ("link 1 2 --drop TRANSACTION --first 2", "lose the next two transactions in each direction"),
+            ("link 1 3 --down", "no link"),
+            ("link 2 all --loss 100% --one-way", "node-2 hears the others, but they do not hear node-2"),
+            ("link 1 3", "show the faults"),
+        ],
+        run: Link.run
+    )
+}
+
+enum Link {
+    static let like = CommandOption(
+        "like",
+        value: "NETWORK",
+        choices: TypicalNetwork.allCases.map(\.rawValue),
+        "imitate a network: " + TypicalNetwork.allCases.map(\.rawValue).joined(separator: ", ")
+    )
+    static let delay = CommandOption("delay", value: "TIME", "delay each message, such as 50ms; up to 1m")
+    static let rate = CommandOption("rate", value: "SIZE", "let this many bytes pass in a second, such as 100KB/s")
+    static let loss = CommandOption("loss", value: "SHARE", "lose this share of the messages, such as 10%")
+    static let drop = CommandOption("drop", value: "TYPE", "lose messages of this type, such as TRANSACTION")
+    static let first = CommandOption("first", value: "COUNT", "with --drop: only the first ones in each direction")
+    static let down = CommandOption("down", "cut the link, and refuse new ones")
+    static let silent = CommandOption("silent", "with --down: let new connections hang instead of refusing them")
+    static let oneWay = CommandOption("one-way", "affect only messages from the first node to the second")
+    static let seed = CommandOption("seed", value: "NUMBER", "with --loss: decides which messages are lost (0)")
+
+    /// What each network does to a link, as a sentence.
+    fileprivate static var networks: String {
+        let all = TypicalNetwork.allCases.map { "\($0.rawValue) (\($0.impairment.text))" }
+        return "--like takes \(ReadableText.list(all))."
+    }
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let ends = try LinkEnds(invocation.arguments.operands, of: invocation.verb)
+        let order = try LinkOrder(invocation.arguments, of: invocation.verb)
+        if order == .show { return try show(ends, invocation) }
+        let change = try FaultChange(invocation)
+        func carryOut(_ order: LinkOrder) throws(Failure) -> (before: ClusterStatus, faults: Faults) {
+            try change.make(between: ends) { faults, status throws(FaultError) in
+                for (one, other) in ends.pairs(in: status) { try order.apply(to: &faults, one, other) }
+            }
+        }
+        if let preparation = order.preparation { _ = try carryOut(preparation) }
+        let (before, faults) = try carryOut(order)
+        try change.show(faults, LinkReport(faults, ends.pairs(in: before), among: before.nodes.count).lines)
+        if let doubt = invocation.arguments[drop].flatMap(doubt) { invocation.console.note(doubt) }
+    }
+
+    /// Returns a question if a type looks mistyped. It is no error, because a program may have types of its own.
+    static func doubt(about type: String) -> String? {
+        let nearest = NearestName.find(type, in: MessageType.allCases.map(\.rawValue))
+        guard let nearest, nearest != type.uppercased() else { return nil }
+        return "this drops only messages whose type is \(type); did you mean \(nearest)?"
+    }
+
+    private static func show(_ ends: LinkEnds, _ invocation: Invocation) throws(Failure) {
+        let status = try ControlClient(invocation).status()
+        try ends.check(in: status)
+        if invocation.wantsJSON { return try invocation.console.print(status.mesh.faults.json) }
+        let report = LinkReport(status.mesh.faults, ends.pairs(in: status), among: status.nodes.count)
+        for line in report.lines { try invocation.console.print(line) }
+    }
+}
+
+/// What the options of `link` ask for.
+enum LinkOrder: Equatable {
+    case show
+    case takeDown(silently: Bool)
+    case impair(LinkImpairment, oneWay: Bool, seed: UInt64?)
+
+    init(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) {
+        let impairing = [Link.like, Link.delay, Link.rate, Link.loss, Link.drop].filter(arguments.has)
+        for (option, needed, example) in [
+            (Link.silent, Link.down, "--down --silent"), (Link.first, Link.drop, "--drop TRANSACTION --first 2"),
+        ] where arguments.has(option) && !arguments.has(needed) {
+            throw .usage("--\(option.name) needs --\(needed.name), as in \(example)", of: verb)
+        }
+        if arguments.has(Link.down) {
+            guard impairing.isEmpty else {
+                let names = ReadableText.list(impairing.map { "--\($0.name)" })
+                throw .usage("nothing passes a link that is down: leave out --down, or \(names)", of: verb)
+            }
+            guard !arguments.has(Link.oneWay) else {
+                throw .usage("--down cuts both directions; to cut one, use --loss 100% --one-way", of: verb)
+            }
+            self = .takeDown(silently: arguments.has(Link.silent))
+        } else if impairing.isEmpty {
+            guard !arguments.has(Link.oneWay) else {
+                throw .usage("--one-way needs a fault, as in --delay 50ms --one-way", of: verb)
+            }
+            self = .show
+        } else {
+            self = .impair(
+                try Self.impairment(arguments, of: verb),
+                oneWay: arguments.has(Link.oneWay),
+                seed: try arguments.number(Link.seed, in: 0...Int.max, of: verb).map(UInt64.init)
+            )
+        }
+    }
+
+    /// What to do first, so that `--first` counts from now on: a rule that is set again unchanged goes on counting.
+    var preparation: LinkOrder? {
+        guard case .impair(let impairment, let isOneWay, _) = self else { return nil }
+        let counts = impairment.drops.contains { $0.limit != nil }
+        return counts ? .impair(.none, oneWay: isOneWay, seed: nil) : nil
+    }
+
+    /// Sets the faults between two nodes.
+    func apply(to faults: inout Faults, _ one: String, _ other: String) throws(FaultError) {
+        switch self {
+        case .show: break
+        case .takeDown(let silently): try faults.takeDown(one, other, silently: silently)
+        case .impair(let impairment, let isOneWay, let seed):
+            try faults.impair(from: one, to: other, impairment)
+            if !isOneWay { try faults.impair(from: other, to: one, impairment) }
+            if let seed { faults.seed = seed }
+        }
+    }
+}
+
+/// Reads the values of the options.
+extension LinkOrder {
+    /// Returns the typical figures of the network, if one is named, with those of the other options in their place.
+    private static func impairment(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) -> LinkImpairment {
+        let network: TypicalNetwork? = try arguments.choice(Link.like, of: verb)
+        let typical = network?.impairment ?? .none
+        return LinkImpairment(
+            delayMilliseconds: try milliseconds(arguments, of: verb) ?? typical.delayMilliseconds,
+            loss: arguments.has(Link.loss) ? try arguments.share(Link.loss, mayBeAll: true, of: verb) : typical.loss,
+            bytesPerSecond: try rate(arguments, of: verb) ?? typical.bytesPerSecond,
+            drops: try drops(arguments, of: verb)
+        )
+    }
+
+    private static func milliseconds(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) -> Int? {
+        guard let duration = try arguments.duration(Link.delay, of: verb) else { return nil }
+        let (whole, rest) = duration.components
+        let milliseconds = whole * 1_000 + rest / 1_000_000_000_000_000
+        guard duration == .milliseconds(milliseconds), milliseconds <= LinkImpairment.longestDelayMilliseconds else {
+            throw .usage("--delay takes whole milliseconds up to 1m, not \"\(arguments[Link.delay] ?? "")\"", of: verb)
+        }
+        return Int(milliseconds)
+    }
+
+    private static func rate(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) -> Int? {
+        guard let text = arguments[Link.rate] else { return nil }
+        // The status writes `100 kB/s`, with a space.
+        let size = text.split(separator: " ").joined()
+        let bytes = ByteSizeFormat.parse(size.hasSuffix("/s") ? String(size.dropLast(2)) : size)
+        if let bytes, LinkImpairment.rates.contains(bytes) { return bytes }
+        if bytes == 0 { throw .usage("--rate 0 would let nothing pass; to cut the link, use --down", of: verb) }
+        let (least, most) = (LinkImpairment.rates.lowerBound, LinkImpairment.rates.upperBound)
+        let range = "from \(ReadableText.rate(least)) to \(ReadableText.rate(most))"
+        throw .usage("--rate takes bytes per second such as 100KB/s, \(range), not \"\(text)\"", of: verb)
+    }
+
+    private static func drops(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) -> [MessageDrop] {
+        guard let type = arguments[Link.drop] else { return [] }
+        guard (1...MessageDrop.longestType).contains(type.utf8.count) else {
+            throw .usage(
+                "--drop takes a message's type such as TRANSACTION, 1 to \(MessageDrop.longestType) bytes",
+                of: verb
+            )
+        }
+        return [MessageDrop(type: type, limit: try arguments.number(Link.first, in: MessageDrop.counts, of: verb))]
+    }
+}
+
+/// The links of each node on one side with each node on the other.
+struct LinkEnds: Equatable {
+    private let from: NodeSelection
+    private let to: NodeSelection
+
+    /// Reads two operands, each a node, a list of nodes separated by commas, or `all`.
+    init(_ operands: [String], of verb: Verb) throws(Failure) {
+        from = try NodeSelection([operands[0]], of: verb)
+        to = try NodeSelection([operands[1]], of: verb)
+        if case .names(let one) = from, case .names(let other) = to, one == other, one.count == 1 {
+            throw .usage("\(one[0]) has no link to itself", of: verb)
+        }
+    }
+
+    /// Throws if the cluster lacks one of the nodes.
+    func check(in status: ClusterStatus) throws(Failure) {
+        let all = status.nodes.map(\.name)
+        let missing = (from.names(outOf: all) + to.names(outOf: all)).filter { !all.contains($0) }
+        if !missing.isEmpty { throw .noNodes(missing) }
+    }
+
+    /// Returns the pairs of different nodes, in the order of the operands.
+    func pairs(in status: ClusterStatus) -> [(String, String)] {
+        let all = status.nodes.map(\.name)
+        return from.names(outOf: all).flatMap { one in
+            to.names(outOf: all).filter { $0 != one }.map { (one, $0) }
+        }
+    }
+}
+
+extension ClusterStatus {
+    /// Returns a line for like faults of these links, without the partition.
+    func faultLines(between ends: LinkEnds) -> [String] {
+        let faulty = Set(mesh.faults.faultyLinks)
+        let pairs = ends.pairs(in: self).filter { faulty.contains(NodePair($0.0, $0.1)) }
+        return LinkReport(mesh.faults, pairs, among: nodes.count).lines
+    }
+}

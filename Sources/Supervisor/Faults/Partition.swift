@@ -1,0 +1,71 @@
+import Basics
+import CommandKit
+import ControlAPI
+
+extension Verb {
+    static let partition = Verb(
+        name: "partition",
+        summary: "cut the mesh into groups of nodes",
+        operands: "GROUP…",
+        operandCount: 1...1_000,
+        options: [Partition.silent],
+        details: """
+            A group is a list of nodes such as 1,2,5 or 1-5. Links between groups are cut until `heal`. A single group is cut off
+            from all other nodes. A node that is in none of several groups stays linked with all of them and forwards
+            transactions from one to another. A new partition replaces the old one.
+
+            Groups may also be separated by / or a quoted |, as in '1,2 | 3'.
+            """,
+        examples: [
+            ("partition 1,2 3-5", "two groups"), ("partition 1,2 / 3 / 4,5", "three groups"),
+            ("partition node-3", "cut node-3 off from all others"),
+            ("partition 1,2 3 --silent", "as if a cable were cut: nobody is told"),
+        ],
+        run: Partition.run
+    )
+}
+
+enum Partition {
+    static let silent = CommandOption("silent", "let connections between groups hang instead of refusing them")
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let groups = try groups(invocation.arguments.operands, of: invocation.verb)
+        let change = try FaultChange(invocation)
+        let (before, faults) = try change.make { faults, status throws(FaultError) in
+            // The other nodes form the second group, unless there are none.
+            let others = status.nodes.map(\.name).filter { !groups[0].contains($0) }
+            try faults.divide(
+                into: groups.count == 1 && !others.isEmpty ? groups + [others] : groups,
+                silently: invocation.arguments.has(silent)
+            )
+        }
+        let members = Set(faults.partition.joined())
+        let bridges = before.nodes.map(\.name).filter { !members.contains($0) }
+        var lines = [faults.partitionLine].compactMap(\.self)
+        if !bridges.isEmpty {
+            let verbs = bridges.count == 1 ? "is in no group and stays" : "are in no group and stay"
+            lines.append("\(ReadableText.list(bridges)) \(verbs) linked with all")
+        }
+        try change.show(faults, lines)
+    }
+
+    /// Returns the full names of the nodes of each group.
+    ///
+    /// If there is a `|` or a `/` anywhere, these separate the groups, and words between them belong together: `1,2 / 3`,
+    /// `'1,2|3'`, `1 2 / 3`. Otherwise each word is a group: `1,2 3`, also typed as `1, 2 3`.
+    static func groups(_ operands: [String], of verb: Verb) throws(Failure) -> [[String]] {
+        let bars: Set<Character> = ["|", "/"]
+        let hasBars = operands.contains { $0.contains(where: bars.contains) }
+        let texts =
+            hasBars
+            ? operands.joined(separator: " ").split(omittingEmptySubsequences: false, whereSeparator: bars.contains)
+            : NodeSelection.lists(in: operands).map { $0[...] }
+        return try texts.map { text throws(Failure) in
+            let nodes = text.split { $0 == "," || $0 == " " }
+            if nodes.isEmpty { throw Failure.usage("a group has no nodes", of: verb) }
+            var names: [String] = []
+            for node in nodes { names += try NodeSelection.names(String(node), of: verb) }
+            return names
+        }
+    }
+}

@@ -1,0 +1,51 @@
+import CommandKit
+import ControlAPI
+import Posix
+
+extension Verb {
+    static let exec = Verb(
+        name: "exec",
+        summary: "run a command in a node's folder, with the node's variables",
+        operands: "NODE COMMAND…",
+        operandCount: 2...Int.max,
+        details: """
+            Everything after NODE belongs to the command, which gets your input and output and decides the exit code: 127 if
+            it is not found, 126 if it cannot run. The node may be stopped. The command is no part of the node, so faults do
+            not reach it, and `down` does not end it.
+            """,
+        examples: [
+            ("exec node-1 ls -l", "the files of node-1"),
+            ("exec 2 sh -c 'echo $PORT'", "a variable of node-2"),
+            ("exec 2 bash", "a shell"),
+        ],
+        run: Exec.run
+    )
+}
+
+enum Exec {
+    /// The variables that describe the user's present terminal, which may not be the one where the daemon was started.
+    private static let terminalVariables = ["TERM", "COLORTERM", "COLUMNS", "LINES"]
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let (operands, verb) = (invocation.arguments.operands, invocation.verb)
+        if invocation.deadline != nil {
+            throw .usage("--timeout cannot end the command; write: supervisor exec NODE timeout 10 COMMAND", of: verb)
+        }
+        let name = try NodeSelection.name(operands[0], of: verb)
+        var node = try ControlClient(invocation).surroundings(of: name)
+        let own = CurrentProcess.environment()
+        for variable in terminalVariables { node.variables[variable] = own[variable] }
+        node.variables["PWD"] = node.directory
+        let request = SpawnRequest(
+            command: operands[1],
+            arguments: Array(operands.dropFirst(2)),
+            environment: node.variables,
+            workingDirectory: node.directory
+        )
+        let error = request.replaceCurrentProcess()
+        invocation.console.report(Failure(.failed, "cannot run the command in \(name): \(error)"))
+        // The exit codes of a shell (POSIX, "2.8.2 Exit Status for Commands").
+        if case .commandNotFound = error { CurrentProcess.exit(127) }
+        CurrentProcess.exit(126)
+    }
+}

@@ -1,0 +1,214 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import JSON
+import Posix
+
+/// The common part of `start`, `stop`, `restart`, `kill`, `pause` and `resume`: requests the operation for each node, then
+/// waits until the status shows its effect.
+struct NodeAction: Sendable {
+    enum Outcome {
+        case waiting
+        case done
+        case failed(String)
+        /// The node was stopped or paused before it was ready.
+        case halted(NodeStatus)
+    }
+
+    /// How many nodes are asked at once, each over a connection of its own.
+    private static let batchSize = 64
+
+    let operation: Route.Operation
+    /// The parameters of the request, with a leading `?` if there are any.
+    var query = ""
+    /// The past participle for reports, such as `stopped`.
+    let deed: String
+    /// Compares a node's status before the operation with the present one.
+    let outcome: @Sendable (_ before: NodeStatus?, _ now: NodeStatus) -> Outcome
+
+    /// Runs the operation on the nodes that the command line names.
+    @Sendable func run(_ invocation: Invocation) throws(Failure) {
+        let selection = try NodeSelection(invocation)
+        let client = try ControlClient(invocation)
+        let names = try selection.names(in: client)
+        try perform(on: names, client, invocation.console, until: invocation.deadlineForNodes()).show(invocation)
+    }
+
+    /// Returns the same start or restart, after which the nodes have the template's changes if `updates` is set.
+    func updating(_ updates: Bool) -> NodeAction {
+        NodeAction(operation: operation, query: "?update=\(updates)", deed: deed, outcome: outcome)
+    }
+
+    func perform(
+        on names: [String],
+        _ client: ControlClient,
+        _ console: Console,
+        until deadline: Instant
+    ) throws(Failure) -> NodeReport {
+        let watch = try ClusterWatch(client, console: console)
+        let status = try client.status()
+        let before = Self.byName(status)
+        var report = try begin(on: names, client, until: deadline)
+        if operation == .start || operation == .restart { report.unapplied = UnappliedConfiguration(status) }
+        if !report.done.isEmpty { try wait(for: &report, before, watch, until: deadline) }
+        return report
+    }
+
+    /// Returns when the daemon has carried out the requests. A restarted node, for instance, has a new process then, but need
+    /// not be ready.
+    func begin(
+        on names: [String],
+        _ client: ControlClient,
+        until deadline: Instant
+    ) throws(Failure) -> NodeReport {
+        var report = NodeReport([], deed)
+        for start in stride(from: 0, to: names.count, by: Self.batchSize) {
+            let batch = names[start...].prefix(Self.batchSize)
+            try request(for: batch, client.layout, client.patience.until(deadline), &report)
+        }
+        return report
+    }
+
+    /// Sends all requests before reading the first response: the daemon responds only when a node is done.
+    private func request(
+        for names: some Sequence<String>,
+        _ layout: Layout,
+        _ patience: Patience,
+        _ report: inout NodeReport
+    ) throws(Failure) {
+        let requests = try names.map { name throws(Failure) in
+            let client = try ControlClient(layout, patience)
+            try client.begin(operation, on: name, query: query)
+            return (name, client)
+        }
+        for (name, client) in requests {
+            try report.note(name) { () throws(Failure) in
+                do throws(Failure) {
+                    try client.answer(lacking: "\(name) is not \(deed)")
+                } catch {
+                    // After a timeout `wait` reports the node's state, which tells more.
+                    if error.exitCode != .timedOut { throw error }
+                }
+            }
+        }
+    }
+
+    private func wait(
+        for report: inout NodeReport,
+        _ before: [String: NodeStatus],
+        _ watch: ClusterWatch,
+        until deadline: Instant
+    ) throws(Failure) {
+        let accepted = report.done
+        let outcomes = { (status: ClusterStatus) -> [(String, Outcome)] in
+            let now = Self.byName(status)
+            return accepted.map { name in
+                (name, now[name].map { outcome(before[name], $0) } ?? .failed("\(name) was removed"))
+            }
+        }
+        let (_, status) = try watch.look(until: deadline) { status in
+            outcomes(status).allSatisfy { if case .waiting = $0.1 { false } else { true } }
+        }
+        if operation == .start || operation == .restart {
+            report.template = TemplateNews(of: accepted, in: status)
+        }
+        for (name, outcome) in outcomes(status) {
+            let advice = "Find out why with: supervisor logs \(name)"
+            switch outcome {
+            case .done: continue
+            case .failed(let reason): report.fail(name, Failure(.failed, reason, advice: advice))
+            case .halted(let node): report.fail(name, node.haltFailure)
+            case .waiting:
+                let state = Self.byName(status)[name]?.stateText ?? "\(name) is gone"
+                report.fail(name, Failure(.timedOut, "timed out: \(state)", advice: advice))
+            }
+        }
+    }
+
+    private static func byName(_ status: ClusterStatus) -> [String: NodeStatus] {
+        Dictionary(status.nodes.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
+    }
+}
+
+extension NodeAction.Outcome {
+    static func whenReady(_ now: NodeStatus) -> NodeAction.Outcome {
+        switch now.state {
+        case .ready: .done
+        case .failed: .failed(now.failureText)
+        case .stopped, .paused: .halted(now)
+        case .created, .starting, .unready, .stopping, .backoff: .waiting
+        }
+    }
+
+    static func when(_ isDone: Bool) -> NodeAction.Outcome { isDone ? .done : .waiting }
+}
+
+/// The result of a command for each of several nodes.
+struct NodeReport {
+    /// The past participle for the report, such as `stopped`.
+    private let deed: String
+    private(set) var done: [String]
+    private(set) var failures: [(node: String, failure: Failure)] = []
+    var template = TemplateNews()
+    /// The edit of cluster.yaml without which the nodes were started.
+    var unapplied: UnappliedConfiguration?
+
+    init(_ done: [String], _ deed: String) {
+        self.done = done
+        self.deed = deed
+    }
+
+    /// Runs `body` and records its result for the node; rethrows only if there is no daemon any more.
+    mutating func note(_ node: String, _ body: () throws(Failure) -> Void) throws(Failure) {
+        do {
+            try body()
+            done.append(node)
+        } catch {
+            if error.exitCode == .noCluster { throw error }
+            failures.append((node, error))
+        }
+    }
+
+    /// Replaces a node's success by a failure.
+    mutating func fail(_ node: String, _ failure: Failure) {
+        done.removeAll { $0 == node }
+        failures.append((node, failure))
+    }
+
+    /// Prints the successes, and throws the failures as one.
+    func show(_ invocation: Invocation) throws(Failure) {
+        if invocation.wantsJSON {
+            try invocation.console.print(json)
+        } else if !done.isEmpty {
+            invocation.console.note("\(deed) \(ReadableText.list(done))\(news)")
+        }
+        if let hint = template.hint { invocation.console.note(hint) }
+        if let unapplied { invocation.console.note(unapplied.note) }
+        guard let first = failures.first?.failure else { return }
+        if done.isEmpty, failures.count == 1 { throw first }
+        let lines = failures.map { node, failure in
+            failure.message.contains(node) ? failure.message : "\(node): \(failure.message)"
+        }
+        let code = done.isEmpty ? first.exitCode : .someOnly
+        throw Failure(code, lines.joined(separator: "\n"), advice: first.advice)
+    }
+
+    private var news: String {
+        let updates = template.updates
+        if updates.count == 1, updates[0].nodes == done { return " with the new \(ReadableText.few(updates[0].files))" }
+        return template.sentences.map { "; " + $0 }.joined()
+    }
+
+    private var json: JSONValue {
+        let failed = failures.map { failure -> JSONValue in
+            ["node": .string(failure.node), "message": .string(failure.failure.message)]
+        }
+        return [
+            "nodes": .array(done.map(JSONValue.string)), "failed": .array(failed),
+            "updated": .array(Set(template.updates.flatMap(\.files)).sorted().map(JSONValue.string)),
+            "unapplied_configuration": .optional(unapplied?.file, JSONValue.string),
+        ]
+    }
+}

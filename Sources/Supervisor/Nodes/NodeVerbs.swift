@@ -1,0 +1,154 @@
+import Basics
+import CommandKit
+import Posix
+
+extension Verb {
+    static let start = Verb(
+        name: "start",
+        summary: "start nodes that are not running",
+        operands: "NODE…",
+        operandCount: 1...1_000,
+        options: [TemplateNews.option],
+        details: "Forgets the earlier crashes of a node that has failed. Returns when the nodes are ready.",
+        examples: [("start node-2", "start node-2 again"), ("start all", "start all that are not running")],
+        run: { invocation throws(Failure) in
+            try NodeAction.start.updating(invocation.wantsUpdate()).run(invocation)
+        }
+    )
+
+    static let stop = forNodes(
+        .stop,
+        "stop nodes until the next `start`",
+        details:
+            "Sends the signal that `stop` in cluster.yaml names, and SIGKILL after its timeout. Folders and data stay.",
+        examples: [("stop node-2", "stop node-2"), ("stop 1 3", "stop two nodes")]
+    )
+
+    static let kill = Verb(
+        name: "kill",
+        summary: "kill the processes of nodes, like a crash",
+        operands: "NODE…",
+        operandCount: 1...1_000,
+        options: [Kill.time],
+        details: """
+            cluster.yaml decides whether the nodes are restarted. With --for they are restarted when the time is over, or
+            earlier by `start` or `up`. Returns when the processes have exited.
+            """,
+        examples: [
+            ("kill node-2", "watch node-2 crash and come back"),
+            ("kill node-2 --for 10s", "see how the others manage without node-2"),
+        ],
+        run: Kill.run
+    )
+
+    static let pause = forNodes(
+        NodeAction(operation: .pause, deed: "paused") { _, now in .when(now.state == .paused) },
+        "suspend the processes of nodes",
+        details: "A paused node keeps its connections, but answers nobody until `resume`.",
+        examples: [("pause node-2", "make node-2 hang")]
+    )
+
+    static let resume = forNodes(
+        NodeAction(operation: .resume, deed: "resumed") { _, now in .when(now.state != .paused) },
+        "resume paused nodes",
+        examples: [("resume node-2", "resume node-2"), ("resume all", "resume all paused nodes")]
+    )
+
+    private static func forNodes(
+        _ action: NodeAction,
+        _ summary: String,
+        details: String = "",
+        examples: [(String, String)]
+    ) -> Verb {
+        Verb(
+            name: action.operation.rawValue,
+            summary: summary,
+            operands: "NODE…",
+            operandCount: 1...1_000,
+            details: details,
+            examples: examples,
+            run: action.run
+        )
+    }
+
+    static let restart = Verb(
+        name: "restart",
+        summary: "stop nodes and start them again",
+        operands: "NODE…",
+        operandCount: 1...1_000,
+        options: [Restart.rolling, TemplateNews.option],
+        details: "Returns when the nodes are ready again.",
+        examples: [
+            ("restart node-2", "restart node-2"),
+            ("restart all --update", "with the files that you have changed in the template"),
+            ("restart all --rolling", "one after the other, so that the mesh stays up"),
+        ],
+        run: Restart.run
+    )
+}
+
+extension NodeAction {
+    static let start = NodeAction(operation: .start, deed: "started") { _, now in .whenReady(now) }
+    static let stop = NodeAction(operation: .stop, deed: "stopped") { _, now in
+        .when(now.pid == nil && [.stopped, .failed, .created].contains(now.state))
+    }
+}
+
+enum Kill {
+    static let time = CommandOption("for", value: "TIME", "keep the nodes dead for this time, such as 10s; up to 24h")
+    private static let longest: Duration = .seconds(86_400)
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        guard let time = try invocation.arguments.duration(Self.time, of: invocation.verb) else {
+            return try NodeAction(operation: .kill, deed: "killed") { before, now in .when(now.pid != before?.pid) }
+                .run(invocation)
+        }
+        if time > longest { throw .usage("--for takes a time up to 24h", of: invocation.verb) }
+        try ControlClient(invocation).requireLaterRelease()
+        // A node that had no process has none now either.
+        try NodeAction(operation: .kill, query: "?for=\(time.seconds)", deed: "killed") { before, now in
+            .when(now.pid == nil || now.pid != before?.pid)
+        }.run(invocation)
+    }
+}
+
+enum Restart {
+    static let rolling = CommandOption("rolling", "one node after the other, each once the mesh has formed again")
+
+    static let action = NodeAction(operation: .restart, deed: "restarted") { before, now in
+        // With the old process id the restart has not begun.
+        before?.pid != nil && now.pid == before?.pid ? .waiting : .whenReady(now)
+    }
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let action = action.updating(try invocation.wantsUpdate())
+        guard invocation.arguments.has(rolling) else { return try action.run(invocation) }
+        let selection = try NodeSelection(invocation)
+        let client = try ControlClient(invocation)
+        var all = NodeReport([], action.deed)
+        for name in try selection.names(in: client) {
+            let deadline = invocation.deadlineForNodes()
+            let one = try action.perform(on: [name], client, invocation.console, until: deadline)
+            all.template.nodes += one.template.nodes
+            all.unapplied = one.unapplied
+            try all.note(name) { () throws(Failure) in
+                if let failure = one.failures.first?.failure { throw failure }
+            }
+            // With one node down already, restarting the next could cut the mesh.
+            if !all.failures.isEmpty { break }
+            let (isFormed, status) = try ClusterWatch(client).look(until: deadline) { Shortfall($0).isAsFormedAsCanBe }
+            if !isFormed { throw Shortfall(status).timeout(after: "the restart of \(name)") }
+            invocation.console.note("restarted \(name)")
+        }
+        try all.show(invocation)
+    }
+}
+
+extension Invocation {
+    /// Whether the command line has `--update`; throws if the daemon would ignore that.
+    fileprivate func wantsUpdate() throws(Failure) -> Bool {
+        guard arguments.has(TemplateNews.option) else { return false }
+        try ControlClient(self).requireLaterRelease()
+        return true
+    }
+}

@@ -1,0 +1,49 @@
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import Posix
+import Supervision
+
+extension Verb {
+    static let restore = Verb(
+        name: "restore",
+        summary: "get back the pools from before an endless loop",
+        details: """
+            When nodes send each other the same TRANSACTION without end, the supervisor saves what each transactions.json
+            held before. This command stops the nodes, puts those files back, and starts the nodes again. It also works
+            while the cluster is down. The replaced files stay in .supervisor until `down`.
+            """,
+        examples: [("restore", "after you have fixed the program")],
+        run: Restore.run
+    )
+}
+
+enum Restore {
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let layout = try invocation.announcedLayout()
+        let pools = SavedPools(layout)
+        let names = try reporting(pools.nodes()).sorted(by: NodePair.isBefore)
+        guard !names.isEmpty else {
+            throw Failure(.failed, "nothing to restore: pools are saved only when TRANSACTIONs go round in a loop")
+        }
+        let client = layout.hasSocket ? try ControlClient(invocation) : nil
+        let nodes = try client?.status().nodes ?? []
+        let running = nodes.filter { names.contains($0.name) && $0.state != .stopped }.map(\.name)
+
+        func perform(_ action: NodeAction) throws(Failure) {
+            guard let client else { return }
+            let deadline = invocation.deadlineForNodes()
+            let report = try action.perform(on: running, client, invocation.console, until: deadline)
+            if let failure = report.failures.first?.failure { throw failure }
+        }
+
+        // A running program would overwrite the file with the pool in its memory.
+        try perform(.stop)
+        for name in names { try reporting(pools.restore(name)) }
+        try NodeReport(names, "restored transactions.json of").show(invocation)
+        invocation.console.note(
+            "later transactions are in \(layout.stateFolder)/node-N.after-loop.json until the next `down`"
+        )
+        try perform(.start)
+    }
+}

@@ -1,0 +1,225 @@
+import Basics
+import CommandKit
+import JSON
+import Posix
+
+extension Verb {
+    package static let bench = Verb(
+        name: "bench",
+        summary: "measure how fast transactions spread in the running mesh",
+        operands: "broadcast",
+        operandCount: 1...1,
+        options: [Bench.rate, Bench.seconds, Bench.size, Bench.from],
+        details: """
+            Submits transactions over WebSocket like a client, and joins the mesh as a peer to see each transaction arrive from
+            each node; this also works with your own program. Prints throughput, latency, messages per transaction, losses and
+            duplicates. Exits with code 1 if a transaction was lost. The transactions stay in the nodes' pools.
+            """,
+        examples: [
+            ("bench broadcast", "1,000 per second for 10 s, to all nodes in turn"),
+            ("bench broadcast --rate max --seconds 20 --from 1", "as fast as possible, to node-1"),
+        ],
+        run: Bench.run
+    )
+}
+
+enum Bench {
+    static let rate = CommandOption("rate", value: "COUNT", "transactions per second, or max (1000)")
+    static let seconds = CommandOption("seconds", value: "COUNT", "how long to submit transactions (10)")
+    static let size = CommandOption("size", value: "BYTES", "the size of each transaction (200)")
+    static let from = CommandOption(
+        "from",
+        value: "NODE",
+        choices: ["all"],
+        "submit to this node, or to all in turn (all)"
+    )
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let subject = invocation.arguments.operands[0]
+        guard subject == "broadcast" else {
+            throw .usage("cannot measure \"\(subject)\"; expected broadcast", of: invocation.verb)
+        }
+        let load = try BroadcastLoad(invocation)
+        CurrentProcess.raiseDescriptorLimit()
+        let status = try ControlClient(invocation).status()
+        var line = LiveLine(invocation.console)
+        defer { line.clear() }
+        let report: BroadcastReport
+        do {
+            let bench = try BroadcastBench(load, status) { line.draw($0) }
+            report = BroadcastReport(bench, copies: try bench.run())
+        } catch {
+            throw Failure(error)
+        }
+        line.clear()
+        try report.show(invocation)
+    }
+}
+
+extension BroadcastLoad {
+    fileprivate init(_ invocation: Invocation) throws(Failure) {
+        let (arguments, verb) = (invocation.arguments, invocation.verb)
+        let isUnlimited = arguments[Bench.rate] == "max"
+        let rate = isUnlimited ? nil : try arguments.number(Bench.rate, in: 1...1_000_000, of: verb) ?? 1_000
+        let seconds = try arguments.number(Bench.seconds, in: 1...3_600, of: verb) ?? 10
+        if let rate, rate * seconds > Self.mostTransactions {
+            let most = Self.mostTransactions
+            throw .usage("--rate times --seconds is \(rate * seconds) transactions; the limit is \(most)", of: verb)
+        }
+        let sources = try NodeSelection([arguments[Bench.from] ?? "all"], of: verb)
+        self.init(
+            rate: rate,
+            seconds: seconds,
+            size: try arguments.number(Bench.size, in: BenchTransactions.smallest...65_536, of: verb) ?? 200,
+            sources: sources.typedNames
+        )
+    }
+}
+
+extension Failure {
+    fileprivate init(_ error: BroadcastError) {
+        let advice = "Check the nodes with: supervisor status"
+        switch error {
+        case .system(let error): self.init(error)
+        case .interrupted: self = .interrupted
+        case .noNodes(let names): self = .noNodes(names)
+        case .notReady(nil): self.init(.failed, "no ready node accepts WebSocket connections", advice: advice)
+        case .notReady(let names?):
+            let nodes = ReadableText.list(names)
+            self.init(.failed, "\(nodes) must be ready and accept WebSocket connections", advice: advice)
+        case .nothingWatched:
+            self.init(.failed, "nothing to measure: no node has connected to the bench and sent it a transaction")
+        }
+    }
+}
+
+/// The results of `bench broadcast`.
+struct BroadcastReport {
+    private let load: BroadcastLoad
+    private let sources: [String]
+    private let nodes: [String]
+    /// The nodes that have sent transactions to the bench, so that it could see them arrive.
+    private let watched: [String]
+    private let ledger: BroadcastLedger
+    /// From the first submission until the last transaction was on all nodes.
+    private let duration: Duration
+    /// TRANSACTION messages between the nodes; nil if some nodes do not count them.
+    private let copies: Int?
+    /// The reason why the first refused transaction was refused.
+    private let firstError: String?
+
+    /// - Parameter copies: the TRANSACTION messages that each node has sent, including those to the bench.
+    init(_ bench: BroadcastBench, copies: [Int?]) {
+        load = bench.load
+        nodes = bench.targets.map(\.name)
+        sources = bench.sources.map { bench.targets[$0].name }
+        watched = bench.places.sorted { $0.value < $1.value }.map { bench.targets[$0.key].name }
+        ledger = bench.ledger
+        duration = (ledger.lastComplete ?? bench.start) - (ledger.firstDue ?? bench.start)
+        let known = copies.compactMap(\.self)
+        self.copies = known.count == copies.count ? known.reduce(0, +) - ledger.copiesSeen : nil
+        firstError = bench.firstError
+    }
+
+    private var perSecond: Double {
+        duration > .zero ? Double(ledger.broadcastLatencies.count) / duration.seconds : 0
+    }
+
+    private var messagesPerTransaction: Double? {
+        copies.map { Double(max(0, $0)) / Double(max(1, ledger.sentCount)) }
+    }
+
+    /// Prints the report; throws if a transaction was lost.
+    func show(_ invocation: Invocation) throws(Failure) {
+        if invocation.wantsJSON {
+            try invocation.console.print(json)
+        } else {
+            try invocation.console.print(lines(invocation.console.style).joined(separator: "\n"))
+        }
+        if let firstError { invocation.console.note("refused: \(firstError)") }
+        let unwatched = nodes.filter { !watched.contains($0) }
+        if !unwatched.isEmpty {
+            invocation.console.note(
+                "not measured, because they sent the bench nothing: \(ReadableText.list(unwatched))"
+            )
+        }
+        guard ledger.lostCount > 0 else { return }
+        let behind = zip(watched, ledger.missing).filter { $0.1 > 0 }.map { "\($0.0) lacks \($0.1)" }
+        throw Failure(
+            .failed,
+            "lost \(ReadableText.count(ledger.lostCount, "transaction")): \(ReadableText.list(behind))",
+            advice: "Check whether they still arrive with: supervisor wait --converged"
+        )
+    }
+
+    private func lines(_ style: Style) -> [String] {
+        let rate = load.rate.map { "\(Self.grouped($0)) per second" } ?? "as many as possible"
+        let from = sources.count == 1 ? sources[0] : "\(sources.count) nodes in turn"
+        let to = ReadableText.count(watched.count, "node")
+        let head = "\(rate) for \(load.seconds) s, \(load.size) bytes each, from \(from), to \(to)"
+        var table = Table([("", .left)] + LatencyQuantiles.shown.map { ($0.name, .right) })
+        table.append(Self.row("submitted to SUCCESS", ledger.successLatencies))
+        table.append(Self.row("submitted to all nodes", ledger.broadcastLatencies))
+        return [head, ""] + table.lines(style) + ["", summary, messages]
+    }
+
+    private static func row(_ name: String, _ samples: [Duration]) -> [Table.Cell] {
+        let quantiles = LatencyQuantiles(samples)
+        let cells = LatencyQuantiles.shown.map { _, _, share in
+            Table.Cell(quantiles.map { milliseconds($0.quantile(share)) } ?? "-")
+        }
+        return [Table.Cell(name)] + cells
+    }
+
+    private var summary: String {
+        var parts = [
+            "\(Self.grouped(ledger.sentCount)) sent",
+            "\(Self.grouped(Int(perSecond.rounded()))) per second on all nodes",
+            "\(Self.grouped(ledger.lostCount)) lost", "\(Self.grouped(ledger.duplicateCount)) duplicated",
+        ]
+        if ledger.rejectedCount > 0 { parts.append("\(Self.grouped(ledger.rejectedCount)) refused") }
+        if ledger.unansweredCount > 0 { parts.append("\(Self.grouped(ledger.unansweredCount)) not answered") }
+        return parts.joined(separator: ", ")
+    }
+
+    private var messages: String {
+        guard let messages = messagesPerTransaction else {
+            return "messages per transaction: these nodes do not count them"
+        }
+        let perNode = messages / Double(max(1, nodes.count - 1))
+        return "\(ReadableText.decimal(messages, places: 2)) messages per transaction, "
+            + "\(ReadableText.decimal(perNode, places: 2)) for each other node"
+    }
+
+    /// Returns the duration with about three digits.
+    private static func milliseconds(_ duration: Duration) -> String {
+        let value = duration.seconds * 1_000
+        return (value >= 100 ? grouped(Int(value.rounded())) : ReadableText.decimal(value, places: 2)) + " ms"
+    }
+
+    /// `12,345`.
+    private static func grouped(_ number: Int) -> String {
+        var text = String(number)
+        var place = text.count - 3
+        while place > 0 {
+            text.insert(",", at: text.index(text.startIndex, offsetBy: place))
+            place -= 3
+        }
+        return text
+    }
+
+    private var json: JSONValue {
+        let rounded = { (value: Double) in JSONValue.decimal((value * 1_000).rounded() / 1_000) }
+        return [
+            "nodes": .array(nodes.map(JSONValue.string)), "watched": .array(watched.map(JSONValue.string)),
+            "from": .array(sources.map(JSONValue.string)), "rate": load.rate.map(JSONValue.count) ?? .null,
+            "seconds": .count(load.seconds), "size": .count(load.size), "sent": .count(ledger.sentCount),
+            "stored_on_all": .count(ledger.completeCount), "per_second": rounded(perSecond),
+            "success_milliseconds": LatencyQuantiles(ledger.successLatencies)?.json ?? .null,
+            "all_nodes_milliseconds": LatencyQuantiles(ledger.broadcastLatencies)?.json ?? .null,
+            "messages_per_transaction": messagesPerTransaction.map(rounded) ?? .null,
+            "lost": .count(ledger.lostCount), "duplicated": .count(ledger.duplicateCount),
+            "refused": .count(ledger.rejectedCount), "not_answered": .count(ledger.unansweredCount),
+        ]
+    }
+}

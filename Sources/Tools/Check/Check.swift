@@ -1,0 +1,139 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import JSON
+import Posix
+import WebSocket
+
+extension Verb {
+    package static let checkNode = Verb(
+        name: "check",
+        summary: "check a node program against the rules of the protocol",
+        options: [Check.address, Check.only, Check.list, TemporaryMesh.copy],
+        details: """
+            Runs the program of cluster.yaml in up to three nodes of a temporary mesh, on free ports, and plays their clients and
+            peers. Your own nodes and files stay as they are. For each rule that the program breaks it prints what was sent,
+            expected and received, and a hint at the usual cause. Exits with code 1 if a rule is broken.
+            """,
+        examples: [
+            ("check", "the program in cluster.yaml, or the built-in node"),
+            ("check --only 6", "a single rule"),
+            (
+                "check --address ws://localhost:4001",
+                "a node that is running, without the rules that need restarts or its folder"
+            ),
+        ],
+        run: Check.run
+    )
+}
+
+enum Check {
+    static let address = CommandOption("address", value: "ADDRESS", "check the node that is running at this address")
+    static let only = CommandOption("only", value: "RULE", "check only the rule with this number")
+    static let list = CommandOption("list", "print the rules")
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let (arguments, console) = (invocation.arguments, invocation.console)
+        if arguments.has(list) {
+            if invocation.wantsJSON { return try console.print(.array(Rule.all.map(\.json))) }
+            return try console.print(CheckReport.list(Rule.all, console.style))
+        }
+        let number = try arguments.number(only, in: 1...Rule.all.count, of: invocation.verb)
+        var line = LiveLine(console)
+        defer { line.clear() }
+        var report = try check(rules(for: number), invocation) { rule in
+            line.draw("checking rule \(rule.number): \(rule.title)")
+        }
+        line.clear()
+        report.verdicts.removeAll { number != nil && $0.rule.number != number && !$0.isBroken }
+        try report.show(invocation)
+    }
+
+    /// Returns all rules; or one, and those that decide whether it can be judged.
+    private static func rules(for number: Int?) -> [Rule] {
+        guard let number else { return Rule.all }
+        let needed = Rule.all[number - 1].needs.intersection(Rule.running)
+        return Rule.all.filter { $0.number == number || needed.contains($0.number) }
+    }
+
+    /// Checks the node at the address of the command line, or the program of cluster.yaml.
+    private static func check(
+        _ rules: [Rule],
+        _ invocation: Invocation,
+        _ report: @escaping (Rule) -> Void
+    ) throws(Failure) -> CheckReport {
+        let start = MonotonicClock.now()
+        if let text = invocation.arguments[address] {
+            let verdicts = try check(nodeAt: text, rules, invocation, report)
+            return CheckReport(subject: text, verdicts: verdicts, duration: MonotonicClock.now() - start)
+        }
+        let layout = try invocation.announcedLayout()
+        let plan = try layout.loadPlan()
+        invocation.noteUnused(by: plan, in: layout)
+        if let advice = OriginalNode.advice(in: layout) {
+            throw Failure(.configuration, "there is no program in node-1 that is recognised", advice: advice)
+        }
+        let command = plan.worker.command
+        let subject = command == ClusterPlan().worker.command ? "the built-in node" : command.joined(separator: " ")
+        let verdicts = try check(plan, in: layout, rules, invocation, report)
+        return CheckReport(subject: subject, verdicts: verdicts, duration: MonotonicClock.now() - start)
+    }
+
+    private static func check(
+        nodeAt text: String,
+        _ rules: [Rule],
+        _ invocation: Invocation,
+        _ report: (Rule) -> Void
+    ) throws(Failure) -> [Verdict] {
+        guard let url = try? WebSocketURL(text), url.scheme == .webSocket else {
+            throw .usage("--address takes an address such as ws://localhost:4001, not \"\(text)\"", of: invocation.verb)
+        }
+        do {
+            let check = try NodeCheck([CheckedNode(name: text, address: url)], nil, until: invocation.deadline)
+            var verdicts: [Verdict] = []
+            for rule in rules {
+                report(rule)
+                verdicts.append(try check.verdict(on: rule, after: verdicts))
+            }
+            try check.end()
+            return verdicts
+        } catch {
+            throw Failure(error)
+        }
+    }
+
+    /// Checks the program of cluster.yaml in a temporary mesh, which is gone afterwards in any case.
+    private static func check(
+        _ plan: ClusterPlan,
+        in layout: Layout,
+        _ rules: [Rule],
+        _ invocation: Invocation,
+        _ report: @escaping (Rule) -> Void
+    ) throws(Failure) -> [Verdict] {
+        let interruption = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
+        let mesh = try TemporaryMesh(for: plan, in: layout, copyingWhole: try TemporaryMesh.wholePaths(invocation))
+        for warning in mesh.warnings { invocation.console.note(warning) }
+        var result: Result<[Verdict], Failure>
+        // Neither Ctrl-C nor --timeout may separate us from a daemon that is just starting or stopping.
+        let start = DaemonStart(mesh.layout, invocation.console, Patience(mesh.layout, invocation.console, until: nil))
+        do throws(Failure) {
+            _ = try start.start()
+            let client = try ControlClient(mesh.layout, Patience(invocation, mesh.layout, interruption))
+            result = .success(try MeshCheck(mesh, client, until: invocation.deadline, report: report).run(rules))
+        } catch {
+            result = .failure(error)
+        }
+        let isBroken = (try? result.get())?.contains(where: \.isBroken) == true
+        let refusal = mesh.refusedWrite(besidesLogs: "")
+        if isBroken, let failure = refusal.flatMap(mesh.failure) {
+            result = .failure(failure)
+        } else if let note = refusal.map(mesh.note) ?? (isBroken ? mesh.noteOnLinks : nil) {
+            invocation.console.note(note)
+        }
+        // There may be no daemon any more: it exits by itself if it cannot create its first nodes.
+        if let daemon = try start.answeringDaemon() { _ = try daemon.client.shutDown(keep: false) }
+        try mesh.delete()
+        return try result.get()
+    }
+}

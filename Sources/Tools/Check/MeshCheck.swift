@@ -1,0 +1,148 @@
+import Basics
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import Posix
+import Supervision
+import WebSocket
+
+/// Checks a program in nodes of a ``TemporaryMesh``: first one alone, then all three.
+struct MeshCheck {
+    private static let logLineCount = 12
+    /// Programs log the messages that they receive, of which one has a million characters.
+    private static let mostOfLogLine = 200
+
+    private let mesh: TemporaryMesh
+    private let client: ControlClient
+    private let deadline: Instant?
+    private let report: (Rule) -> Void
+
+    /// - Parameters:
+    ///   - deadline: nil for none.
+    ///   - report: called before each rule.
+    init(
+        _ mesh: TemporaryMesh,
+        _ client: ControlClient,
+        until deadline: Instant?,
+        report: @escaping (Rule) -> Void
+    ) {
+        self.mesh = mesh
+        self.client = client
+        self.deadline = deadline
+        self.report = report
+    }
+
+    /// Returns the verdicts in the order of the rules' numbers.
+    func run(_ rules: [Rule]) throws(Failure) -> [Verdict] {
+        var verdicts: [Verdict] = []
+        // Whether the node runs at all, greets, and runs without its peers decides which other rules can be judged.
+        let basics = Rule.running.union([Rule.greeting])
+        let first = rules.filter { basics.contains($0.number) }
+        let others = rules.filter { [.node, .ownNode].contains($0.scene) && !basics.contains($0.number) }
+        try startNodes(1)
+        try examine(1, first + others + rules.filter { $0.scene == .restart }, &verdicts)
+        let together = rules.filter { $0.scene == .mesh }
+        if together.contains(where: { $0.obstacle(verdicts) == nil }) {
+            // The folder of the first node is no longer as the template has it.
+            try client.remove(mesh.node(1).name, keepsFolder: false, isForced: false)
+            try startNodes(TemporaryMesh.nodeCount)
+        }
+        try examine(TemporaryMesh.nodeCount, together, &verdicts)
+        return verdicts.sorted { $0.rule.number < $1.rule.number }
+    }
+
+    private func startNodes(_ count: Int) throws(Failure) {
+        _ = try client.addNodes(AddNodes(.upTo(count)))
+    }
+
+    private func examine(_ count: Int, _ rules: [Rule], _ verdicts: inout [Verdict]) throws(Failure) {
+        guard !rules.isEmpty else { return }
+        let names = (1...count).map { mesh.node($0).name }
+        let logs = names.map { LogFile(of: $0, at: mesh.layout.logPath(of: $0)) }
+        let control = NodeControl(
+            original: mesh.original,
+            arguments: mesh.plan.worker.command,
+            restart: { () throws(CheckError) in
+                try controlling { () throws(Failure) in
+                    try client.begin(.restart, on: names[0])
+                    try client.answer(lacking: "\(names[0]) has not restarted")
+                }
+            },
+            condition: { () throws(CheckError) in
+                let nodes = try controlling { () throws(Failure) in try client.status().nodes }
+                let node = nodes.first { $0.name == names[0] }
+                return NodeControl.Condition(
+                    crashCount: node?.restarts ?? 0,
+                    lastExit: node?.lastExit?.cause.text,
+                    isReady: node?.state == .ready,
+                    reason: node?.reason,
+                    exitAdvice: node?.lastExit?.explanation?.advice
+                )
+            },
+            newLog: { newLog(of: logs) }
+        )
+        do {
+            let check = try NodeCheck(try nodes(count), control, until: deadline)
+            if count == 1 { try check.watchStart(withPeersAt: (2...3).map { UInt16(mesh.node($0).port) }) }
+            for rule in rules {
+                report(rule)
+                verdicts.append(try check.verdict(on: rule, after: verdicts))
+            }
+            try check.end()
+        } catch {
+            throw Failure(error)
+        }
+    }
+
+    private func nodes(_ count: Int) throws(CheckError) -> [CheckedNode] {
+        try (1...count).map { number throws(CheckError) in
+            let node = mesh.node(number)
+            do {
+                let address = try WebSocketURL(node.address)
+                return CheckedNode(name: node.name, address: address, folder: mesh.layout.nodePath(node.name))
+            } catch {
+                throw .control("\(node.name) has no WebSocket address: \(error)")
+            }
+        }
+    }
+
+    /// Returns the new lines in the nodes' logs, without stack traces. With several nodes, each line starts with the node's name.
+    private func newLog(of logs: [LogFile]) -> NodeControl.Log {
+        var crash: CrashReason?
+        let lines = logs.map { log in
+            var lines = log.readNew()
+            while log.hasMore, !log.isUnsettled {
+                lines = (lines + log.readNew()).suffix(CrashDiagnosis.searchedLineCount)
+            }
+            // The temporary folder is gone by the time that the user reads its path.
+            let folder = mesh.layout.nodePath(log.node)
+            crash = crash ?? CrashReason(log: lines.map { $0.text.replacing(folder, with: ".") })
+            return CrashDiagnosis.telling(lines).suffix(Self.logLineCount).map { line in
+                (logs.count > 1 ? "\(log.node)  \(line)" : line).shortened(to: Self.mostOfLogLine)
+            }
+        }
+        return NodeControl.Log(lines: Array(lines.joined()), crash: crash)
+    }
+}
+
+/// Converts a failure of the daemon into one of the check.
+private func controlling<Result>(_ body: () throws(Failure) -> Result) throws(CheckError) -> Result {
+    do {
+        return try body()
+    } catch {
+        throw error.exitCode == .interrupted ? CheckError.interrupted : .control(error.message)
+    }
+}
+
+extension Failure {
+    init(_ error: CheckError) {
+        switch error {
+        case .interrupted: self = .interrupted
+        case .timedOut: self.init(.timedOut, "timed out before all rules were checked")
+        case .system(let error): self.init(error)
+        case .control(let message): self.init(.failed, message)
+        case .impossible(let reason): self.init(.failed, "cannot check the node: \(reason)")
+        case .broken(let finding): self.init(.failed, "the node does not behave as expected: \(finding.expected)")
+        }
+    }
+}

@@ -1,0 +1,99 @@
+import Posix
+import WebSocket
+
+/// Whom a node dials, and what it forgets.
+extension NodeCheck {
+    func neverDialsItself() throws(CheckError) {
+        let client = try connect()
+        let peer = try listen()
+        sendHandshake(["ws://localhost:\(node.address.port)", peer.address], on: client)
+        // The node has dialled its own address by the time it has dialled the next one.
+        _ = try wait { !peer.calls.isEmpty }
+        try waitQuietly()
+        let port = node.address.port
+        guard case .process(let process) = try checking(PortHolder.find(port: port)) else {
+            throw .impossible("needs a node of your own on this machine")
+        }
+        let held = TCPSocket.inodes(heldBy: process.pid)
+        let toItself = try checking(TCPSocket.dialled(to: [port])).filter { held.contains($0.inode) }
+        guard toItself.isEmpty else {
+            throw broken(
+                "no connection from \(node.name) to itself",
+                butGot: ["a connection from port \(toItself[0].localPort) of \(node.name) to its own port \(port)"]
+            )
+        }
+    }
+
+    func dialsOnce() throws(CheckError) {
+        let peer = try listen()
+        peer.hesitates = true
+        let clients = [try connect(), try connect()]
+        for client in clients { sendHandshake([peer.address], on: client) }
+        guard try wait(until: { !peer.calls.isEmpty }) else { throw broken("a connection to \(peer.address)") }
+        sendHandshake([peer.address], on: clients[0])
+        try waitQuietly()
+        answerCalls(of: peer)
+        _ = try wait { peer.isLinked }
+        sendHandshake([peer.address], on: clients[1])
+        try waitQuietly()
+        let count = peer.calls.count(where: isFromNode)
+        guard count == 1 else {
+            throw broken("one connection to \(peer.address)", butGot: ["\(count) connections to \(peer.address)"])
+        }
+    }
+
+    func omitsLostAddress() throws(CheckError) { try omitsAddress(closedPolitely: false) }
+
+    func dialsRestartedPeer() throws(CheckError) {
+        let peer = try listen()
+        try introduce(peer)
+        try close(peer, politely: false)
+        try waitQuietly()
+        let before = peer.calls.count
+        try resume(peer)
+        let client = try connect()
+        sendHandshake([peer.address], on: client)
+        guard try wait(until: { peer.calls[before...].contains { $0.handshake != nil } }) else {
+            throw broken("a second connection to \(peer.address), which was down for a moment, and a HANDSHAKE on it")
+        }
+    }
+
+    func joinsAgain() throws(CheckError) {
+        let knownPeers = peers.filter(isOtherNode)
+        for peer in knownPeers {
+            peer.isSubject = true
+            peer.calls = []
+        }
+        try control?.restart()
+        let joins = { knownPeers.contains { $0.handshake != nil } }
+        guard try wait(Self.startPatience, until: joins) else {
+            throw broken("after its restart, a connection to one of its known peers, and a HANDSHAKE on it")
+        }
+    }
+
+    func runsWithoutPeers() throws(CheckError) {
+        guard let peer = peers.last(where: isOtherNode) else { throw .impossible("needs the ports of other nodes") }
+        if case .withPeers(let failure) = start {
+            throw .broken(
+                failure.finding(expected: "\(node.name) keeps running while \(peer.address), a known peer, is down")
+            )
+        }
+        // Only the second half of this rule takes a HANDSHAKE.
+        if let verdict = earlierVerdicts.first(where: { $0.rule.number == Rule.greeting && $0.isBroken }) {
+            throw .impossible(verdict.rule.asObstacle)
+        }
+        peer.isSubject = true
+        let client = try connect()
+        sendHandshake([peer.address], on: client)
+        try waitForReaction(to: client) { peer.isLinked }
+        guard peer.isLinked else {
+            throw try missingHandshake(
+                "a connection to \(peer.address), which is up now, and a HANDSHAKE on it",
+                on: peer.calls.last
+            )
+        }
+    }
+
+    /// Whether the peer plays node-2 or node-3, which the first node may know when it starts.
+    private func isOtherNode(_ peer: Peer) -> Bool { (1...2).contains(Int(peer.port) - Int(node.address.port)) }
+}

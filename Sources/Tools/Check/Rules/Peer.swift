@@ -1,0 +1,248 @@
+import Glibc
+import JSON
+import Posix
+import Transport
+import WebSocket
+
+/// A peer of the node that the check plays: it listens at an address, and remembers what arrives there.
+final class Peer {
+    /// `ws://localhost:40123`.
+    let address: String
+    let port: UInt16
+    let door: Door
+    /// Whether it leaves the opening handshake unanswered, like a program that hangs.
+    var hesitates = false
+    /// Whether the current check is about this peer, so that a finding shows what arrives here.
+    var isSubject = true
+    /// The connections that were dialled to this address, in order.
+    var calls: [Call] = []
+    /// How often each transaction of the check has arrived.
+    var copies: [Int: Int] = [:]
+
+    init(port: UInt16, door: Door) {
+        address = "ws://localhost:\(port)"
+        self.port = port
+        self.door = door
+    }
+
+    /// The data of the latest HANDSHAKE; nil if none has arrived.
+    var handshake: [String]? { calls.last { $0.handshake != nil }?.handshake }
+
+    var isLinked: Bool { calls.contains { $0.isOpen && $0.handshake != nil } }
+}
+
+/// A connection that was dialled to a ``Peer``.
+final class Call {
+    let connection: Connection
+    /// Whether the opening handshake was answered, and the connection has not ended.
+    var isOpen = false
+    var hasEnded = false
+    /// The data of the first HANDSHAKE.
+    var handshake: [String]?
+    /// What is wrong with the first message, if it is not a HANDSHAKE.
+    var mistake: Mistake?
+    var hasSent = false
+
+    init(_ connection: Connection) {
+        self.connection = connection
+    }
+}
+
+/// A connection that the check has dialled to a node, as a client or a peer does.
+final class Client {
+    let connection: Connection
+    var isOpen = false
+    var hasEnded = false
+    var pongCount = 0
+
+    init(_ connection: Connection) {
+        self.connection = connection
+    }
+}
+
+extension NodeCheck {
+    private static let mostAttempts = 20
+    /// The most connections to a peer, open and closed ones; further ones are refused.
+    private static let mostCalls = 1_000
+
+    /// Starts a peer.
+    ///
+    /// - Parameter port: 0 for a free one.
+    func listen(at port: UInt16 = 0) throws(CheckError) -> Peer {
+        for _ in 0..<Self.mostAttempts {
+            let door = Door(mostConnections: 64)
+            do throws(SystemCallError) {
+                let peer = Peer(port: try transport.listen(onLoopbacks: port, at: door), door: door)
+                peers.append(peer)
+                return peer
+            } catch {
+                guard error.code == EADDRINUSE, port == 0 else { throw .system(error) }
+            }
+        }
+        throw .system(SystemCallError("listen", "a port that is free on both loopbacks", code: EADDRINUSE))
+    }
+
+    /// Listens at the address of a peer that has gone away.
+    func resume(_ peer: Peer) throws(CheckError) {
+        _ = try checking(transport.listen(onLoopbacks: peer.port, at: peer.door))
+    }
+
+    /// Has a peer stop listening and close its connections.
+    ///
+    /// - Parameter politely: with the closing handshake, not like a program that was killed.
+    func close(_ peer: Peer, politely: Bool) throws(CheckError) {
+        transport.stopListening(at: peer.door)
+        for call in peer.calls where !call.hasEnded {
+            if politely, call.isOpen { call.connection.close(.normal) } else { call.connection.drop() }
+        }
+        _ = try wait { peer.calls.allSatisfy(\.hasEnded) }
+    }
+
+    /// Answers the opening handshakes that a hesitating peer has left open.
+    func answerCalls(of peer: Peer) {
+        peer.hesitates = false
+        for call in peer.calls where !call.isOpen && !call.hasEnded { call.connection.upgrade() }
+    }
+
+    // MARK: Talking to the node
+
+    /// Connects to a node, which may still be starting.
+    func connect(
+        to node: CheckedNode? = nil,
+        within duration: Duration = NodeCheck.startPatience
+    ) throws(CheckError) -> Client {
+        let node = node ?? self.node
+        var client = dial(node)
+        let isOpen = try wait(duration, lookingEvery: Self.pause) { () throws(CheckError) in
+            if client.hasEnded { client = dial(node) }
+            return client.isOpen
+        }
+        guard isOpen else { throw broken("\(node.name) accepts a WebSocket connection at \(node.address)") }
+        return client
+    }
+
+    func dial(_ node: CheckedNode) -> Client {
+        let connection = transport.dial(node.address)
+        let client = Client(connection)
+        clients[connection.id] = client
+        return client
+    }
+
+    func send(_ text: [UInt8], on client: Client, _ kind: MessageKind = .text, as name: String? = nil) {
+        text.withUnsafeBytes { bytes in
+            let isTransaction = name == nil && transactions.number(in: bytes) != nil
+            transcript.sent.append(name ?? String(decoding: bytes, as: UTF8.self), isTransaction: isTransaction)
+            client.connection.send(kind, bytes)
+        }
+    }
+
+    /// Names addresses to the node, as a peer does that has just dialled it.
+    func sendHandshake(_ addresses: [String], on client: Client, type: String = "HANDSHAKE") {
+        let message: JSONValue = ["type": .string(type), "data": .array(addresses.map(JSONValue.string))]
+        send(message.bytes(), on: client)
+    }
+
+    /// Names a peer to the node in a HANDSHAKE, and waits until the node has dialled it and sent a message.
+    ///
+    /// - Returns: the addresses in the node's HANDSHAKE.
+    @discardableResult
+    func introduce(_ peer: Peer, to node: CheckedNode? = nil) throws(CheckError) -> [String] {
+        let before = peer.calls.count
+        let client = try connect(to: node)
+        sendHandshake([peer.address], on: client)
+        let call = { peer.calls[before...].first { $0.hasSent && self.isFromNode($0) } }
+        try waitForReaction(to: client) { call() != nil }
+        client.connection.close(.normal)
+        guard let handshake = call()?.handshake else {
+            throw try missingHandshake(
+                "a connection to \(peer.address), and on it a HANDSHAKE with a list of addresses",
+                on: call()
+            )
+        }
+        return handshake
+    }
+
+    /// Waits until the node has reacted to a client's message, or has crashed and so forgotten it.
+    func waitForReaction(to client: Client, _ hasReacted: () -> Bool) throws(CheckError) {
+        _ = try wait(lookingEvery: Self.pause) { () throws(CheckError) in
+            if hasReacted() { return true }
+            return client.hasEnded ? try exitDuringRule() != nil : false
+        }
+    }
+
+    /// Returns the finding that no HANDSHAKE has arrived, with what has happened instead.
+    func missingHandshake(_ expected: String, on call: Call?) throws(CheckError) -> CheckError {
+        guard let exit = try exitDuringRule() else { return broken(expected, mistake: call?.mistake) }
+        return broken(
+            expected,
+            butGot: transcript.received.lines + ["the program exits (\(exit))"],
+            hint: "The program exits between receiving a HANDSHAKE and sending its own.",
+            mistake: call?.mistake
+        )
+    }
+
+    /// Whether a call comes from the node under test, and not from another node of its mesh.
+    func isFromNode(_ call: Call) -> Bool {
+        guard control == nil, let last = call.handshake?.last, let address = try? WebSocketURL(last) else {
+            return true
+        }
+        return address.port == node.address.port
+    }
+}
+
+extension NodeCheck: ConnectionDelegate {
+    package func received(_ request: IncomingRequest, on connection: Connection) {
+        guard let peer = peer(of: connection), peer.calls.count < Self.mostCalls else { return connection.drop() }
+        let call = Call(connection)
+        peer.calls.append(call)
+        if peer.isSubject { transcript.received.append("a connection to \(peer.address)") }
+        if !peer.hesitates { connection.upgrade() }
+    }
+
+    package func opened(_ connection: Connection) {
+        clients[connection.id]?.isOpen = true
+        call(on: connection)?.isOpen = true
+    }
+
+    package func received(_ payload: UnsafeRawBufferPointer, _ kind: MessageKind, on connection: Connection) {
+        guard let peer = peer(of: connection), let call = call(on: connection) else { return }
+        call.hasSent = true
+        if let number = transactions.number(in: payload) {
+            if isFromNode(call) { peer.copies[number, default: 0] += 1 }
+        } else if call.handshake == nil {
+            // Anything but a HANDSHAKE is reported as what came instead.
+            do throws(Mistake) {
+                call.handshake = try Mistake.addresses(inHandshake: payload)
+            } catch {
+                call.mistake = call.mistake ?? error
+            }
+        }
+        if peer.isSubject {
+            let text = String(decoding: payload.prefix(4 << 10), as: UTF8.self)
+            transcript.received.append(text, isTransaction: transactions.number(in: payload) != nil)
+        }
+    }
+
+    package func drained(_ connection: Connection) {}
+
+    package func ponged(_ connection: Connection) {
+        clients[connection.id]?.pongCount += 1
+    }
+
+    package func ended(_ connection: Connection, _ end: ConnectionEnd) {
+        let call = call(on: connection)
+        call?.isOpen = false
+        call?.hasEnded = true
+        clients[connection.id]?.isOpen = false
+        clients[connection.id]?.hasEnded = true
+        clients[connection.id] = nil
+    }
+
+    private func peer(of connection: Connection) -> Peer? {
+        connection.door.flatMap { door in peers.first { $0.door === door } }
+    }
+
+    private func call(on connection: Connection) -> Call? {
+        peer(of: connection)?.calls.last { $0.connection === connection }
+    }
+}

@@ -1,0 +1,77 @@
+import Basics
+import ClusterFiles
+import Posix
+
+/// What the user is told about the protection of their files.
+extension TemporaryMesh {
+    /// How much of each log is searched. A refusal comes early in a life, and a life is short.
+    private static let searchedLogBytes: Int64 = 256 << 10
+
+    /// What has to be said before anything runs: where the program can still change the user's files.
+    package var warnings: [String] {
+        let outside = contents.outside.map {
+            "\($0) is outside the cluster's directory, so the program uses the real one; "
+                + "if it writes there, add: --copy \(ReadableText.forShell($0))"
+        }
+        guard enclosure.barrier == nil else { return outside }
+        let linked = contents.linked.isEmpty ? "" : ", or to \(ReadableText.few(contents.linked)), which is not copied,"
+        return outside + [
+            "your files are not protected: this system offers neither mount namespaces nor the Landlock of Linux 5.19\n"
+                + "The program runs in a copy, but a write by an absolute path\(linked) changes the original"
+        ]
+    }
+
+    /// What may explain that a program does worse in the copy than in the user's cluster; nil if all data is copied.
+    package var noteOnLinks: String? {
+        guard let first = contents.linkedData.first else { return nil }
+        return "the copy has only read-only links to \(ReadableText.few(contents.linkedData)); "
+            + "if the program needs more, add: --copy \(ReadableText.forShell(first))"
+    }
+
+    /// Looks for a refused write in the nodes' logs, and in what a hook, a client or the judge has said.
+    package func refusedWrite(besidesLogs said: String) -> RefusedWrite? {
+        guard let barrier = enclosure.barrier else { return nil }
+        let ofNodes = (1...plan.nodes).map { node($0).name }.compactMap { name in
+            let log = LogFile(of: name, at: layout.logPath(of: name), patience: .zero)
+            let lines = log.lines(from: 0, atMostBytes: Self.searchedLogBytes).map(\.text)
+            return RefusedWrite(in: lines, of: name, workingIn: layout.nodePath(name), behind: barrier)
+        }
+        // Hooks run in a node's folder, and the commands of hunt.yaml in the cluster's.
+        let lines = said.split(separator: "\n").map(String.init)
+        let ofCommands = [layout.nodePath(node(1).name), layout.directory].compactMap {
+            RefusedWrite(in: lines, of: "a command", workingIn: $0, behind: barrier)
+        }
+        let all = ofNodes + ofCommands
+        return all.first { $0.path != nil } ?? all.first(where: \.isCertain) ?? all.first
+    }
+
+    /// Returns the failure to report instead of any verdict: the program did not run as it does in the user's cluster.
+    package func failure(of refusal: RefusedWrite) -> Failure? {
+        refusal.isCertain ? Failure(.configuration, text(of: refusal), advice: advice(on: refusal.path)) : nil
+    }
+
+    /// Returns the note on a refusal that has not stopped the program, or that may be another error.
+    package func note(on refusal: RefusedWrite) -> String { "\(text(of: refusal))\n\(advice(on: refusal.path))" }
+
+    private func text(of refusal: RefusedWrite) -> String {
+        let deed = refusal.isCertain ? "tried" : "may have tried"
+        return "\(refusal.writer) \(deed) to write \(refusal.path ?? "one of your files"), "
+            + "which a temporary copy may not do:\n    \(refusal.line)"
+    }
+
+    private func advice(on path: String?) -> String {
+        let naming = "Name it by a relative path, such as ../data, or pass it in cluster.yaml: both lead to the copy"
+        guard let path else {
+            guard let first = contents.linkedData.first ?? contents.linked.first else { return naming }
+            return "The copy has only links to \(ReadableText.few(contents.linked)). "
+                + "If it is one of these, add: --copy \(ReadableText.forShell(first))\n\(naming)"
+        }
+        guard contents.originals.contains(where: path.isWithin) else {
+            return "To protect your files here, Landlock refuses new files directly in \(File.split(path).folder)\n"
+                + "Write into the node's folder or into TMPDIR, or move your project out of that folder"
+        }
+        guard let linked = contents.linked.first(where: path.isWithin) else { return naming }
+        return
+            "It was not copied, because it is large or lies among libraries. Add: --copy \(ReadableText.forShell(linked))"
+    }
+}

@@ -1,0 +1,243 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import Glibc
+import JSON
+import Posix
+import Supervision
+
+/// A mesh in a temporary directory, to try a program without touching the user's cluster.
+/// ``Enclosure`` has the map of the parts that keep it apart.
+package struct TemporaryMesh {
+    private enum Purpose: String { case check, hunt }
+
+    /// The first node's port and known peers in the user's own cluster.
+    package struct Original: Equatable, Sendable {
+        package let port: Int
+        /// The contents of its known-peers.json; nil if there is none, or if each node gets its own from a template.
+        package var knownPeers: [UInt8]?
+    }
+
+    /// How many nodes `check` runs.
+    package static let nodeCount = 3
+    private static let mostAttempts = 200
+    private static let pauseInMicroseconds: UInt32 = 5_000
+    private static let knownPeersFile = "known-peers.json"
+    private static let largestFileInBytes = 1 << 20
+
+    package static let copy = CommandOption(
+        "copy",
+        value: "PATHS",
+        "copy these files or folders whole, such as data,target"
+    )
+
+    package let layout: Layout
+    package let plan: ClusterPlan
+    package let enclosure: Enclosure
+    /// The user's files that the directory has.
+    private(set) var contents: CopyContents
+    package private(set) var original: Original
+    /// Contains the cluster's directory and the template.
+    private let root: TemporaryRoot
+    private let ports: PortClaim
+    private let purpose: Purpose
+
+    /// Creates the directory for three nodes with the program of the user's plan; nothing runs in it yet.
+    ///
+    /// - Parameter wholes: the paths of `--copy`.
+    package init(for plan: ClusterPlan, in layout: Layout, copyingWhole wholes: [String] = []) throws(Failure) {
+        var own = ClusterPlan()
+        own.name = "check"
+        own.nodes = Self.nodeCount
+        own.wire = .off
+        own.worker = plan.worker
+        own.lists = plan.lists
+        own.lifecycle.stop = plan.lifecycle.stop
+        let contents = CopyContents(of: layout, plan, copyingWhole: wholes, into: try Self.room(forCopies: 1))
+        try self.init(own, .check, from: plan, in: layout, contents)
+    }
+
+    /// Creates the directory for a copy of the user's whole cluster, without its pools; nothing runs in it yet.
+    ///
+    /// - Parameters:
+    ///   - count: how many copies the hunt makes.
+    ///   - first: another copy of the same hunt, whose files this one gets even if the user's have changed since.
+    package init(
+        forHunting plan: ClusterPlan,
+        in layout: Layout,
+        copyingWhole wholes: [String] = [],
+        asOneOf count: Int = 1,
+        like first: TemporaryMesh? = nil
+    ) throws(Failure) {
+        var own = plan
+        if own.wire != .off { own.wire = .all }
+        let room = try Self.room(forCopies: count)
+        let contents = first?.contents ?? CopyContents(of: layout, plan, copyingWhole: wholes, into: room)
+        try self.init(own, .hunt, from: plan, in: layout, contents, snapshot: first?.enclosure.snapshot)
+    }
+
+    private init(
+        _ own: ClusterPlan,
+        _ purpose: Purpose,
+        from plan: ClusterPlan,
+        in layout: Layout,
+        _ contents: CopyContents,
+        snapshot: String? = nil
+    ) throws(Failure) {
+        self.purpose = purpose
+        self.contents = contents
+        ports = try PortClaim(for: own)
+        let root = try reporting(TemporaryRoot(for: purpose.rawValue))
+        self.root = root
+        do {
+            enclosure = try Enclosure(in: root.path, around: contents)
+        } catch {
+            try reporting(root.delete())
+            throw Failure(error)
+        }
+        self.layout = Layout(directory: enclosure.mirror + (layout.directory == "/" ? "" : layout.directory))
+        // The name decides whether links stay links.
+        let template = "\(root.path)/\(plan.original == nil ? "template" : "node-1")"
+        self.plan = Self.plan(for: own, basePort: ports.basePort, template: template)
+        original = Original(port: plan.node(1).port, knownPeers: nil)
+        do {
+            try copyFiles(of: layout, like: snapshot)
+            try reporting(File.create(self.layout.configFile, with: Array(self.plan.yaml.utf8)))
+            try copyTemplate(of: plan, in: layout)
+        } catch {
+            try delete()
+            throw error
+        }
+    }
+
+    /// Returns the share of TMPDIR for one folder of a copy. The snapshot takes as much, and the nodes need room, too.
+    private static func room(forCopies count: Int) throws(Failure) -> FreeSpace {
+        var room = try reporting(FreeSpace(at: TemporaryRoot.parent))
+        room.bytes /= Int64(4 * (count + 1))
+        return room
+    }
+
+    /// Returns the canonical paths that `--copy` names.
+    package static func wholePaths(_ invocation: Invocation) throws(Failure) -> [String] {
+        try (invocation.arguments[copy]?.split(separator: ",") ?? []).map { path throws(Failure) in
+            guard let whole = try? Directory.canonicalPath(String(path)) else {
+                throw .usage("--copy names \(path), which does not exist", of: invocation.verb)
+            }
+            return whole
+        }
+    }
+
+    /// Deletes everything. The daemon must have exited.
+    package func delete() throws(Failure) {
+        try reporting(root.delete())
+    }
+
+    package func node(_ number: Int) -> NodeSettings { plan.node(number) }
+
+    // MARK: The plan
+
+    /// Returns the plan with other ports and no page, and with nodes that are restarted at once when they crash.
+    private static func plan(for plan: ClusterPlan, basePort: Int, template: String) -> ClusterPlan {
+        var own = plan
+        own.basePort = basePort
+        own.pagePort = nil
+        own.template = template
+        own.lifecycle.restart = .always
+        own.lifecycle.backoff = Backoff(initial: .milliseconds(20), factor: 1, max: .milliseconds(100))
+        own.lifecycle.limit = IntensityLimit(count: 1_000, within: .seconds(1))
+        return own
+    }
+
+    // MARK: The files
+
+    private mutating func copyFiles(of user: Layout, like snapshot: String?) throws(Failure) {
+        do {
+            try contents.takeSnapshot(in: enclosure.snapshot, like: snapshot)
+            try contents.write(to: enclosure.mirror, from: enclosure.snapshot)
+        } catch {
+            let advice = error.isDiskFull ? "Make room, or name a folder on another disk in TMPDIR" : nil
+            throw Failure(.failed, "cannot copy \(user.directory): \(error)", advice: advice)
+        }
+    }
+
+    /// Creates the template from that of the user. Its known peers are nodes of the temporary mesh.
+    private mutating func copyTemplate(of plan: ClusterPlan, in user: Layout) throws(Failure) {
+        try reporting(Directory.create(self.plan.template))
+        let source = user.path(of: plan.template)
+        var knownPeers: [UInt8]?
+        // `check` starts the first node alone, for which a template would name no peers.
+        let rendersPeers = purpose == .hunt
+        let isMissing = try reporting(FileInfo.ifExists(at: source, followingLinks: true)) == nil
+        if isMissing, plan.template == ClusterPlan.noTemplate { return }
+        if isMissing, plan.template == ClusterPlan().template {
+            for file in DefaultTemplate.files where rendersPeers || file.outputPath != Self.knownPeersFile {
+                try reporting(File.create("\(self.plan.template)/\(file.path)", with: file.contents))
+            }
+            if !rendersPeers { knownPeers = ownKnownPeers }
+        } else {
+            let names = try reporting(Directory.list(source))
+            do {
+                try TemplateFolder.copy(of: plan, user, to: self.plan.template) { path in
+                    (rendersPeers ? path == Self.knownPeersFile : path.hasPrefix(Self.knownPeersFile))
+                        || NodeTemplate.isLog(path)
+                        || [NodeTemplate.idFile, NodeTemplate.filesRecord].contains(path)
+                }
+            } catch {
+                throw Failure(error)
+            }
+            if plan.original != nil, names.contains("transactions.json") {
+                switch purpose {
+                case .check: try copyWholePool(from: source)
+                case .hunt:
+                    try reporting(File.replace("\(self.plan.template)/transactions.json", with: Array("[]".utf8)))
+                }
+            }
+            if names.contains(Self.knownPeersFile) {
+                let path = "\(source)/\(Self.knownPeersFile)"
+                let text = TextDecoder.decode(try reporting(File.read(path, limitInBytes: Self.largestFileInBytes)))
+                original.knownPeers = text
+                knownPeers = moved(text, from: plan.basePort)
+            } else if !rendersPeers, names.contains("\(Self.knownPeersFile).template") {
+                knownPeers = ownKnownPeers
+            }
+        }
+        guard let knownPeers else { return }
+        try reporting(File.create("\(self.plan.template)/\(Self.knownPeersFile)", with: knownPeers))
+    }
+
+    /// Copies transactions.json at a moment when it is whole: a node-1 that is running may be rewriting it in place.
+    private func copyWholePool(from source: String) throws(Failure) {
+        for _ in 0..<Self.mostAttempts {
+            // The first copy stays if the file is missing, large, or never JSON.
+            guard let pool = try? File.read("\(source)/transactions.json", limitInBytes: Self.largestFileInBytes) else {
+                return
+            }
+            if (try? JSONValue(parsing: TextDecoder.decode(pool))) != nil {
+                return try reporting(File.replace("\(plan.template)/transactions.json", with: pool))
+            }
+            usleep(Self.pauseInMicroseconds)
+        }
+    }
+
+    /// The known peers as the template's `{{known_peers}}` gives them to a whole mesh.
+    private var ownKnownPeers: [UInt8] {
+        let addresses = plan.knownPeers(of: 1, existing: 1...plan.nodes)
+        return JSONValue.array(addresses.map(JSONValue.string)).bytes()
+    }
+
+    /// Returns a list of addresses with the ports of this mesh in place of the user's. Any other text stays as it is.
+    private func moved(_ text: [UInt8], from basePort: Int) -> [UInt8] {
+        guard let addresses = (try? JSONValue(parsing: text))?.array?.map(\.string), !addresses.contains(nil) else {
+            return text
+        }
+        let moved = addresses.compactMap(\.self).map { address -> String in
+            let start = address.lastIndex { !$0.isNumber }.map(address.index(after:)) ?? address.startIndex
+            let number = Int(address[start...]).map { $0 - basePort }
+            guard let number, plan.nodeNumbers.contains(number) else { return address }
+            return "\(address[..<start])\(plan.basePort + number)"
+        }
+        // Addresses of another range of ports would lead out of this mesh.
+        return moved == addresses ? ownKnownPeers : JSONValue.array(moved.map(JSONValue.string)).bytes()
+    }
+}

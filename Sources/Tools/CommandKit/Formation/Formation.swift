@@ -1,0 +1,274 @@
+import Basics
+import ControlAPI
+import Posix
+import Supervision
+
+/// Waits until the mesh has formed, and shows the progress.
+package struct Formation {
+    private let client: ControlClient
+    private let events: EventStream<ClusterEvent>
+    private let console: Console
+    private let start = MonotonicClock.now()
+    /// How long a restarted node must stay up to count as ready, once others have failed.
+    private static let probation: Duration = .seconds(3)
+
+    /// Subscribes to events; create it before starting nodes, so that no event is missed.
+    package init(_ client: ControlClient, _ console: Console) throws(Failure) {
+        self.client = client
+        self.console = console
+        events = try EventStream(client.layout, client.patience)
+    }
+
+    /// Waits until every node is ready and linked.
+    ///
+    /// - Parameters:
+    ///   - progress: the progress so far.
+    ///   - added: the nodes that the command has added; nil if it is about the whole cluster.
+    /// - Throws: ``ExitCode/timedOut``, or a report of the nodes that have failed.
+    package func wait(
+        from progress: FormationProgress,
+        added: [String]? = nil,
+        until deadline: Instant
+    ) throws(Failure) -> FormedCluster {
+        var progress = progress
+        var line = LiveLine(console)
+        var isLate = false
+        defer { line.clear() }
+        while !isLate {
+            if !progress.isSettled {
+                isLate = try !take(next: &progress, &line, until: deadline)
+            } else {
+                let probationEnd = min(deadline, MonotonicClock.now() + Self.probation)
+                guard progress.mayFailFurther, try take(next: &progress, &line, until: probationEnd) else { break }
+            }
+            line.draw(progress.text)
+        }
+        line.clear()
+        let document = try client.statusDocument()
+        let cluster = try FormedCluster(document: document, duration: MonotonicClock.now() - start)
+        if isLate { progress.take(cluster.status) }
+        // A node that is stopped after the mesh has formed does not make the command fail.
+        let halted = progress.halted.filter { added?.contains($0) ?? true }
+        // `up` has said this before it started the nodes.
+        if added != nil, let unapplied = UnappliedConfiguration(cluster.status) { console.note(unapplied.note) }
+        if let rest = try events.drain() {
+            for event in rest { progress.take(event) }
+            console.noteNews(in: rest)
+        }
+        if let problem = progress.hookFailure {
+            throw Failure(.failed, problem, advice: "Fix this, then type: supervisor up")
+        }
+        if isLate && !progress.isSettled { throw Shortfall(cluster.status).timeout() }
+        if !progress.failures.isEmpty { throw failure(progress.failures, added, cluster.status) }
+        if let failure = failure(halted: halted, added, cluster.status) { throw failure }
+        return cluster
+    }
+
+    /// Reports the nodes that were stopped, paused or removed during the wait; nil if there are none.
+    private func failure(halted: Set<String>, _ added: [String]?, _ status: ClusterStatus) -> Failure? {
+        let failures = halted.sorted(by: NodePair.isBefore).map { name in
+            status.nodes.first { $0.name == name }?.haltFailure
+                ?? Failure(.failed, "\(name) was removed while this command waited for it")
+        }
+        guard let first = failures.first else { return nil }
+        let isAnyReady = status.nodes.contains { $0.state == .ready && added?.contains($0.name) ?? true }
+        let message = failures.map(\.message).joined(separator: "\n")
+        return Failure(isAnyReady ? .someOnly : .failed, message, advice: first.advice)
+    }
+
+    /// Waits for an event and takes in all that have arrived; returns false after the deadline.
+    private func take(
+        next progress: inout FormationProgress,
+        _ line: inout LiveLine,
+        until deadline: Instant
+    ) throws(Failure) -> Bool {
+        var news: [ClusterEvent] = []
+        switch try events.next(until: deadline) {
+        case .event(let event): news.append(event)
+        case .timeUp: return false
+        case .end: throw .noDaemon(client.layout)
+        }
+        guard let more = try events.drain() else { throw .noDaemon(client.layout) }
+        news += more
+        for event in news { progress.take(event) }
+        if news.contains(where: \.isNews) { line.clear() }
+        console.noteNews(in: news)
+        return true
+    }
+
+    /// Reports failed nodes with their last log lines; what most of them have in common appears once.
+    private func failure(_ failures: [String: String], _ added: [String]?, _ status: ClusterStatus) -> Failure {
+        let failed = status.nodes.filter { failures[$0.name] != nil }
+        let crashes = failed.map { CrashDiagnosis.Crash($0, in: client.layout) }
+        let shared = CrashDiagnosis(crashes, of: status.nodes.count)
+        var reports = [shared?.text].compactMap(\.self)
+        for (node, crash) in zip(failed, crashes) where shared?.nodes.contains(node.name) != true {
+            let log = crash.lines.map { "\n    \($0)" }.joined()
+            reports.append("\(node.name) failed: \(node.reason ?? failures[node.name] ?? "")\(log)")
+        }
+        let wanted = added ?? status.nodes.map(\.name)
+        let code: ExitCode = wanted.allSatisfy { failures[$0] != nil } ? .failed : .someOnly
+        let names = failed.map(\.name)
+        let again = failed.count == status.nodes.count ? "all" : names.joined(separator: " ")
+        return Failure(
+            code,
+            reports.joined(separator: "\n"),
+            advice: "Read more with: supervisor logs \(names.first ?? "")\nTry again with: supervisor start \(again)"
+        )
+    }
+}
+
+/// A cluster whose mesh has formed.
+package struct FormedCluster {
+    /// The status as the daemon sent it.
+    let document: [UInt8]
+    package let status: ClusterStatus
+    /// How long the mesh took to form.
+    let duration: Duration
+
+    package init(document: [UInt8], duration: Duration) throws(Failure) {
+        self.document = document
+        self.duration = duration
+        status = try ControlClient.read(ClusterStatus(parsing: document))
+    }
+
+    /// Prints the status, and a line about the formation.
+    package func show(_ invocation: Invocation) throws(Failure) {
+        let console = invocation.console
+        if invocation.wantsJSON { return try console.write(document + [UInt8(ascii: "\n")]) }
+        try console.print(StatusTable(status, console).text)
+        tell(invocation)
+    }
+
+    /// Prints a line about the formation.
+    package func tell(_ invocation: Invocation) {
+        let console = invocation.console
+        let progress = status.progress
+        let nodes = ReadableText.count(progress.ready, "node")
+        let links = ReadableText.count(status.mesh.links, "link")
+        let time = ReadableText.duration(seconds: duration.seconds)
+        if progress.isLinkless {
+            console.note("\(progress.readyText) in \(time), \(progress.linksText)")
+        } else if progress.ready < 2 {
+            console.note("\(progress.readyText) in \(time)")
+        } else if status.mesh.isFormed, status.mesh.isSparse {
+            console.note("connected \(nodes) by \(progress.linksText) in \(time)")
+        } else if status.mesh.isFormed {
+            console.note("formed a mesh of \(nodes) with \(links) in \(time)")
+        } else if status.mesh.linksCut == 0 {
+            console.note("\(progress.readyText) in \(time), \(progress.linksText) at the moment")
+        } else {
+            let cut = ReadableText.count(status.mesh.linksCut, "link")
+            console.note(
+                "formed a mesh of \(nodes) with \(links) in \(time), while faults cut \(cut)\n"
+                    + "Clear the faults with: supervisor heal"
+            )
+        }
+    }
+}
+
+/// The state of a mesh that is forming, learnt from events.
+package struct FormationProgress: Equatable, Sendable {
+    /// The least number of nodes in the mesh.
+    private let wanted: Int
+    private var progress: MeshProgress?
+    /// The nodes that have failed, each with the reason.
+    private(set) var failures: [String: String] = [:]
+    /// The nodes that are ready, according to events.
+    private var ready: Set<String> = []
+    /// The nodes that were ready, have exited, and have not failed.
+    private var shaken: Set<String> = []
+    /// The nodes that had failed before the command, and were not started again. Nobody waits for these.
+    private var failedBefore: Set<String>
+    /// The nodes that the command waits for, as far as they are known.
+    private var awaited: Set<String>
+    /// The awaited nodes that were stopped, paused or removed meanwhile, and so will not get ready.
+    private(set) var halted: Set<String> = []
+    /// Whether the whole cluster is being stopped. The wait then ends with the daemon.
+    private var isGoingDown = false
+    /// The message about a failed hook.
+    private(set) var hookFailure: String?
+
+    /// - Parameters:
+    ///   - wanted: the least number of nodes in the mesh.
+    ///   - before: the status before the command; nodes that have failed in it do not count.
+    package init(wanted: Int, before: ClusterStatus? = nil) {
+        self.wanted = wanted
+        failedBefore = Set(before?.nodes.filter { $0.state == .failed }.map(\.name) ?? [])
+        awaited = Set(before?.nodes.filter(\.state.isMeantToRun).map(\.name) ?? [])
+    }
+
+    mutating func take(_ event: ClusterEvent) {
+        if let mesh = event.mesh { progress = mesh }
+        if event.kind == .hookFailed { hookFailure = event.message }
+        if event.kind == .supervisor, event.message.hasSuffix("going down") { isGoingDown = true }
+        if event.kind == .nodeRemoved, let node = event.node { halt(node) }
+        guard let node = event.node, let state = event.state else { return }
+        switch state {
+        case .stopped, .paused: halt(node)
+        case .stopping: break
+        case .created, .starting, .ready, .unready, .backoff, .failed:
+            awaited.insert(node)
+            halted.remove(node)
+        }
+        failedBefore.remove(node)
+        failures[node] = state == .failed ? event.message : nil
+        if state == .ready {
+            ready.insert(node)
+        } else if ready.remove(node) != nil {
+            shaken.insert(node)
+        }
+        if state == .failed { shaken.remove(node) }
+    }
+
+    private mutating func halt(_ node: String) {
+        guard awaited.contains(node), !isGoingDown else { return }
+        halted.insert(node)
+        failures[node] = nil
+        failedBefore.remove(node)
+    }
+
+    /// Replaces what the events have told by a complete status.
+    package mutating func take(_ status: ClusterStatus) {
+        awaited.formUnion(status.nodes.filter(\.state.isMeantToRun).map(\.name))
+        progress = status.progress
+        failures = [:]
+        for node in status.nodes where node.state == .failed { failures[node.name] = node.reason ?? "see its log" }
+    }
+
+    /// Whether every node is ready or has failed, and the ready ones are linked.
+    var isSettled: Bool {
+        // If all nodes fail again, the mesh stays as it was, and no event describes it.
+        guard let progress else { return failures.count + halted.count >= wanted }
+        guard progress.nodes + halted.count >= wanted, progress.mesh.hook == nil else { return false }
+        let isComplete = progress.ready + failures.count + failedBefore.count >= progress.nodes
+        return isComplete && progress.mesh.isAsFormedAsCanBe
+    }
+
+    /// Whether a restarted node may soon fail like others have, probably for the same reason.
+    var mayFailFurther: Bool { !failures.isEmpty && !shaken.isEmpty }
+
+    /// `3 of 10 nodes ready, 2 of 45 links`, or for a partial mesh `3 of 10 nodes ready, 2 links`.
+    var text: String {
+        let nodes = max(wanted - halted.count, progress?.nodes ?? 0)
+        if let hook = progress?.mesh.hook { return "running the hook `\(hook)`" }
+        let ready = "\(progress?.ready ?? 0) of \(ReadableText.count(nodes, "node")) ready, "
+        if let mesh = progress?.mesh, mesh.degree != nil || mesh.isSparse {
+            return ready + ReadableText.count(mesh.links, "link")
+        }
+        // The mesh expects links only between ready nodes; this is the number in the end.
+        let links = max(progress?.mesh.linksExpected ?? 0, nodes * (nodes - 1) / 2)
+        return ready + "\(progress?.mesh.links ?? 0) of \(ReadableText.count(links, "link"))"
+    }
+}
+
+extension ClusterStatus {
+    package var hasUnknownPools: Bool { nodes.contains { $0.state == .ready && $0.transactions == nil } }
+
+    package var progress: MeshProgress {
+        let ready = nodes.count { $0.state == .ready }
+        var progress = MeshProgress(ready: ready, nodes: nodes.count(where: \.state.isMeantToRun), mesh: mesh)
+        if progress.isLinkless { progress.linksSeen = linksAmongPeers }
+        return progress
+    }
+}

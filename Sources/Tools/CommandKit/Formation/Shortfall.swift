@@ -1,0 +1,208 @@
+import Basics
+import ClusterFiles
+import ControlAPI
+
+/// What keeps a mesh from being formed or converged: nodes that are not ready, missing links, differing pools.
+package struct Shortfall {
+    private static let mostLines = 10
+
+    private let status: ClusterStatus
+
+    package init(_ status: ClusterStatus) {
+        self.status = status
+    }
+
+    /// Whether every node that should run is ready and linked.
+    package var isFormed: Bool { status.mesh.isFormed && !isStarting }
+
+    /// Whether every node that should run is ready, and linked as far as faults allow.
+    package var isAsFormedAsCanBe: Bool { status.mesh.isAsFormedAsCanBe && !isStarting }
+
+    /// Whether the mesh has formed and all nodes hold the same transactions.
+    package var isConverged: Bool { isFormed && status.mesh.isConverged == true }
+
+    /// Whether every node that should run is ready, but makes no links.
+    package var isLinkless: Bool { status.progress.isLinkless && !isStarting }
+
+    /// Whether a node is about to get ready. Nodes that were stopped or have failed do not count.
+    private var isStarting: Bool {
+        status.mesh.hook != nil
+            || status.nodes.contains { node in
+                switch node.state {
+                case .starting, .unready, .backoff, .stopping: true
+                case .created, .ready, .paused, .stopped, .failed: false
+                }
+            }
+    }
+
+    private var readyNodes: [NodeStatus] { status.nodes.filter { $0.state == .ready } }
+
+    /// Returns a line for each thing that is missing, after those for the faults.
+    package func lines(includingPools: Bool) -> [String] {
+        var lines = status.nodes.filter { $0.state != .ready }.map(\.stateText)
+        lines += status.mesh.degree == nil && !status.mesh.isSparse ? missingLinks : separateParts
+        if let hook = status.mesh.hook { lines.append("the hook `\(hook)` is still running") }
+        if includingPools, lines.isEmpty { lines += poolDifferences }
+        lines = status.faultLines + lines
+        if lines.count > Self.mostLines { lines[Self.mostLines...] = ["and \(lines.count - Self.mostLines) more"] }
+        return lines
+    }
+
+    /// The failure of a command that has waited for the mesh in vain.
+    ///
+    /// - Parameter event: what the mesh had to recover from, if anything.
+    package func timeout(after event: String? = nil, includingPools: Bool = false) -> Failure {
+        let goal = (includingPools ? "converged" : "formed") + (event.map { " after \($0)" } ?? "")
+        let links = "\(status.mesh.links) of \(ReadableText.count(status.mesh.linksExpected, "link"))"
+        let details = (lines(includingPools: includingPools) + status.notes).map { "\n  " + $0 }.joined()
+        return Failure(
+            .timedOut,
+            "timed out: the mesh has not \(goal); \(links)\(details)",
+            advice: "Check it with: supervisor status\n" + advice(includingPools: includingPools)
+        )
+    }
+
+    private func advice(includingPools: Bool) -> String {
+        if !status.mesh.faults.isEmpty { return "Clear the faults with: supervisor heal" }
+        if let failed = status.nodes.first(where: { $0.state == .failed }) {
+            return "Find out why \(failed.name) failed with: supervisor logs \(failed.name)"
+        }
+        if let waiting = status.nodes.first(where: { $0.state != .ready && $0.reason != nil }) {
+            return "Fix this, then type: supervisor restart \(waiting.name) --update\n"
+                + "A program finds the port of its node in the variable PORT"
+        }
+        return "Wait longer with: supervisor wait \(includingPools ? "--converged " : "")--timeout 2m"
+    }
+
+    /// The failure of `wait` for nodes that have failed, and so will not get ready by themselves; nil if none has.
+    package var failedNodes: Failure? {
+        let failed = status.nodes.filter { $0.state == .failed }
+        guard let first = failed.first else { return nil }
+        var lines = failed.prefix(Self.mostLines).map(\.failureText)
+        if failed.count > lines.count { lines.append("and \(failed.count - lines.count) more") }
+        return Failure(
+            // Scripts know a mesh that does not form by this code, however soon the command can tell.
+            status.mesh.isFormed ? .failed : .timedOut,
+            lines.joined(separator: "\n"),
+            advice: "Find out why with: supervisor logs \(first.name)\n"
+                + "Start it again with: supervisor start \(first.name), or remove it with: supervisor remove \(first.name)"
+        )
+    }
+
+    /// The failure of `wait --converged` for programs whose pools are unknown.
+    package var unknownPools: Failure {
+        let unknown = readyNodes.filter { $0.transactions == nil }
+        let empty = unknown.filter(\.hasStoredNothing).map(\.name)
+        let others = unknown.filter { !$0.hasStoredNothing }.map(\.name)
+        var reasons: [String] = []
+        if !empty.isEmpty {
+            reasons.append(
+                "\(ReadableText.list(empty)) received a transaction, but it was not stored in transactions.json, "
+                    + "which still holds []"
+            )
+        }
+        if !others.isEmpty {
+            let keep = others.count == 1 ? "keeps" : "keep"
+            reasons.append("\(ReadableText.list(others)) \(keep) no JSON array of transactions in transactions.json")
+        }
+        return Failure(
+            .failed,
+            "cannot tell whether the mesh has converged: " + reasons.joined(separator: "; "),
+            advice: status.mesh.links == 0
+                ? Self.waitForNodes : "Wait only for the links with: supervisor wait --formed"
+        )
+    }
+
+    /// The failure of `wait` for nodes that would need links, and make none.
+    package var noLinks: Failure {
+        Failure(.failed, "\(status.progress.readyText), \(status.progress.linksText)", advice: Self.waitForNodes)
+    }
+
+    private static let waitForNodes = "Wait only until the nodes are ready with: supervisor wait --node all"
+
+    /// In a partial mesh, the parts that are not linked with each other.
+    private var separateParts: [String] {
+        var rest = readyNodes.map { ($0.name, Set($0.peers ?? [])) }
+        var parts: [[String]] = []
+        while !rest.isEmpty {
+            var part = [rest.removeFirst()]
+            var next = 0
+            while next < part.count {
+                let (name, peers) = part[next]
+                let isLinked = { (other: (String, Set<String>)) in peers.contains(other.0) || other.1.contains(name) }
+                part += rest.filter(isLinked)
+                rest.removeAll(where: isLinked)
+                next += 1
+            }
+            parts.append(part.map(\.0))
+        }
+        guard parts.count > 1 else { return [] }
+        return parts.map { part in
+            part.count == 1
+                ? "\(part[0]) has no links" : "\(part[0]) and \(part.count - 1) more are linked only with each other"
+        }
+    }
+
+    /// In a full mesh, the pairs of ready nodes without a link, except those that faults keep apart.
+    private var missingLinks: [String] {
+        let ready = readyNodes
+        return ready.indices.flatMap { index in
+            ready[(index + 1)...].compactMap { other in
+                let node = ready[index]
+                guard Self.canBeLinked(node, other), let peers = node.peers else { return nil }
+                if status.mesh.faults.isCut(node.name, other.name) { return nil }
+                return peers.contains(other.name) ? nil : "\(node.name) lacks a link to \(other.name)"
+            }
+        }
+    }
+
+    /// A private node must dial the other one, which it does only over WebSocket.
+    private static func canBeLinked(_ one: NodeStatus, _ other: NodeStatus) -> Bool {
+        one.isPublic && other.isPublic || one.isPublic && one.speaksWebSocket || other.isPublic && other.speaksWebSocket
+    }
+
+    private var poolDifferences: [String] {
+        let groups = status.mesh.faults.partition
+        if !groups.isEmpty { return groupDifferences(groups) }
+        let silent = readyNodes.filter { $0.transactions == nil }
+        guard silent.isEmpty else { return silent.map { "\($0.name) did not answer when asked for its pool" } }
+        let counts = status.nodes.compactMap(\.transactions)
+        guard status.mesh.isConverged == false, let most = counts.max() else { return [] }
+        let behind = status.nodes.filter { ($0.transactions ?? most) < most }
+        guard !behind.isEmpty else { return ["all nodes hold \(most) transactions, but not the same ones"] }
+        return behind.map { "\($0.name) has \($0.transactions ?? 0) of \(ReadableText.count(most, "transaction"))" }
+    }
+
+    /// Returns a line for each group of a partition: how many transactions its nodes hold, compared with the fullest node of all.
+    private func groupDifferences(_ groups: [[String]]) -> [String] {
+        let named = Set(groups.joined())
+        let others = status.nodes.map(\.name).filter { !named.contains($0) }
+        let most = status.nodes.compactMap(\.transactions).max() ?? 0
+        return (groups + [others]).compactMap { group in
+            let texts = status.nodes.filter { group.contains($0.name) }.compactMap { node in
+                node.transactions.map { count in
+                    "\(node.name) has \(ReadableText.count(count, "transaction"))"
+                        + (count < most ? ", \(most - count) fewer" : "")
+                }
+            }
+            return texts.isEmpty ? nil : texts.joined(separator: "; ")
+        }
+    }
+}
+
+extension NodeStatus {
+    /// `node-2 is starting: listens on 8099, not on its PORT 4002`.
+    package var stateText: String {
+        // A node that keeps crashing alternates between these states.
+        let exit = state == .backoff || state == .starting && restarts > 0 ? lastExit : nil
+        let crash = exit.flatMap { exit -> String? in
+            let log = LogFile(of: name, at: "\(directory)/node.log").tail(lines: CrashDiagnosis.searchedLineCount)
+            // The log says nothing about a kill.
+            let said =
+                exit.explanation?.lines.first
+                ?? (exit.cause == .signal(Signal.kill.name) ? nil : CrashDiagnosis.telling(log).last)
+            return said.map { "\(exit.cause.text): \($0)" }
+        }
+        return "\(name) is \(state.rawValue)" + ((reason ?? crash).map { ": \($0)" } ?? "")
+    }
+}

@@ -1,0 +1,85 @@
+import ClusterFiles
+import CommandKit
+import EventLoop
+import Posix
+
+/// Sends requests to a daemon without blocking, so that one thread can drive several clusters.
+final class ControlQueue {
+    typealias Done = (Result<[UInt8], Failure>) -> Void
+
+    private final class Exchange: EventSource {
+        let request: PendingRequest
+        var done: Done?
+        var ended: () -> Void = {}
+
+        init(_ request: PendingRequest, _ done: @escaping Done) {
+            self.request = request
+            self.done = done
+        }
+
+        override func ready(_ readiness: Readiness) {
+            let result: Result<[UInt8], Failure>
+            do {
+                guard let body = try request.response() else { return }
+                result = .success(body)
+            } catch {
+                result = .failure(error)
+            }
+            ended()
+            done?(result)
+        }
+    }
+
+    private let layout: Layout
+    private let patience: Patience
+    private let loop: EventLoop
+    private var waiting: [(method: String, target: String, body: [UInt8], done: Done)] = []
+    private var current: Exchange?
+    private var others: [Exchange] = []
+
+    init(_ layout: Layout, _ patience: Patience, _ loop: EventLoop) {
+        self.layout = layout
+        self.patience = patience
+        self.loop = loop
+    }
+
+    /// Sends a request once all earlier ones are answered.
+    func send(_ method: String, _ target: String, body: [UInt8] = [], done: @escaping Done) {
+        waiting.append((method, target, body, done))
+        sendNext()
+    }
+
+    /// Sends a request whose answer may never come, and which holds up no other.
+    func postAside(_ target: String, done: @escaping Done) {
+        if let exchange = begin("POST", target, [], done) { others.append(exchange) }
+    }
+
+    /// Forgets all requests. The one that the daemon is carrying out still comes before the next.
+    func cancel() {
+        for exchange in others { loop.deregister(exchange) }
+        (waiting, others) = ([], [])
+        current?.done = nil
+    }
+
+    private func sendNext() {
+        guard current == nil, !waiting.isEmpty else { return }
+        let (method, target, body, done) = waiting.removeFirst()
+        if let exchange = begin(method, target, body, done) { current = exchange }
+    }
+
+    private func begin(_ method: String, _ target: String, _ body: [UInt8], _ done: @escaping Done) -> Exchange? {
+        do {
+            let exchange = Exchange(try PendingRequest(method, target, body: body, to: layout, patience), done)
+            try reporting(loop.register(exchange.request.rawValue, source: exchange, interest: .readable))
+            exchange.ended = { [unowned self, unowned exchange] in
+                loop.deregister(exchange)
+                if current === exchange { current = nil }
+                sendNext()
+            }
+            return exchange
+        } catch {
+            done(.failure(error))
+            return nil
+        }
+    }
+}

@@ -1,0 +1,70 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import Glibc
+import HuntModel
+import Posix
+import Workload
+
+/// What the command line, cluster.yaml and hunt.yaml say about a hunt.
+struct HuntSetup {
+    /// Clusters mostly wait, so there are more of them than processors; but each takes the memory of all its nodes.
+    private static let usualClusterCount = min(2 * max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))), 8)
+
+    let invocation: Invocation
+    let layout: Layout
+    var cluster: ClusterPlan
+    let plan: HuntPlan
+    let seed: UInt64
+    let kinds: [Fault.Kind]
+    var clusterCount: Int
+
+    init(_ invocation: Invocation) throws(Failure) {
+        let (arguments, verb) = (invocation.arguments, invocation.verb)
+        self.invocation = invocation
+        seed = UInt64(try arguments.number(Hunt.seed, in: 0...Int.max, of: verb) ?? .random(in: 1...999_999))
+        clusterCount = try arguments.number(Hunt.clusters, in: 1...64, of: verb) ?? Self.usualClusterCount
+        layout = try invocation.announcedLayout()
+        cluster = try layout.loadPlan()
+        invocation.noteUnused(by: cluster, in: layout)
+        if let advice = OriginalNode.advice(in: layout) {
+            throw Failure(.configuration, "there is no program in node-1 that is recognised", advice: advice)
+        }
+        cluster.nodes = try arguments.number(Hunt.nodes, in: Story.nodeCounts, of: verb) ?? cluster.nodes
+        guard Story.nodeCounts.contains(cluster.nodes) else {
+            let message = "a hunt takes at most \(Story.nodeCounts.upperBound) nodes, not \(cluster.nodes)"
+            throw Failure(.configuration, message, advice: "Few nodes show most bugs: supervisor hunt --nodes 5")
+        }
+        for note in ClusterSearch(from: layout).misnamed("hunt.yaml") { invocation.console.note(note) }
+        let names = Fault.Kind.allCases.map(\.rawValue)
+        do {
+            plan = try HuntPlan.load("\(layout.directory)/hunt.yaml", for: cluster, faultNames: names) ?? .gossip
+        } catch {
+            throw Failure(error)
+        }
+        let wanted =
+            arguments[Hunt.faults]?.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+            ?? plan.faults
+        if let unknown = wanted?.first(where: { !names.contains($0) }) {
+            throw .usage("--faults takes some of \(names.joined(separator: ",")), not \"\(unknown)\"", of: verb)
+        }
+        kinds = wanted?.compactMap(Fault.Kind.init) ?? Fault.Kind.usual
+    }
+
+    /// Says what runs, and what it has to keep.
+    var introduction: String {
+        let program = cluster.node(1).program
+        let command = ReadableText.onOneLine(program.command.joined(separator: " "))
+        let subject = program.isBuiltIn ? "the built-in node" : command.count > 50 ? cluster.name : command
+        let promise =
+            switch plan.keep {
+            case .acknowledged: "every acknowledged write reaches every node"
+            case .equal: "all nodes come to hold the same"
+            case .register: "every read returns the latest write"
+            case .command: "the command of hunt.yaml succeeds"
+            }
+        return
+            "hunting in \(ReadableText.count(cluster.nodes, "node")) of \(subject), with seed \(seed)\nthe promise: \(promise)"
+    }
+}

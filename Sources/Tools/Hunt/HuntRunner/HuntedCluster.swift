@@ -1,0 +1,130 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import EventLoop
+import HuntModel
+import Inspect
+import Posix
+import Transport
+import Workload
+
+/// A temporary copy of the user's cluster, which lives one life after the other.
+final class HuntedCluster {
+    let mesh: TemporaryMesh
+    let plan: HuntPlan
+    let loop: EventLoop
+    let control: ControlQueue
+    let client: WorkloadClient
+    private let patience: Patience
+    private let daemon: DaemonStart
+    var nodes: ClosedRange<Int> { 1...mesh.plan.nodes }
+
+    /// Creates the files; nothing runs yet.
+    ///
+    /// - Parameter first: the hunt's first cluster; nil for that one.
+    init(_ setup: HuntSetup, like first: HuntedCluster?, _ transport: Transport, _ signals: SignalWatch) throws(Failure)
+    {
+        let wholes = try TemporaryMesh.wholePaths(setup.invocation)
+        mesh = try TemporaryMesh(
+            forHunting: setup.cluster,
+            in: setup.layout,
+            copyingWhole: wholes,
+            asOneOf: setup.clusterCount,
+            like: first?.mesh
+        )
+        plan = setup.plan
+        loop = transport.loop
+        let console = setup.invocation.console
+        patience = Patience(setup.invocation, mesh.layout, signals)
+        control = ControlQueue(mesh.layout, patience, loop)
+        let nodes = (1...mesh.plan.nodes).map(mesh.node)
+        client = WorkloadClient(plan, nodes: nodes, in: mesh.layout, transport, enclosure: mesh.enclosure)
+        // Neither Ctrl-C nor --timeout may separate us from a daemon that is just starting or stopping.
+        daemon = DaemonStart(mesh.layout, console, Patience(mesh.layout, console, until: nil))
+    }
+
+    func start() throws(Failure) {
+        _ = try daemon.start().addNodes(AddNodes(.upTo(nodes.count)))
+    }
+
+    /// Stops the cluster and deletes it.
+    func end() throws(Failure) {
+        cancel()
+        if let running = try daemon.answeringDaemon() { _ = try running.client.shutDown(keep: false) }
+        try mesh.delete()
+    }
+
+    /// Forgets all unanswered requests.
+    func cancel() {
+        control.cancel()
+        client.cancelAll()
+    }
+
+    /// Reads keys at every node, and returns the answers by node, then by key.
+    func readEverywhere(_ keys: [String], done: @escaping ([[NodeAnswer]]) -> Void) {
+        var answers = nodes.map { _ in [NodeAnswer?](repeating: nil, count: keys.count) }
+        var missing = nodes.count * keys.count
+        for node in nodes {
+            for (index, key) in keys.enumerated() {
+                client.read(key: key, at: node) { answer in
+                    answers[node - 1][index] = answer
+                    missing -= 1
+                    if missing == 0 { done(answers.map { $0.compactMap(\.self) }) }
+                }
+            }
+        }
+    }
+
+    /// Offers a write to one node after the other while they refuse it, as a client does that looks for the leader.
+    func write(_ value: String, key: String, at order: [Int], done: @escaping (_ node: Int, NodeAnswer) -> Void) {
+        let node = order[0]
+        client.write(value, key: key, at: node) { [unowned self] answer in
+            let rest = order.filter { $0 != node }
+            if answer.outcome == .no, !rest.isEmpty {
+                write(value, key: key, at: rest, done: done)
+            } else {
+                done(node, answer)
+            }
+        }
+    }
+
+    // MARK: Questions that the daemon answers at once
+
+    func messages(after cursor: Int) throws(Failure) -> [NodeMessage] {
+        var messages: [NodeMessage] = []
+        var tap = Tap(try EventStream<MessageEvent>(mesh.layout, patience, after: cursor, follows: false))
+        try tap.readAll { if case .message(let message) = $0 { messages.append(message) } }
+        return messages
+    }
+
+    /// Returns why a node has last crashed, in the words of its program.
+    func crash(of node: Int) throws(Failure) -> String? {
+        let nodes = try ControlClient(mesh.layout, patience).status().nodes
+        let summary = nodes.first { $0.number == node }?.lastExit?.explanation?.summary
+        return summary?.replacing(mesh.layout.directory, with: ".")
+    }
+
+    /// Returns why this machine or configuration does not allow a kind of fault; nil if it does.
+    func obstacle(to kind: Fault.Kind) throws(Failure) -> String? {
+        if kind.needsWire, mesh.plan.wire == .off { return "`wire: off` in cluster.yaml forbids it" }
+        if kind.needsWire, kind != .disk, nodes.count == 1 { return "one node has no links" }
+        do {
+            let client = try ControlClient(mesh.layout, patience)
+            if kind == .clock || kind == .disk {
+                try client.begin(
+                    kind == .clock ? .clock : .disk,
+                    on: "node-1",
+                    query: kind == .clock ? "?seconds=1" : "?delay=0.001"
+                )
+                try client.answer()
+            } else if kind.needsWire {
+                _ = try client.setFaults(ActiveFault.network(under: [.slightDelay], nodes: nodes.count))
+            }
+            return nil
+        } catch let error where error.exitCode == .failed {
+            return error.message
+        }
+    }
+}

@@ -1,0 +1,212 @@
+import Basics
+import CommandKit
+import EventLoop
+import HuntModel
+import Posix
+import Transport
+import Workload
+
+/// Runs lives in several clusters side by side, and learns from them how the program behaves.
+final class Hunter {
+    /// How long a new cluster may take to make its links. Programs that link only on demand are waited for only once.
+    private static let formationTime: Duration = .seconds(3)
+    /// A cluster that has started before may fail to once, as when another process has taken one of its ports.
+    private static let mostFailedStarts = 3
+    /// Messages are read in the first lives, and then in one of so many, to learn their types.
+    private static let censusInterval = 16
+
+    private final class Interruption: EventSource {
+        var hasCome = false
+
+        override func ready(_ readiness: Readiness) { hasCome = true }
+    }
+
+    let setup: HuntSetup
+    var generator: StoryGenerator
+    /// Why kinds of faults are not to be had.
+    private(set) var obstacles: [Fault.Kind: String] = [:]
+    /// The promises over messages that no message has matched, by their place in the plan.
+    private(set) var unmatched: Set<Int>
+    private let transport: Transport
+    private let signals: SignalWatch
+    private let interruption = Interruption()
+    private var clusters: [HuntedCluster] = []
+    private var formation = Hunter.formationTime
+    private var longestLull = Duration.zero
+    private var lives = 0
+    private var failedStarts = 0
+    private var hasNotedCopy = false
+
+    /// Calls `body` with a hunter, whose clusters are gone afterwards in any case.
+    static func with<Value>(_ setup: HuntSetup, _ body: (Hunter) throws(Failure) -> Value) throws(Failure) -> Value {
+        let hunter = try Hunter(setup)
+        let result = Result { () throws(Failure) in
+            try hunter.getAcquainted()
+            return try body(hunter)
+        }
+        let endings = hunter.clusters.map { Result(catching: $0.end) }
+        for ending in endings { try ending.get() }
+        return try result.get()
+    }
+
+    private init(_ setup: HuntSetup) throws(Failure) {
+        self.setup = setup
+        generator = StoryGenerator(seed: setup.seed, nodes: setup.cluster.nodes)
+        (generator.keys, generator.reads, generator.canTrigger) = (setup.plan.keys, setup.plan.keep == .register, false)
+        generator.longestLead = setup.plan.settle / 2
+        unmatched = Set(setup.plan.oneSender.indices)
+        transport = Transport(loop: try reporting(EventLoop()))
+        signals = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
+        try reporting(transport.loop.register(signals.rawValue, source: interruption, interest: .readable))
+    }
+
+    /// Finds out in one cluster, without faults, which faults are possible, how fast the program is, and whether a node leads.
+    private func getAcquainted() throws(Failure) {
+        try addCluster()
+        let nodes = generator.nodes
+        let writes = (1...nodes).map { ClientRequest(at: 0, value: "v\($0)", node: .node($0)) }
+        // The next life notices if this write survives the reset.
+        try run([Story(nodes: nodes, requests: [writes[0]])], settling: setup.plan.settle) {
+            life,
+            breach throws(Failure) in
+            if let breach, breach.kind == .command {
+                throw Failure(.configuration, "\(setup.plan.keepPlace ?? "keep"): even without faults, \(breach.text)")
+            }
+            if !life.wasFormed { formation = .zero }
+            for kind in Fault.Kind.allCases { obstacles[kind] = try life.cluster.obstacle(to: kind) }
+            return true
+        }
+        generator.kinds = setup.kinds.filter { obstacles[$0] == nil }
+        generator.canTrigger = obstacles[.hold] == nil
+        try run([Story(nodes: nodes, requests: writes)], settling: shortSettling) { life, _ in
+            generator.hasLeader =
+                nodes > 1 && Set(life.history.calls.filter { $0.outcome == .acknowledged }.map(\.node)).count == 1
+            generator.tempo =
+                setup.plan.life.map { Int($0 / .milliseconds(1)) }
+                ?? StoryGenerator.tempo(startingIn: life.startDuration ?? .zero)
+            return true
+        }
+        while clusters.count < setup.clusterCount { try addCluster() }
+    }
+
+    private func addCluster() throws(Failure) {
+        let cluster = try HuntedCluster(setup, like: clusters.first, transport, signals)
+        for warning in cluster.mesh.warnings where clusters.isEmpty { setup.invocation.console.note(warning) }
+        clusters.append(cluster)
+        try cluster.start()
+    }
+
+    /// A wait that the program has never needed so far. It is good enough to choose among stories, but not to accuse.
+    var shortSettling: Duration {
+        min(setup.plan.settle, max(.milliseconds(300 + generator.tempo), longestLull * 1.5))
+    }
+
+    /// Gives each story a life.
+    ///
+    /// - Parameter judged: called while the life's cluster is still as the life has left it. Returns whether to go on;
+    ///   otherwise unfinished lives are given up.
+    func run(
+        _ stories: some Sequence<Story>,
+        settling: Duration,
+        judged: (Life, Breach?) throws(Failure) -> Bool
+    ) throws(Failure) {
+        var stories = stories.makeIterator()
+        let waits = Life.Waits(formation: formation, settling: settling)
+        var running = clusters.compactMap { cluster in stories.next().map { Life($0, in: cluster, waits) } }
+        defer { for life in running { life.end() } }
+        while !running.isEmpty {
+            guard let index = running.firstIndex(where: { $0.result != nil }) else {
+                try turn()
+                continue
+            }
+            let life = running.remove(at: index)
+            life.end()
+            let isRepeated = deservesAnotherStart(life)
+            if !isRepeated, try !judged(life, verdict(on: life)) { return }
+            if let story = isRepeated ? life.story : stories.next() {
+                running.append(Life(story, in: life.cluster, waits))
+            }
+        }
+    }
+
+    private func turn() throws(Failure) {
+        let deadline = setup.invocation.deadline ?? .distantFuture
+        try reporting(transport.loop.turn(until: deadline))
+        if interruption.hasCome { throw .interrupted }
+        if transport.loop.now >= deadline { throw Failure(.timedOut, "timed out before the hunt had ended") }
+    }
+
+    private func deservesAnotherStart(_ life: Life) -> Bool {
+        failedStarts = life.startDuration == nil ? failedStarts + 1 : 0
+        guard lives > 1, (1...Self.mostFailedStarts).contains(failedStarts), case .failure(let failure) = life.result
+        else { return false }
+        setup.invocation.console.note("starting a life again: \(ReadableText.onOneLine(failure.message))")
+        return true
+    }
+
+    private func verdict(on life: Life) throws(Failure) -> Breach? {
+        try checkForRefusedWrite(in: life)
+        var breach = try life.result?.get()
+        lives += 1
+        if breach == nil { longestLull = max(longestLull, life.longestLull) }
+        let isCounted =
+            generator.canTrigger && (lives < Self.censusInterval || lives.isMultiple(of: Self.censusInterval))
+        guard isCounted || !setup.plan.oneSender.isEmpty else { return breach }
+        let messages = try life.cluster.messages(after: life.messageCursor)
+        for type in messages.compactMap(\.type) { generator.saw(type: type) }
+        for (index, (type, member)) in setup.plan.oneSender.enumerated() {
+            if messages.contains(where: { $0.type == type && $0.value(of: member) != nil }) { unmatched.remove(index) }
+            breach = Breach.ofOneSender(of: type, per: member, in: messages) ?? breach
+        }
+        return breach
+    }
+
+    /// Searches the first life, and each that has gone wrong. A program that could not write its files would be accused of
+    /// losing them.
+    private func checkForRefusedWrite(in life: Life) throws(Failure) {
+        let problem: String? =
+            switch life.result {
+            case .failure(let failure): failure.message
+            case .success(let breach): breach?.text
+            case nil: nil
+            }
+        let mesh = life.cluster.mesh
+        guard lives == 0 || problem != nil else { return }
+        let refusal = mesh.refusedWrite(besidesLogs: problem ?? "")
+        if problem != nil, let failure = refusal.flatMap(mesh.failure) { throw failure }
+        guard !hasNotedCopy, let note = refusal.map(mesh.note) ?? (problem == nil ? nil : mesh.noteOnLinks) else {
+            return
+        }
+        hasNotedCopy = true
+        setup.invocation.console.note(note)
+    }
+
+    /// Gives a story several lives, each with the whole time to settle.
+    ///
+    /// - Parameter goesOn: called with the result so far, after each life.
+    @discardableResult
+    func trial(of story: Story, lives: Int, while goesOn: (Trial) -> Bool = { _ in true }) throws(Failure) -> Trial {
+        var trial = Trial(story: story, lives: 0)
+        try run(repeatElement(story, count: lives), settling: setup.plan.settle) { life, breach throws(Failure) in
+            trial.lives += 1
+            if life.history.faults.count == story.faults.count { trial.wasComplete = true }
+            if let breach {
+                trial.breaches += 1
+                if trial.evidence == nil { trial.evidence = try Evidence(of: breach, in: life, setup) }
+            }
+            return goesOn(trial)
+        }
+        return trial
+    }
+}
+
+/// How often a story breaks a promise.
+struct Trial {
+    let story: Story
+    var lives: Int
+    var breaches = 0
+    /// Of the first life that has broken it.
+    var evidence: Evidence?
+    /// Whether all faults have happened in any life. One that waits for a message may wait in vain.
+    var wasComplete = false
+}

@@ -1,0 +1,82 @@
+import Basics
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import JSON
+import Posix
+
+extension Verb {
+    package static let events = Verb(
+        name: "events",
+        summary: "show what has happened in the cluster",
+        options: [Events.follow, Events.since],
+        details: """
+            Shows the recorded events, even when the cluster is down. -f shows new events until the cluster is taken down, or
+            until --timeout. --json prints one event per line; --since takes an event's `cursor`.
+            """,
+        examples: [
+            ("events -f", "watch what happens"),
+            ("events --json --since 120", "everything after event 120"),
+        ],
+        run: Events.run
+    )
+}
+
+enum Events {
+    static let follow = CommandOption("follow", letter: "f", "show new events as they happen")
+    static let since = CommandOption("since", value: "CURSOR", "only events after this one")
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let follows = invocation.arguments.has(follow)
+        let layout = try invocation.layout()
+        var cursor = try invocation.arguments.number(since, in: 0...(.max), of: invocation.verb) ?? (follows ? nil : 0)
+        var isConnected = false
+        do throws(Failure) {
+            let stream = try EventStream<ClusterEvent>(
+                layout,
+                Patience(invocation, layout),
+                after: cursor,
+                follows: follows
+            )
+            isConnected = true
+            let end = follows ? invocation.endOfFollowing : .distantFuture
+            reading: while true {
+                switch try stream.next(until: end) {
+                case .event(let event):
+                    try show(event, invocation)
+                    cursor = event.cursor
+                case .timeUp: break
+                case .end: break reading
+                }
+                // New events may go on coming.
+                if MonotonicClock.now() >= end { return invocation.noteEndOfFollowing() }
+            }
+        } catch {
+            guard error.exitCode == .noCluster else { throw error }
+            // The daemon writes each event to its file before sending it, so the file has everything that is missing.
+            guard let recorded = try reporting(RecentEvents.left(at: layout.eventsPath)) else { throw error }
+            for event in recorded.events(after: cursor ?? .max) { try show(event, invocation) }
+            guard follows else {
+                let directory = layout.directory
+                return invocation.console.note(
+                    "no daemon is running in \(directory); these events are from the last one"
+                )
+            }
+            if !isConnected || error == .daemonGone(in: layout.directory) { throw error }
+        }
+        if follows { invocation.console.note("the cluster was taken down") }
+    }
+
+    private static func show(_ event: ClusterEvent, _ invocation: Invocation) throws(Failure) {
+        try invocation.console.print(invocation.wantsJSON ? event.json.text() : text(event, invocation.console))
+    }
+
+    private static func text(_ event: ClusterEvent, _ console: Console) -> String {
+        let style = console.style
+        let tone: Style.Tone? = [.warning, .hookFailed].contains(event.kind) || event.state == .failed ? .bad : nil
+        // Most messages begin with the node's name.
+        let node = event.node.flatMap { event.message.hasPrefix($0) ? nil : style(.strong, $0) + "  " } ?? ""
+        let message = console.isScreen ? ReadableText.harmless(event.message) : event.message
+        return style(.faint, event.time) + "  " + node + style(tone, message)
+    }
+}

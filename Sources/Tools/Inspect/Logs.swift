@@ -1,0 +1,174 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import Posix
+
+extension Verb {
+    package static let logs = Verb(
+        name: "logs",
+        summary: "show the logs of nodes",
+        operands: "[NODE…]",
+        operandCount: 0...1_000,
+        options: [Logs.follow, Logs.lines, Logs.since, Logs.grep, Logs.time],
+        details: """
+            Merges the logs of all nodes, or of those named, by time. Shows the last 100 lines of each node unless told
+            otherwise. The time is the one that a line begins with, or else when it was written. -f follows the logs until the
+            cluster is taken down, or until --timeout.
+            """,
+        examples: [
+            ("logs -f", "follow all nodes, including new ones"),
+            ("logs node-2 -n 20", "the last 20 lines of node-2"),
+            ("logs --since 5m", "the last five minutes"),
+            ("logs --grep 'error|warn'", "lines with one of the words"),
+        ],
+        run: Logs.run
+    )
+}
+
+enum Logs {
+    static let follow = CommandOption("follow", letter: "f", "show new lines as they are written")
+    static let lines = CommandOption("lines", letter: "n", value: "COUNT", "the last lines of each node, or all (100)")
+    static let since = CommandOption("since", value: "TIME", "only lines written within this time, such as 30s or 5m")
+    static let grep = CommandOption("grep", value: "EXPRESSION", "only lines that match, as with grep -E")
+    static let time = CommandOption("time", letter: "t", "show when each line was written, in UTC")
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let arguments = invocation.arguments
+        let since = try arguments.duration(since, of: invocation.verb)
+        let isSelective = since != nil || arguments.has(grep)
+        let count = try lineCount(invocation) ?? (isSelective ? .max : 100)
+        let earliest = since.map { Timestamp.now().milliseconds - $0.nanoseconds / 1_000_000 } ?? .min
+        // Following a log takes several descriptors.
+        CurrentProcess.raiseDescriptorLimit()
+        let layout = try invocation.layout()
+        let names = try arguments.operands.isEmpty ? nil : NodeSelection(invocation).typedNames
+        let logs = try reporting(LogFollower(layout, nodes: names.map(Set.init)))
+        let follows = arguments.has(follow)
+        try check(logs, layout, needing: follows ? [] : names ?? [])
+        var printer = try LogPrinter(invocation)
+        let daemon = follows ? try daemon(of: layout, invocation) : nil
+        if follows { try reporting(logs.follow()) }
+        var history = logs.history(last: count, since: earliest)
+        while let lines = history.next() {
+            try printer.print(lines)
+            if history.isUnsettled {
+                _ = try reporting(Readable.wait(for: [], until: MonotonicClock.now() + LogFollower.rotationPause))
+            }
+        }
+        if follows {
+            try follow(logs, &printer, until: daemon, layout, invocation)
+        } else {
+            try printer.print(logs.finish())
+            noteMissingLogs(of: logs.nodes, layout, invocation.console)
+        }
+    }
+
+    /// Names the nodes without a log, which would look like nodes that have printed nothing.
+    private static func noteMissingLogs(of nodes: [String], _ layout: Layout, _ console: Console) {
+        let missing = nodes.filter { (try? FileInfo(at: layout.logPath(of: $0))) == nil }
+        if missing.isEmpty { return }
+        console.note(
+            "there is no node.log of \(ReadableText.few(missing)): it was deleted or moved, or is not made yet"
+        )
+    }
+
+    /// Returns the running daemon; nil if there is none, since logs can be followed without one.
+    private static func daemon(of layout: Layout, _ invocation: Invocation) throws(Failure) -> ProcessHandle? {
+        do {
+            return try ControlClient(layout, Patience(invocation, layout)).daemon()
+        } catch {
+            guard error.exitCode == .noCluster else { throw error }
+            return nil
+        }
+    }
+
+    /// Prints new lines until the cluster is taken down. If the daemon was killed, its nodes are still writing.
+    private static func follow(
+        _ logs: LogFollower,
+        _ printer: inout LogPrinter,
+        until daemon: borrowing ProcessHandle?,
+        _ layout: Layout,
+        _ invocation: Invocation
+    ) throws(Failure) {
+        let end = invocation.endOfFollowing
+        switch daemon {
+        case .some(let daemon):
+            while let lines = try reporting(logs.next(orUntil: [daemon.descriptor.rawValue], before: end)) {
+                try printer.print(lines)
+                if MonotonicClock.now() >= end { return invocation.noteEndOfFollowing() }
+            }
+            if !layout.hasSocket {
+                try printer.printRest(of: logs)
+                return invocation.console.note("the cluster was taken down")
+            }
+        case .none: break
+        }
+        while let lines = try reporting(logs.next(before: end)) {
+            try printer.print(lines)
+            if MonotonicClock.now() >= end { return invocation.noteEndOfFollowing() }
+        }
+    }
+
+    private static func lineCount(_ invocation: Invocation) throws(Failure) -> Int? {
+        if invocation.arguments[lines] == "all" { return .max }
+        return try invocation.arguments.number(lines, in: 0...(.max), of: invocation.verb)
+    }
+
+    /// Throws if there are no logs at all, or none of a named node. Logs outlive the daemon and `down --keep`.
+    private static func check(_ logs: LogFollower, _ layout: Layout, needing names: [String]) throws(Failure) {
+        if try reporting(LogFollower(layout, nodes: nil)).nodes.isEmpty { throw .noCluster(in: layout.directory) }
+        let missing = names.filter { !logs.nodes.contains($0) }
+        if !missing.isEmpty { throw .noNodes(missing) }
+    }
+}
+
+/// Prints log lines with the node's name in front.
+package struct LogPrinter {
+    private let console: Console
+    private let asJSON: Bool
+    private let showsTime: Bool
+    /// Selects lines; nil for all.
+    private let expression: RegularExpression?
+    /// The length of the longest name so far.
+    private var width = 0
+
+    package init(_ invocation: Invocation) throws(Failure) {
+        console = invocation.console
+        asJSON = invocation.wantsJSON
+        showsTime = invocation.arguments.has(Logs.time)
+        expression = try invocation.arguments.expression(Logs.grep, of: invocation.verb)
+    }
+
+    package mutating func print(_ all: [LogLine]) throws(Failure) {
+        let lines = expression.map { expression in all.filter { expression.matches($0.text) } } ?? all
+        if lines.isEmpty { return }
+        width = lines.reduce(width) { max($0, $1.node.count) }
+        let texts = lines.map { asJSON ? $0.json.text(.compact) : text($0) }
+        try console.print(texts.joined(separator: "\n"))
+    }
+
+    /// Prints the remaining lines of logs whose writers have exited.
+    package mutating func printRest(of logs: LogFollower) throws(Failure) {
+        while true {
+            let lines = try reporting(logs.whatIsNew())
+            if lines.isEmpty { return try print(logs.finish()) }
+            try print(lines)
+        }
+    }
+
+    /// Colours are the only escape sequences that cannot disturb the lines of other nodes.
+    private func shown(_ text: ColouredText) -> String {
+        console.style.hasColours ? text.coloured(escaping: ReadableText.harmless) : ReadableText.harmless(text.plain)
+    }
+
+    private func text(_ line: LogLine) -> String {
+        let padding = String(repeating: " ", count: width - line.node.count)
+        let text = console.isScreen ? shown(ColouredText(line.text)) : line.text
+        let name = console.style(.of(node: line.node), "\(line.node)\(padding) |")
+        guard showsTime else { return "\(name) \(text)" }
+        // Without the date and the zone.
+        let time = "\(Timestamp(milliseconds: line.milliseconds))".dropFirst(11).dropLast()
+        return "\(name) \(time)  \(text)"
+    }
+}

@@ -1,0 +1,109 @@
+import Basics
+import ClusterConfig
+import CommandKit
+import ControlAPI
+import JSON
+
+/// Formats messages as lines with aligned columns:
+///
+///     10:34:01.123456  node-1 → node-2  TRANSACTION    46 B  {"hello":"world"}
+///
+/// The columns grow with their contents and never shrink, so that a stream of messages stays aligned.
+struct MessageLines {
+    /// The least room for the text of a message. A narrow terminal shows no times or sizes, to have it.
+    private static let leastText = 24
+    /// Longer types are cut.
+    private static let longestType = 24
+    private static let gap = "  "
+    private static let timeWidth = "10:34:01.123456".count
+    private static let sizeWidth = "999 kB".count
+
+    private let style: Style
+    private var nodeWidth = 0
+    private var typeWidth = "TRANSACTION".count
+
+    init(_ style: Style) {
+        self.style = style
+    }
+
+    /// - Parameter width: the most characters in a line; nil for no limit.
+    mutating func text(of messages: [NodeMessage], width: Int?) -> [String] {
+        for message in messages {
+            nodeWidth = max(nodeWidth, message.from.count, message.to.count)
+            typeWidth = max(typeWidth, min(message.type?.count ?? 0, Self.longestType))
+        }
+        var room = width.map { $0 - 2 * nodeWidth - " → ".count - typeWidth - 2 * Self.gap.count } ?? .max
+        let (time, size) = (Self.timeWidth + Self.gap.count, Self.sizeWidth + Self.gap.count)
+        let showsTime = room >= time + Self.leastText
+        if showsTime, width != nil { room -= time }
+        let showsSize = room >= size + Self.leastText
+        if showsSize, width != nil { room -= size }
+        return messages.map { line($0, showsTime: showsTime, showsSize: showsSize, room: max(room, 0)) }
+    }
+
+    private func line(_ message: NodeMessage, showsTime: Bool, showsSize: Bool, room: Int) -> String {
+        let type = Self.cut(ReadableText.onOneLine(message.type ?? "–"), to: Self.longestType)
+        let size = ReadableText.byteCount(message.bytes)
+        let columns = [
+            showsTime ? style(.faint, String(message.time.dropFirst("2026-11-21T".count).dropLast())) : nil,
+            node(message.from) + " → " + node(message.to),
+            style(.strong, type) + Self.spaces(typeWidth - type.count),
+            showsSize ? style(.faint, Self.spaces(Self.sizeWidth - size.count) + size) : nil,
+            text(message, room: room),
+        ]
+        return columns.compactMap(\.self).filter { !$0.isEmpty }.joined(separator: Self.gap)
+    }
+
+    private func node(_ name: String) -> String {
+        style(.of(node: name), name) + Self.spaces(nodeWidth - name.count)
+    }
+
+    /// Returns what a fault did to the message, then its data.
+    private func text(_ message: NodeMessage, room: Int) -> String {
+        var remark = ""
+        if message.count > 1 { remark = "\(message.count) messages, too many to show each" }
+        if message.delaySeconds > 0 { remark = "delayed \(ReadableText.span(.seconds(message.delaySeconds)))" }
+        if message.isLost { remark = remark.isEmpty ? "lost" : "lost: " + remark }
+        remark = Self.cut(remark, to: room)
+        // Only what is shown is worth escaping; one character more shows that the text is cut.
+        let limit = min(room, MessageBatch.longestText) + 1
+        let data = ReadableText.onOneLine(Self.data(of: message, limit: limit))
+        let isCut = message.text.map { $0.utf8.count < message.bytes } ?? false
+        let left = remark.isEmpty ? room : room - remark.count - Self.gap.count
+        let shown = left > 0 ? Self.cut(isCut ? data + "…" : data, to: left) : ""
+        return [style(message.isLost ? .bad : .caution, remark), shown].filter { !$0.isEmpty }.joined(
+            separator: Self.gap
+        )
+    }
+
+    /// Returns the beginning of the message's data, or of its whole text without the type, which has a column of its
+    /// own.
+    private static func data(of message: NodeMessage, limit: Int) -> String {
+        guard let text = message.text else { return "" }
+        let start = "{\"type\":\"\(message.type ?? "")\","
+        guard text.hasPrefix(start) else { return String(text.prefix(limit)) }
+        let rest = text.dropFirst(start.count)
+        guard rest.hasPrefix("\"data\":") else { return "{" + rest.prefix(limit) }
+        let data = Array(text.utf8).withUnsafeBytes { bytes in
+            JSONPeek.value("data", in: bytes).map { String(decoding: $0, as: UTF8.self) }
+        }
+        // The text may be cut off within the data.
+        return String((data ?? String(rest.dropFirst("\"data\":".count))).prefix(limit))
+    }
+
+    private static func spaces(_ count: Int) -> String { String(repeating: " ", count: max(0, count)) }
+
+    private static func cut(_ text: String, to width: Int) -> String {
+        if width <= 0 { return "" }
+        return text.count > width ? text.prefix(width - 1) + "…" : text
+    }
+}
+
+extension Style.Tone {
+    private static let ofNodes: [Style.Tone] = [.cyan, .good, .caution, .magenta, .blue]
+
+    /// Returns the colour of a node, the same in all output.
+    static func of(node name: String) -> Style.Tone {
+        ofNodes[(NodeName.number(in: name) ?? 0) % ofNodes.count]
+    }
+}

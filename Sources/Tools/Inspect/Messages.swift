@@ -1,0 +1,236 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import Posix
+
+extension Verb {
+    package static let messages = Verb(
+        name: "messages",
+        summary: "show the messages between nodes",
+        operands: "[NODE…]",
+        operandCount: 0...1_000,
+        options: [Messages.follow, Messages.count, Messages.type, Messages.link, Messages.grep],
+        details: """
+            Shows when each message was sent, from whom to whom, its type, size and data. With nodes, only messages that one
+            of them sends or receives. Messages that a fault has dropped or delayed say so.
+
+            Nodes report their messages only while somebody watches, and for a minute after that. So begin with -f, which
+            shows new messages until the cluster is taken down, or until --timeout. --json prints one message per line, with
+            its whole text.
+            """,
+        examples: [
+            ("messages -f", "watch all messages"),
+            ("messages -f node-2 --type TRANSACTION", "watch how transactions reach and leave node-2"),
+            ("messages --link 1-2 --grep 'hello|world'", "what nodes 1 and 2 said to each other with these words"),
+        ],
+        run: Messages.run
+    )
+}
+
+enum Messages {
+    static let follow = CommandOption("follow", letter: "f", "show new messages as they are sent")
+    static let count = CommandOption("lines", letter: "n", value: "COUNT", "the newest messages, or all (100)")
+    static let type = CommandOption("type", value: "TYPE", "only messages of this type, such as TRANSACTION")
+    static let link = CommandOption("link", value: "A-B", "only messages between two nodes, such as 1-2")
+    static let grep = CommandOption("grep", value: "EXPRESSION", "only messages whose text matches, as with grep -E")
+
+    /// How long to collect new messages, to show them in the order in which they were sent. Nodes report every 5 ms.
+    private static let gathering: Duration = .milliseconds(10)
+    /// The most messages to collect.
+    private static let mostGathered = 1_000
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let arguments = invocation.arguments
+        let filter = try MessageFilter(arguments, of: invocation.verb)
+        let count = try lineCount(invocation)
+        let layout = try invocation.layout()
+        if !filter.nodes.isEmpty {
+            let known = try ControlClient(invocation).status().nodes.map(\.name)
+            let missing = filter.nodes.filter { !known.contains($0) }
+            // Unlike the older verbs, this one was released with exit code 2.
+            if !missing.isEmpty { throw Failure.noNodes(missing).exiting(with: .usage) }
+        }
+        var output = MessageOutput(invocation, filter)
+        guard arguments.has(follow) else {
+            try showRecorded(count ?? 100, &output, layout, invocation)
+            return
+        }
+        let cursor = try count.map { count throws(Failure) in
+            try showRecorded(count, &output, layout, invocation)
+        }
+        let stream = try EventStream<MessageEvent>(layout, Patience(invocation, layout), after: cursor)
+        // Every node reports by now, so whoever waits for this line misses nothing.
+        invocation.console.note("watching the messages between nodes; press Ctrl-C to stop")
+        let end = invocation.endOfFollowing
+        while try showNext(of: stream, until: end, &output) {
+            if MonotonicClock.now() >= end { return invocation.noteEndOfFollowing() }
+        }
+        invocation.console.note("the cluster was taken down")
+    }
+
+    private static func lineCount(_ invocation: Invocation) throws(Failure) -> Int? {
+        if invocation.arguments[count] == "all" { return .max }
+        return try invocation.arguments.number(count, in: 0...(.max), of: invocation.verb)
+    }
+
+    /// Shows the newest of the recorded messages that pass the filter.
+    ///
+    /// - Returns: the cursor of the last recorded one.
+    @discardableResult
+    private static func showRecorded(
+        _ count: Int,
+        _ output: inout MessageOutput,
+        _ layout: Layout,
+        _ invocation: Invocation
+    ) throws(Failure) -> Int {
+        let stream = try EventStream<MessageEvent>(layout, Patience(invocation, layout), after: 0, follows: false)
+        var events: [MessageEvent] = []
+        var cursor = 0
+        while case .event(let event) = try stream.next(until: .distantFuture) {
+            cursor = event.cursor
+            if output.filter.passes(event) { events.append(event) }
+        }
+        try output.show(events.suffix(count))
+        if invocation.arguments.has(follow) || output.hasShownMessages { return cursor }
+        if cursor > 0 {
+            invocation.console.note("none of the recorded messages matches")
+        } else if layout.hasWireSocket {
+            invocation.console.note("the nodes have sent each other no message yet")
+            invocation.console.note("Watch new ones with: supervisor messages -f")
+        } else {
+            invocation.console.note(
+                "no message is recorded yet: built-in nodes report messages only while somebody watches"
+            )
+            invocation.console.note(
+                "They do so for a minute now. Run this again, or watch with: supervisor messages -f"
+            )
+        }
+        return cursor
+    }
+
+    /// Waits for new messages and shows them; returns false at the end of the stream.
+    private static func showNext(
+        of stream: EventStream<MessageEvent>,
+        until end: Instant,
+        _ output: inout MessageOutput
+    ) throws(Failure) -> Bool {
+        var events: [MessageEvent] = []
+        var deadline = end
+        var goesOn = Result<Bool, Failure>.success(true)
+        gathering: while events.count < mostGathered {
+            do throws(Failure) {
+                switch try stream.next(until: deadline) {
+                case .event(let event):
+                    if events.isEmpty { deadline = min(end, MonotonicClock.now() + gathering) }
+                    events.append(event)
+                case .timeUp:
+                    break gathering
+                case .end:
+                    goesOn = .success(false)
+                    break gathering
+                }
+            } catch {
+                // What arrived before the daemon was killed is still worth seeing.
+                goesOn = .failure(error)
+                break gathering
+            }
+        }
+        try output.show(events.filter(output.filter.passes))
+        return try goesOn.get()
+    }
+}
+
+/// Selects messages by the options of the command line.
+struct MessageFilter {
+    /// Nodes that send or receive the message; nil for all.
+    private let ends: [String]?
+    /// In small letters.
+    private let type: String?
+    private let link: NodePair?
+    private let expression: RegularExpression?
+
+    init(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) {
+        ends = arguments.operands.isEmpty ? nil : try NodeSelection(arguments.operands, of: verb).typedNames
+        type = arguments[Messages.type]?.lowercased()
+        link = try arguments[Messages.link].map { text throws(Failure) in try Self.link(text, of: verb) }
+        expression = try arguments.expression(Messages.grep, of: verb)
+    }
+
+    /// Reads `1-2` or `node-1-node-2`.
+    private static func link(_ text: String, of verb: Verb) throws(Failure) -> NodePair {
+        for dash in text.indices where text[dash] == "-" {
+            let (one, other) = (String(text[..<dash]), String(text[text.index(after: dash)...]))
+            guard let first = NodeName.number(in: one), let second = NodeName.number(in: other) else { continue }
+            if first == second { throw .usage("\(NodeName.name(of: first)) has no link to itself", of: verb) }
+            return NodePair(NodeName.name(of: first), NodeName.name(of: second))
+        }
+        throw .usage("--link takes two nodes such as 1-2, not \"\(text)\"", of: verb)
+    }
+
+    /// All nodes that the command line names.
+    var nodes: [String] { (ends ?? []) + (link.map { [$0.first, $0.second] } ?? []) }
+
+    /// Returns whether to show an event. Users always learn of missing messages.
+    func passes(_ event: MessageEvent) -> Bool {
+        switch event {
+        case .message(let message): passes(message)
+        case .skipped, .unwatched: true
+        }
+    }
+
+    private func passes(_ message: NodeMessage) -> Bool {
+        if let ends, !ends.contains(message.from), !ends.contains(message.to) { return false }
+        if let type, message.type?.lowercased() != type { return false }
+        if let link, NodePair(message.from, message.to) != link { return false }
+        if let expression, !expression.matches(message.text ?? "") { return false }
+        return true
+    }
+}
+
+/// Prints messages, as text or JSON.
+struct MessageOutput {
+    let filter: MessageFilter
+    private let console: Console
+    private let asJSON: Bool
+    private var lines: MessageLines
+    private(set) var hasShownMessages = false
+
+    init(_ invocation: Invocation, _ filter: MessageFilter) {
+        self.filter = filter
+        console = invocation.console
+        asJSON = invocation.wantsJSON
+        lines = MessageLines(console.style)
+    }
+
+    /// Prints the messages in the order in which they were sent.
+    mutating func show(_ events: some Sequence<MessageEvent>) throws(Failure) {
+        var messages: [NodeMessage] = []
+        var skipped = 0
+        for event in events {
+            switch event {
+            case .message(let message): messages.append(message)
+            case .skipped(let count, _): skipped += count
+            case .unwatched(let since, let until, _):
+                console.note("nobody watched from \(since) to \(until): messages sent then are missing")
+            }
+        }
+        if skipped > 0 {
+            console.note("skipped \(ReadableText.count(skipped, "message")), too many to show in time")
+        }
+        if messages.isEmpty { return }
+        hasShownMessages = true
+        messages.sort { ($0.time, $0.cursor) < ($1.time, $1.cursor) }
+        var output: [UInt8] = []
+        if asJSON {
+            for message in messages {
+                message.write(into: &output)
+                output.append(UInt8(ascii: "\n"))
+            }
+        } else {
+            for line in lines.text(of: messages, width: console.width) { output += (line + "\n").utf8 }
+        }
+        try console.write(output)
+    }
+}

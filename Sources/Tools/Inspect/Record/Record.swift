@@ -1,0 +1,153 @@
+import Basics
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import JSON
+import Posix
+import Supervision
+
+extension Verb {
+    package static let record = Verb(
+        name: "record",
+        summary: "save what happened as a page that opens without a server",
+        operands: "FILE.html",
+        operandCount: 1...1,
+        options: [Record.last, Record.follow, RunFile.force],
+        details: """
+            The page shows nodes, links, messages, events and faults like the live one, at any speed, and also contains the
+            nodes' logs and cluster.yaml, but no variables of the environment. The file holds at most 20 MB: of a longer run
+            it has the newest part, and the page says what is missing.
+
+            Nodes report their messages only while somebody watches, and for a minute after that. --follow watches from now
+            on, and writes the file when you press Ctrl-C, when the cluster is taken down, or after --timeout.
+            """,
+        examples: [
+            ("record run.html", "everything that is still known"),
+            ("record --last 5m run.html", "the last five minutes"),
+            ("record --follow run.html", "what happens from now on"),
+        ],
+        run: Record.run
+    )
+}
+
+package enum Record {
+    static let last = CommandOption("last", value: "TIME", "only what happened in this time, such as 5m")
+    static let follow = CommandOption("follow", letter: "f", "watch until Ctrl-C or `down`, then save")
+
+    /// The most lines that are read of each node's log.
+    static let linesPerNode = 5_000
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let arguments = invocation.arguments
+        let layout = try invocation.layout()
+        let file = try RunFile(arguments.operands[0], beside: layout, replaces: arguments.has(RunFile.force))
+        let start = try arguments.duration(last, of: invocation.verb).map { span in
+            Timestamp(milliseconds: Timestamp.now().milliseconds - span.nanoseconds / 1_000_000)
+        }
+        // The cluster may be gone, with its directory, when the file is written.
+        let configuration = PublicConfiguration.text(in: layout)
+        // Each log takes several descriptors.
+        CurrentProcess.raiseDescriptorLimit()
+        let run: SavedRun
+        let status: ClusterStatus
+        if arguments.has(follow) {
+            let watch = try RunWatch(since: start, layout, invocation.console)
+            // From now on a signal ends the recording, not the program.
+            let signals = try reporting(SignalWatch([.interrupt, .terminate]))
+            invocation.console.note("recording to \(file.path); press Ctrl-C to stop")
+            try watch.follow(until: invocation.deadline ?? .distantFuture, or: signals)
+            (run, status) = (watch.run, watch.status)
+        } else {
+            (run, status) = try recorded(since: start, layout, invocation)
+        }
+        let size = try file.write(run.document(status, configuration: configuration, savedAt: .now()))
+        try run.report(file.path, bytes: size, invocation)
+    }
+
+    /// Collects what the daemon and the logs still know. If the daemon is gone, its files tell the rest.
+    package static func recorded(
+        since start: Timestamp?,
+        _ layout: Layout,
+        _ invocation: Invocation
+    ) throws(Failure) -> (SavedRun, ClusterStatus) {
+        var run = SavedRun(since: start)
+        let status: ClusterStatus
+        do throws(Failure) {
+            let patience = Patience(invocation, layout)
+            if var messages = try run.listen(layout, patience, after: 0, follows: false) {
+                try messages.readAll { run.add($0) }
+                if run.messages.documents.isEmpty {
+                    run.note("No messages, because nobody watched them; `supervisor record --follow` does")
+                }
+            }
+            var events = Tap(try EventStream<ClusterEvent>(layout, patience, after: 0, follows: false))
+            try events.readAll { run.add($0) }
+            status = try ControlClient(layout, patience).status()
+        } catch {
+            guard error.exitCode == .noCluster, let left = try? StateFile.load(layout)?.status(in: layout) else {
+                throw error
+            }
+            run = SavedRun(since: start)
+            run.note("No messages, because they are gone with the daemon")
+            for event in try reporting(RecentEvents.left(at: layout.eventsPath))?.events(after: 0) ?? [] {
+                run.add(event)
+            }
+            status = left
+            invocation.console.note("no daemon is running in \(layout.directory); saving what the last one has left")
+        }
+        try run.addHistory(of: reporting(LogFollower(layout, nodes: nil)), last: linesPerNode, since: start)
+        return (run, status)
+    }
+}
+
+extension SavedRun {
+    /// Subscribes to messages. If the connections of the nodes are not observed, returns nil and notes why.
+    mutating func listen(
+        _ layout: Layout,
+        _ patience: Patience,
+        after cursor: Int?,
+        follows: Bool = true
+    ) throws(Failure) -> Tap<MessageEvent>? {
+        do throws(Failure) {
+            return Tap(try EventStream(layout, patience, after: cursor, follows: follows))
+        } catch let error where error.exitCode == .failed {
+            note(error.message)
+            return nil
+        }
+    }
+
+    /// Adds the lines that are in the logs already.
+    ///
+    /// - Parameter count: how many lines of each node at most.
+    mutating func addHistory(of logs: LogFollower, last count: Int, since start: Timestamp?) throws(Failure) {
+        var history = logs.history(last: count, since: start?.milliseconds ?? .min)
+        var counts: [String: Int] = [:]
+        while let lines = history.next() {
+            for line in lines {
+                add(line)
+                counts[line.node, default: 0] += 1
+            }
+            if history.isUnsettled {
+                _ = try reporting(Readable.wait(for: [], until: MonotonicClock.now() + LogFollower.rotationPause))
+            }
+        }
+        if count > 0, counts.values.contains(where: { $0 >= count }) {
+            note("Only the last \(count) lines of each log")
+        }
+    }
+
+    /// Tells the user what was saved, and what was not.
+    func report(_ path: String, bytes: Int, _ invocation: Invocation) throws(Failure) {
+        let counts = [("messages", messages), ("events", events), ("log_lines", logLines)]
+        if invocation.wantsJSON {
+            var document: JSONObject = ["file": .string(path), "bytes": .integer(bytes)]
+            for (name, documents) in counts { document[name] = .integer(documents.documents.count) }
+            document["notes"] = .array((notes + omissions).map(JSONValue.string))
+            return try invocation.console.print(.object(document))
+        }
+        let nouns = ["message", "event", "log line"]
+        let parts = zip(counts, nouns).map { ReadableText.count($0.0.1.documents.count, $0.1) }
+        try invocation.console.print("\(path): \(ReadableText.list(parts)), \(ReadableText.byteCount(bytes))")
+        for note in notes + omissions { invocation.console.note(note) }
+    }
+}

@@ -1,0 +1,39 @@
+import ClusterFiles
+import CommandKit
+import PageFiles
+import Posix
+
+/// The file that a run is saved in.
+package struct RunFile {
+    package static let force = CommandOption("force", "replace the file if it exists")
+    /// Only the owner may read what nodes and logs say.
+    private static let mode: UInt32 = 0o600
+
+    private let file: OutputFile
+    var path: String { file.path }
+
+    /// Checks the file before anything is recorded.
+    ///
+    /// - Parameter replaces: whether it may exist.
+    package init(_ path: String, beside layout: Layout, replaces: Bool) throws(Failure) {
+        file = try OutputFile(path, beside: layout)
+        if file.existing?.kind == .special { throw Failure(.failed, "\(path) is not a file, but a pipe or a device") }
+        if file.existing != nil, !replaces {
+            throw Failure(.failed, "\(path) exists", advice: "Choose another name, or replace the file with --force")
+        }
+    }
+
+    /// Writes the page with the run; if the disk is full, what was there before stays.
+    ///
+    /// - Returns: the size of the file.
+    package func write(_ run: [UInt8]) throws(Failure) -> Int {
+        let page = SavedPage.html(of: run)
+        try file.write(page, mode: Self.mode)
+        return page.count
+    }
+
+    /// Writes the page at a path that the supervisor has chosen itself. A link there is replaced, not followed.
+    package static func replace(_ path: String, with run: [UInt8]) throws(Failure) {
+        try reporting(File.replace(path, with: SavedPage.html(of: run), mode: mode))
+    }
+}

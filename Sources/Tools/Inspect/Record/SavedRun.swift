@@ -1,0 +1,174 @@
+import Basics
+import ClusterFiles
+import ControlAPI
+import JSON
+import Posix
+
+/// What happened in a mesh, as the page reads it from a saved file: documents of the control API.
+///
+/// Of each kind only the newest are kept, so that the file has a limited size. ``document(_:configuration:savedAt:)``
+/// says what was left out.
+package struct SavedRun {
+    /// The most bytes for each kind of document. With the page itself a file has at most 20 MB.
+    enum Limits {
+        static let messages = 12_000_000
+        static let events = 3_000_000
+        static let logs = 3_000_000
+        /// A larger status loses the peers of its nodes: in a full mesh they are as many as the links.
+        static let status = 1_000_000
+        static let configuration = 500_000
+        static let steps = 100_000
+    }
+
+    /// When the recording begins, as RFC 3339; nil to begin with the oldest event.
+    private let start: String?
+    /// Whether no real mesh did this, so that its dates mean nothing.
+    private let isSimulated: Bool
+    private(set) var messages = NewestDocuments(limitInBytes: Limits.messages)
+    private(set) var events = NewestDocuments(limitInBytes: Limits.events)
+    private(set) var logLines = NewestDocuments(limitInBytes: Limits.logs)
+    private var steps = NewestDocuments(limitInBytes: Limits.steps)
+    /// The last event before the start for each node, for the mesh and for the faults: they say how things were then.
+    private var earlier: [String: ClusterEvent] = [:]
+    /// Messages that were only counted, or gone before they could be read.
+    private var missed = 0
+    private(set) var notes: [String] = []
+
+    init(since start: Timestamp? = nil, isSimulated: Bool = false) {
+        self.start = start.map { "\($0)" }
+        self.isSimulated = isSimulated
+    }
+
+    /// Adds a sentence, without a full stop, that tells the reader of the page what is missing, or what is special.
+    mutating func note(_ text: String) { notes.append(text) }
+
+    /// Counts messages that were dropped before they got here.
+    mutating func omit(messages count: Int) { messages.dropped += count }
+
+    mutating func add(_ event: MessageEvent) {
+        switch event {
+        case .message(let message):
+            if isEarlier(message.time) { return }
+            if message.count > 1 { missed += message.count }
+        case .unwatched(_, let until, _): if isEarlier(until) { return }
+        case .skipped(let count, _): missed += count
+        }
+        var document: [UInt8] = []
+        event.write(into: &document)
+        messages.append(document)
+    }
+
+    mutating func add(_ event: ClusterEvent) {
+        guard isEarlier(event.time) else { return events.append(event.json.bytes()) }
+        switch event.kind {
+        case .nodeAdded, .nodeState, .mesh, .faults: earlier[event.node ?? event.kind.rawValue] = event
+        case .nodeRemoved: earlier[event.node ?? ""] = nil
+        case .supervisor, .warning, .hook, .hookFailed: break
+        }
+    }
+
+    mutating func add(_ line: LogLine) { logLines.append(line.json.bytes()) }
+
+    /// Adds a sentence to the story that the page tells. A step lasts until the next one, in the order of these calls.
+    ///
+    /// - Parameters:
+    ///   - time: when the step begins, before any of its effects.
+    ///   - isBreach: whether the step shows a broken promise. The page opens there.
+    package mutating func add(step text: String, at time: Timestamp, isBreach: Bool = false) {
+        let step: JSONObject = ["time": .string("\(time)"), "text": .string(text), "breach": .bool(isBreach)]
+        steps.append(JSONValue.object(step).bytes())
+    }
+
+    /// Returns whether something happened before the recording begins. Times in RFC 3339 compare as texts, whether they
+    /// have milliseconds or microseconds.
+    private func isEarlier(_ time: String) -> Bool { start.map { time < $0.dropLast() } ?? false }
+
+    /// Returns the document for the page.
+    ///
+    /// - Parameters:
+    ///   - status: the mesh at the end of the run.
+    ///   - configuration: the text of cluster.yaml; nil if there is none.
+    package func document(_ status: ClusterStatus, configuration: String?, savedAt end: Timestamp) -> [UInt8] {
+        var notes = notes + omissions
+        var status = status
+        if status.json.bytes().count > Limits.status {
+            for index in status.nodes.indices { status.nodes[index].peers = nil }
+            notes.append("Links without messages are left out, because they are too many")
+        }
+        var configuration = configuration
+        if let text = configuration, text.utf8.count > Limits.configuration {
+            configuration = nil
+            notes.append("cluster.yaml is left out, because it is too large")
+        }
+        var head: JSONObject = [
+            "version": 1, "name": .string(status.name), "saved": .string("\(end)"),
+            "notes": .array(notes.map(JSONValue.string)), "config": .optional(configuration, JSONValue.string),
+            "status": status.json,
+        ]
+        if isSimulated { head["simulated"] = true }
+        if let start, !earlier.isEmpty { head["since"] = .string(start) }
+        var output = NewestDocuments.markupFree(JSONValue.object(head).bytes())
+        output.removeLast()
+        let earlier = earlier.values.sorted { $0.cursor < $1.cursor }.map {
+            NewestDocuments.markupFree($0.json.bytes())
+        }
+        for (name, documents) in [
+            ("events", earlier + events.documents), ("messages", Array(messages.documents)),
+            ("logs", Array(logLines.documents)), ("steps", Array(steps.documents)),
+        ] {
+            output += Array(",\"\(name)\":[".utf8)
+            output += documents.joined(separator: [UInt8(ascii: ",")])
+            output.append(UInt8(ascii: "]"))
+        }
+        output.append(UInt8(ascii: "}"))
+        return output
+    }
+
+    /// What is missing because there was too much of it; a sentence each.
+    var omissions: [String] {
+        let kinds = [(messages, "message"), (events, "event"), (logLines, "log line"), (steps, "step")]
+        let busy =
+            missed > 0 ? ["\(ReadableText.count(missed, "message")) missing, because they were too many at once"] : []
+        return busy
+            + kinds.filter { $0.0.dropped > 0 }.map {
+                "\(ReadableText.count($0.0.dropped, "older \($0.1)")) left out, to keep the file small"
+            }
+    }
+}
+
+/// JSON documents in the order in which they were added. If they get too large together, the oldest are dropped.
+struct NewestDocuments {
+    private let limitInBytes: Int
+    private(set) var documents: ArraySlice<[UInt8]> = []
+    private var bytes = 0
+    /// How many were dropped.
+    var dropped = 0
+
+    init(limitInBytes: Int) {
+        self.limitInBytes = limitInBytes
+    }
+
+    mutating func append(_ document: [UInt8]) {
+        let document = Self.markupFree(document)
+        documents.append(document)
+        // One more for the comma.
+        bytes += document.count + 1
+        while bytes > limitInBytes, let oldest = documents.popFirst() {
+            bytes -= oldest.count + 1
+            dropped += 1
+        }
+    }
+
+    /// Returns the same JSON without any `<`, so that no text in it can end the `<script>` that holds it, or open a
+    /// comment there. In JSON the character occurs only in strings, which may escape it.
+    static func markupFree(_ document: [UInt8]) -> [UInt8] {
+        let mark = UInt8(ascii: "<")
+        guard document.contains(mark) else { return document }
+        var output: [UInt8] = []
+        output.reserveCapacity(document.count + 64)
+        for byte in document {
+            if byte == mark { output += Array(#"\u003C"#.utf8) } else { output.append(byte) }
+        }
+        return output
+    }
+}

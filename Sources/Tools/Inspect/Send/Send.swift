@@ -1,0 +1,106 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import Hashing
+import JSON
+import Posix
+
+extension Verb {
+    package static let send = Verb(
+        name: "send",
+        summary: "submit transactions to the mesh",
+        operands: "[JSON]",
+        operandCount: 0...1,
+        options: [Send.node, Send.trace],
+        details: """
+            Prints the id of each transaction once a node has stored it, or once your own program has received it as a
+            TRANSACTION message. `-` reads transactions from standard input, one per line; it names the lines that are
+            refused, and sends the others. Without JSON it sends a valid sample.
+
+            --trace shows how one transaction spreads: which node has it after how long, and from whom. Times begin with the
+            first message that carries it. The command waits until every node that can be reached has the transaction, or
+            until --timeout (30s).
+            """,
+        examples: [
+            ("send", "a sample"),
+            ("send '{\"toAddress\":\"04ab\",\"amount\":5}' --node node-2", "your own, to node-2"),
+            ("send - < transactions.jsonl", "all lines of a file"),
+            ("send --trace", "a sample, and its way through the mesh"),
+        ],
+        run: Send.run
+    )
+}
+
+enum Send {
+    static let node = CommandOption("node", value: "NODE", "the node to submit to (any)")
+    static let trace = CommandOption("trace", "show how the transaction spreads")
+    static let duplicateNote = "already stored: the same content is the same transaction; change it to send a new one"
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let node = try invocation.arguments[node].map { text throws(Failure) in
+            try NodeSelection.name(text, of: invocation.verb)
+        }
+        let text = invocation.arguments.operands.first
+        if let text, text != "-" { try check(text, of: invocation.verb) }
+        let isTraced = invocation.arguments.has(trace)
+        if isTraced, text == "-" {
+            throw .usage("--trace follows a single transaction, not those of standard input", of: invocation.verb)
+        }
+        let client = try ControlClient(invocation)
+        if isTraced {
+            let transaction = if let text { Array(text.utf8) } else { try sample(client, node) }
+            return try Trace.run(transaction, to: node, client, invocation)
+        }
+        var sender = TransactionSender(client, node: node, invocation)
+        switch text {
+        case nil: try sender.send(sample(client, node))
+        case "-": try sender.sendLines(of: InputLines(of: try reporting(.standardInput())))
+        case let text?: try sender.send(Array(text.utf8))
+        }
+        try sender.finish()
+    }
+
+    private static func sample(_ client: ControlClient, _ node: String?) throws(Failure) -> [UInt8] {
+        let recipient = try sampleRecipient(client, node)
+        return SampleTransaction(recipient: recipient, amount: .random(in: 1...100), time: .now()).json.bytes()
+    }
+
+    private static func check(_ text: String, of verb: Verb) throws(Failure) {
+        let bytes = Array(text.utf8)
+        let value: JSONValue
+        do {
+            value = try JSONValue(parsing: bytes)
+        } catch {
+            throw .usage("the transaction is not JSON: \(error.description(in: bytes))", of: verb)
+        }
+        if value.object == nil { throw .usage("the transaction is not a JSON object", of: verb) }
+    }
+
+    /// Returns the public key of the given node, or of the first ready one; the node's name if its `.env` has no key.
+    private static func sampleRecipient(_ client: ControlClient, _ name: String?) throws(Failure) -> String {
+        let nodes = try client.status().nodes
+        guard let node = nodes.first(where: { name == nil ? $0.state == .ready : $0.name == name }) else {
+            if let name { throw .noNodes([name]) }
+            throw Failure(.failed, "no node is ready", advice: "Check the nodes with: supervisor status")
+        }
+        return try reporting(DotEnv.load(from: node.directory))["MY_PUBLIC_KEY"] ?? node.name
+    }
+}
+
+/// A transaction in the format of the teaching network, which creates money for a recipient.
+struct SampleTransaction: Equatable, Sendable {
+    let recipient: String
+    let amount: Int
+    let time: Timestamp
+
+    /// The document; its `hash` is the SHA-256 of the other members' values in a row.
+    var json: JSONValue {
+        let hash = SHA256.hash(Array("null\(recipient)\(amount)\(time.milliseconds)".utf8))
+        return [
+            "fromAddress": nil, "toAddress": .string(recipient), "amount": .number(JSONNumber(amount)),
+            "timeStamp": .number(JSONNumber(time.milliseconds)), "hash": .string("\(hash)"),
+        ]
+    }
+}

@@ -1,0 +1,115 @@
+import Basics
+import CommandKit
+import ControlAPI
+import JSON
+import Posix
+import Supervision
+
+/// `send --trace`: submits a transaction and watches how it spreads.
+enum Trace {
+    /// When to look for the first time whether the nodes have the transaction though no message showed it. Each later
+    /// look waits twice as long.
+    private static let firstLook: Duration = .milliseconds(250)
+    /// How long a look waits for the pools of all nodes.
+    private static let longestLook: Duration = .seconds(1)
+    /// How long to wait for messages that were sent earlier and are reported later. Nodes report every 5 ms.
+    private static let gathering: Duration = .milliseconds(20)
+
+    static func run(
+        _ transaction: [UInt8],
+        to node: String?,
+        _ client: ControlClient,
+        _ invocation: Invocation
+    ) throws(Failure) {
+        // Every node reports its messages once the stream has begun.
+        let stream = try EventStream<MessageEvent>(client.layout, client.patience)
+        let receipt = try client.submit(transaction, to: node)
+        let (id, origin) = (receipt.id, receipt.node)
+        if !invocation.wantsJSON { try invocation.console.print(id) }
+        if receipt.isDuplicate { invocation.console.note(Send.duplicateNote) }
+        var spread = TransactionSpread(of: transaction, id: id, from: origin)
+        let reach = try follow(&spread, stream, client, until: invocation.deadlineForNodes())
+        if spread.missed > 0 {
+            let messages = ReadableText.count(spread.missed, "message")
+            invocation.console.note("\(messages) could not be read one by one; some ways may be missing")
+        }
+        let report = SpreadReport(spread, reach)
+        if invocation.wantsJSON {
+            try invocation.console.print(report.json)
+        } else {
+            try invocation.console.print(report.lines(invocation.console).joined(separator: "\n"))
+        }
+        if let failure = report.failure { throw failure }
+    }
+
+    /// Reads messages until every node that can be reached has the transaction, or until the deadline.
+    private static func follow(
+        _ spread: inout TransactionSpread,
+        _ stream: EventStream<MessageEvent>,
+        _ client: ControlClient,
+        until deadline: Instant
+    ) throws(Failure) -> Reach {
+        var reach = Reach(try client.status(), from: spread.origin)
+        var pause = firstLook
+        var nextLook = MonotonicClock.now() + pause
+        while !reach.nodes.allSatisfy(spread.has) {
+            let now = MonotonicClock.now()
+            if now >= deadline { break }
+            if now >= nextLook {
+                let status = try client.status(syncingFor: longestLook)
+                reach = Reach(status, from: spread.origin)
+                if reach.areAllEqual { break }
+                pause = pause * 2
+                nextLook = MonotonicClock.now() + pause
+            }
+            switch try stream.next(until: min(deadline, nextLook)) {
+            case .event(let event): spread.add(event)
+            case .timeUp: continue
+            case .end: throw .noDaemon(client.layout)
+            }
+        }
+        for event in try stream.drain(until: MonotonicClock.now() + gathering) ?? [] { spread.add(event) }
+        return reach
+    }
+}
+
+/// The nodes that a transaction can reach, and why it cannot reach the others.
+struct Reach: Equatable {
+    /// Ordered by number, the first one included.
+    let nodes: [String]
+    /// Whether all pools are equal, so that every node has the transaction.
+    let areAllEqual: Bool
+    let others: [Other]
+
+    struct Other: Equatable {
+        let name: String
+        /// The state of a node that is not ready, or that no link leads to it.
+        let reason: String
+    }
+
+    /// - Parameter origin: the node that has the transaction first.
+    init(_ status: ClusterStatus, from origin: String) {
+        let ready = status.nodes.filter { $0.state == .ready }
+        var links: [String: Set<String>] = [:]
+        for node in ready {
+            // Whoever does not tell its peers may have any.
+            for peer in node.peers ?? ready.map(\.name) {
+                links[node.name, default: []].insert(peer)
+                links[peer, default: []].insert(node.name)
+            }
+        }
+        let names = Set(ready.map(\.name))
+        var reached: Set<String> = [origin]
+        var pending = [origin]
+        while let name = pending.popLast() {
+            for peer in links[name] ?? [] where names.contains(peer) && reached.insert(peer).inserted {
+                pending.append(peer)
+            }
+        }
+        nodes = status.nodes.map(\.name).filter(reached.contains)
+        areAllEqual = status.mesh.isConverged == true && !status.hasUnknownPools
+        others = status.nodes.filter { !reached.contains($0.name) }.map { node in
+            Other(name: node.name, reason: node.state == .ready ? "no link leads there" : node.state.rawValue)
+        }
+    }
+}

@@ -1,0 +1,137 @@
+import Basics
+import CommandKit
+import ControlAPI
+import JSON
+import Posix
+
+/// Submits transactions and prints their ids, in order.
+struct TransactionSender {
+    private static let largestBatchInBytes = 256 << 10
+    /// Batches grow while they take less than this time, and shrink otherwise. A program that rewrites its file for each
+    /// transaction would need seconds for a batch that the built-in node stores at once.
+    private static let batchTime: Duration = .milliseconds(200)
+
+    private let client: ControlClient
+    private let node: String?
+    private let invocation: Invocation
+    private var batch: [(number: Int, text: [UInt8])] = []
+    private var batchBytes = 0
+    private var batchLines = 1
+    /// False once the daemon has turned out to be too old for them.
+    private var usesBatches = true
+    /// Kept only for `--json`.
+    private var ids: [String] = []
+    private var storedCount = 0
+    private var duplicateCount = 0
+    private var failureCount = 0
+
+    init(_ client: ControlClient, node: String?, _ invocation: Invocation) {
+        self.client = client
+        self.node = node
+        self.invocation = invocation
+    }
+
+    /// Submits one transaction; throws if no node has stored it.
+    mutating func send(_ transaction: [UInt8]) throws(Failure) {
+        try stored([try client.submit(transaction, to: node)])
+    }
+
+    /// Submits each line that is not blank, and reports refused ones without stopping.
+    mutating func sendLines(of input: consuming InputLines) throws(Failure) {
+        do {
+            for number in 1... {
+                // A program that writes one line and waits for its id must get it.
+                if !input.hasLine { try sendBatch() }
+                guard let line = try input.nextLine() else { break }
+                try add(line, number)
+            }
+            try sendBatch()
+        } catch {
+            // Whatever has ended the command, its caller needs to know what is stored.
+            if storedCount > 0 { try printDocument() }
+            throw error
+        }
+    }
+
+    private mutating func add(_ line: [UInt8], _ number: Int) throws(Failure) {
+        if line.allSatisfy({ $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }) { return }
+        if batch.count >= batchLines || batchBytes + line.count > Self.largestBatchInBytes { try sendBatch() }
+        guard line.count <= InputLines.longestInBytes else {
+            return refused(number, "the line is longer than \(InputLines.longestInBytes) bytes")
+        }
+        batch.append((number, line))
+        batchBytes += line.count
+    }
+
+    private mutating func sendBatch() throws(Failure) {
+        if batch.isEmpty { return }
+        let start = MonotonicClock.now()
+        do throws(Failure) {
+            if usesBatches { try sendTogether() }
+        } catch let error where error == .oldDaemon {
+            usesBatches = false
+        }
+        if !usesBatches { try sendSingly() }
+        let isQuick = MonotonicClock.now() - start < Self.batchTime
+        batchLines = isQuick ? min(max(batchLines, batch.count * 2), BatchReceipt.mostLines) : max(1, batch.count / 2)
+        (batch, batchBytes) = ([], 0)
+    }
+
+    private mutating func sendTogether() throws(Failure) {
+        var receipts: [Receipt] = []
+        for (line, result) in zip(batch, try client.submit(batch: batch.map(\.text), to: node)) {
+            switch result {
+            case .success(let receipt): receipts.append(receipt)
+            case .failure(let error): refused(line.number, error.message)
+            }
+        }
+        try stored(receipts)
+    }
+
+    private mutating func sendSingly() throws(Failure) {
+        for line in batch {
+            let receipt: Receipt
+            do {
+                receipt = try client.submit(line.text, to: node)
+            } catch {
+                let isRefusal = [.failed, .usage].contains(error.exitCode) && error != .disconnected(client.layout)
+                guard isRefusal else { throw error }
+                refused(line.number, error.message)
+                continue
+            }
+            try stored([receipt])
+        }
+    }
+
+    private mutating func refused(_ number: Int, _ reason: String) {
+        failureCount += 1
+        invocation.console.report(Failure(.failed, "line \(number): \(reason)"))
+    }
+
+    private mutating func stored(_ receipts: [Receipt]) throws(Failure) {
+        let new = receipts.map(\.id)
+        duplicateCount += receipts.count(where: \.isDuplicate)
+        storedCount += new.count
+        if invocation.wantsJSON {
+            ids += new
+        } else if !new.isEmpty {
+            try invocation.console.print(new.joined(separator: "\n"))
+        }
+    }
+
+    private func printDocument() throws(Failure) {
+        if invocation.wantsJSON { try invocation.console.print(["ids": .array(ids.map(JSONValue.string))]) }
+    }
+
+    /// Prints the ids if the output is JSON; throws if some transactions were not stored.
+    func finish() throws(Failure) {
+        try printDocument()
+        if duplicateCount > 0 {
+            let share = "already stored: \(duplicateCount) of \(storedCount) transactions"
+            invocation.console.note(storedCount == 1 ? Send.duplicateNote : share)
+        }
+        guard failureCount > 0 else { return }
+        let all = ReadableText.count(failureCount + storedCount, "transaction")
+        throw Failure(storedCount == 0 ? .failed : .someOnly, "\(failureCount) of \(all) were not stored")
+    }
+}

@@ -1,0 +1,195 @@
+import Basics
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import JSON
+import Posix
+
+extension Verb {
+    package static let status = Verb(
+        name: "status",
+        aliases: ["ps"],
+        summary: "show the nodes and the mesh",
+        operands: "[NODE…]",
+        operandCount: 0...1_000,
+        options: [Status.watch, Status.ports],
+        details: """
+            --json prints everything that is known, with --watch one document per line. If the window is too small for all
+            nodes, --watch shows those in trouble first and counts the others. It ends when the cluster is taken down, or after
+            --timeout.
+            """,
+        examples: [
+            ("status", "a table of the nodes"),
+            ("status node-1", "only this node"),
+            ("status --ports", "with the named ports of each node"),
+            ("status --watch", "redrawn whenever something changes"),
+            ("status --json", "for programs"),
+        ],
+        run: Status.run
+    )
+}
+
+enum Status {
+    static let watch = CommandOption("watch", letter: "w", "show the status again whenever something changes")
+
+    static let ports = CommandOption(
+        "ports",
+        "add a column for each port that worker.ports in cluster.yaml names"
+    )
+
+    /// The least time between two drawings, so that a busy cluster does not flicker.
+    private static let pause = Duration.milliseconds(100)
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let layout = try invocation.layout()
+        // A mistake in the operands comes before the absence of a cluster.
+        _ = try NodeSelection(invocation)
+        do throws(Failure) {
+            let client = try ControlClient(layout, Patience(invocation, layout))
+            if invocation.arguments.has(watch) { return try follow(client, invocation) }
+            try show(client, invocation)
+        } catch {
+            if error.exitCode == .noCluster { try showRecord(layout, invocation) }
+            throw error
+        }
+    }
+
+    /// Redraws the status after each event and each resizing of the window, until the daemon exits.
+    private static func follow(_ client: ControlClient, _ invocation: Invocation) throws(Failure) {
+        let events = try EventStream<ClusterEvent>(client.layout, client.patience)
+        // After SIGCONT other text may cover the window.
+        let window = try reporting(SignalWatch([.resize, .resume]))
+        var screen = Screen(invocation.console)
+        do throws(Failure) {
+            repeat {
+                if invocation.wantsJSON {
+                    try show(client, invocation)
+                } else {
+                    try screen.draw(
+                        text(client.status(), client.layout, invocation, lineLimit: screen.lineLimit)
+                    )
+                }
+                if MonotonicClock.now() >= invocation.endOfFollowing { return invocation.noteEndOfFollowing() }
+            } while try waitForNews(events, window, until: invocation.endOfFollowing)
+        } catch {
+            // The daemon may exit between the event and the request for the status.
+            if error.exitCode != .noCluster || error == .daemonGone(in: client.layout.directory) { throw error }
+        }
+        invocation.console.note("the cluster was taken down")
+    }
+
+    /// Returns when there is something new to show, but not before the pause is over, or at the end; false if the daemon has
+    /// exited.
+    private static func waitForNews(
+        _ events: EventStream<ClusterEvent>,
+        _ window: SignalWatch,
+        until end: Instant
+    ) throws(Failure) -> Bool {
+        guard let news = try events.drain(until: MonotonicClock.now() + pause) else { return false }
+        if !news.isEmpty { return true }
+        _ = try reporting(Readable.wait(for: [events.rawValue, window.rawValue], until: end))
+        try reporting(window.clear())
+        return try events.drain() != nil
+    }
+
+    /// Shows what is known without a daemon.
+    private static func showRecord(_ layout: Layout, _ invocation: Invocation) throws(Failure) {
+        let record: ClusterRecord?
+        do {
+            record = try StateFile.load(layout)
+        } catch {
+            throw Failure(error)
+        }
+        guard let status = try reporting(record?.status(in: layout)) else { return }
+        if invocation.wantsJSON { return try invocation.console.print(document(status, invocation)) }
+        try invocation.console.print(table(status, invocation).text)
+    }
+
+    private static func show(_ client: ControlClient, _ invocation: Invocation) throws(Failure) {
+        let console = invocation.console
+        if invocation.wantsJSON, invocation.arguments.operands.isEmpty {
+            return try console.write(client.statusDocument() + [UInt8(ascii: "\n")])
+        }
+        let status = try client.status()
+        if invocation.wantsJSON { return try console.print(document(status, invocation)) }
+        try console.print(text(status, client.layout, invocation))
+        if let version = status.supervisor?.version, version != Version.current {
+            console.note("the daemon has version \(version), this command \(Version.current)\n\(Failure.replaceDaemon)")
+        }
+    }
+
+    /// Returns the nodes of the command line; all if it names none.
+    ///
+    /// - Throws: if the cluster lacks one of them.
+    private static func selection(in status: ClusterStatus, _ invocation: Invocation) throws(Failure) -> NodeSelection {
+        if invocation.arguments.operands.isEmpty { return .all }
+        let selection = try NodeSelection(invocation)
+        let missing = (selection.typedNames ?? []).filter { name in !status.nodes.contains { $0.name == name } }
+        guard missing.isEmpty else { throw .noNodes(missing) }
+        return selection
+    }
+
+    private static func document(_ status: ClusterStatus, _ invocation: Invocation) throws(Failure) -> JSONValue {
+        let selection = try selection(in: status, invocation)
+        var selected = status
+        selected.nodes.removeAll { !selection.contains($0.name) }
+        return selected.json
+    }
+
+    private static func table(_ status: ClusterStatus, _ invocation: Invocation) throws(Failure) -> StatusTable {
+        var table = StatusTable(status, invocation.console)
+        table.selection = try selection(in: status, invocation)
+        table.showsNamedPorts = invocation.arguments.has(ports)
+        return table
+    }
+
+    /// Returns the table, and below it the crash that most nodes have in common, if there is one.
+    private static func text(
+        _ status: ClusterStatus,
+        _ layout: Layout,
+        _ invocation: Invocation,
+        lineLimit: Int? = nil
+    ) throws(Failure) -> String {
+        var table = try table(status, invocation)
+        table.lineLimit = lineLimit
+        guard let diagnosis = CrashDiagnosis(status, in: layout),
+            diagnosis.nodes.contains(where: table.selection.contains)
+        else { return table.text }
+        let lines = "\n\n\(diagnosis.text)"
+        if let lineLimit {
+            let rest = lineLimit - lines.count { $0 == "\n" }
+            // A small window is for the table.
+            if rest < lineLimit / 2 { return table.text }
+            table.lineLimit = rest
+        }
+        table.explainedElsewhere = Set(diagnosis.nodes)
+        return table.text + lines
+    }
+}
+
+extension ClusterRecord {
+    /// Returns what can be known without the daemon: which processes are running.
+    func status(in layout: Layout) throws(SystemCallError) -> ClusterStatus {
+        // A node that was restarted right before the daemon died may be missing from the record, but has its marker.
+        let marked = try ProcessMarker.processes(of: layout)
+        var statuses: [NodeStatus] = []
+        for node in nodes {
+            let recorded = try identity(of: node, in: layout)?.isAlive() == true ? node.process?.pid : nil
+            let pid = recorded ?? ProcessMarker.leaders(among: marked[layout.marker(of: node.name)] ?? []).first?.pid
+            var status = NodeStatus(
+                name: node.name,
+                number: node.number,
+                // Whether a running node is ready, only the daemon could tell.
+                state: pid == nil ? .stopped : .unready,
+                port: node.port,
+                isPublic: !node.isPrivateByRequest,
+                directory: layout.nodePath(node.name)
+            )
+            status.pid = pid.map { Int($0) }
+            status.restarts = node.restarts
+            statuses.append(status)
+        }
+        let mesh = MeshStatus(isFormed: false, isConverged: false, links: 0, linksExpected: 0)
+        return ClusterStatus(name: name, directory: layout.directory, supervisor: nil, mesh: mesh, nodes: statuses)
+    }
+}

@@ -1,0 +1,319 @@
+import Basics
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import Posix
+import Supervision
+
+/// Draws the state of `top` as lines that fill a window of any size:
+///
+///     mesh  ● formed  ● converged  3 nodes ready  3 of 3 links                 12 messages/s
+///       NODE    STATE  PEERS  IN/s  OUT/s    CPU  MEMORY  RESTARTS
+///     ▸ node-1  ready      2     4      4  0.2 %  2.8 MB         0
+///     …
+///     ── messages ───────────────────────────────────────────────────── node-1: port 4001 ──
+///     10:34:01.123456  node-1 → node-2  TRANSACTION    46 B  {"hello":"world"}
+///     …
+///     ↑↓ choose  l log  m messages  r restart  x kill  p pause  / filter  s sort  ? help  q quit
+struct TopScreen {
+    /// A smaller window has no room for messages and logs.
+    private static let leastRowsForPane = 10
+    /// The most messages that are formatted, so that columns keep their widths while messages pass.
+    private static let formattedMessages = 100
+
+    private let state: TopState
+    private let size: Terminal.Size
+    private let style: Style
+    private let nodes: [NodeStatus]
+    private let chosen: NodeStatus?
+
+    init(_ state: TopState, size: Terminal.Size, style: Style) {
+        self.state = state
+        self.size = size
+        self.style = style
+        nodes = state.nodes
+        chosen = state.chosen
+    }
+
+    /// As many lines as the window has rows.
+    var lines: [String] {
+        // The title and the keys frame everything else.
+        let room = size.rows - 2
+        guard room > 0 else { return [title, footer].suffix(size.rows) }
+        var body = state.showsHelp ? TopHelp.lines(style, width: size.columns) : self.body(room)
+        body = Array(body.prefix(room))
+        body += [String](repeating: "", count: room - body.count)
+        return [title] + body + [footer]
+    }
+
+    private func body(_ room: Int) -> [String] {
+        guard size.rows >= Self.leastRowsForPane else { return table(room - 1).lines }
+        // Headings and divider. The nodes get three fifths at most.
+        let inner = room - 2
+        let table = table(min(max(nodes.count, 1), inner * 3 / 5))
+        let paneRows = inner - (table.lines.count - 1)
+        return table.lines + [divider(table.shown)] + pane(paneRows)
+    }
+
+    // MARK: Title
+
+    private var title: String {
+        var parts = [style(.strong, state.status.name)]
+        switch state.connection {
+        case .lost: parts.append(style(.bad, "○ no daemon is running; start it again with: supervisor up"))
+        case .silent: parts.append(style(.caution, "○ the daemon does not answer"))
+        case .working: parts += mesh
+        }
+        let activity = state.activity
+        // The figures of the nodes lack what was skipped.
+        let skipped = activity.skippedPerSecond > 0 ? ", \(Int(activity.skippedPerSecond.rounded(.up))) skipped" : ""
+        let rate = "\(Int(activity.messagesPerSecond.rounded())) messages/s" + skipped
+        return line(parts.joined(separator: "  "), state.connection == .working ? style(.faint, rate) : "", fill: " ")
+    }
+
+    private var mesh: [String] {
+        let (mesh, progress) = (state.status.mesh, state.status.progress)
+        let isReady = progress.ready == progress.nodes
+        let count = isReady ? progress.readyText : "\(progress.ready) of \(progress.nodes) nodes ready"
+        var parts = [isReady ? count : style(.caution, count)]
+        if progress.ready > 1 {
+            parts.append(progress.linksText)
+            if !progress.isLinkless {
+                parts.insert(mark(mesh.isFormed, mesh.isSparse ? "connected" : "formed"), at: 0)
+                parts.insert(mesh.isConverged.map { mark($0, "converged") } ?? "pools unknown", at: 1)
+            }
+        }
+        let faults = mesh.faults.count
+        if faults > 0 { parts.append(style(.bad, "✂ " + ReadableText.count(faults, "fault"))) }
+        return parts
+    }
+
+    private func mark(_ isTrue: Bool, _ word: String) -> String {
+        isTrue ? style(.good, "● \(word)") : style(.caution, "○ not \(word)")
+    }
+
+    // MARK: Nodes
+
+    /// Returns the headings and at most `rows` nodes around the chosen one, and which of all nodes these are.
+    private func table(_ rows: Int) -> (lines: [String], shown: Range<Int>) {
+        guard let chosen, let index = nodes.firstIndex(where: { $0.name == chosen.name }) else {
+            let text =
+                state.status.nodes.isEmpty ? "there are no nodes" : "no node's name or state has \"\(state.filter)\""
+            return (["", "  " + style(.caution, text)], 0..<0)
+        }
+        let rows = min(max(rows, 1), nodes.count)
+        let start = min(max(index - rows / 2, 0), nodes.count - rows)
+        // The widths come from all nodes, so that scrolling does not move the columns.
+        let coloured = tableLines(style)
+        let shown = start..<(start + rows)
+        let lines = shown.map { row in
+            if row != index { return "  " + coloured[row + 1] }
+            let plain = "▸ " + tableLines(Style(hasColours: false))[row + 1]
+            return style(.inverse, plain + String(repeating: " ", count: max(0, size.columns - plain.count)))
+        }
+        return (["  " + coloured[0]] + lines, shown)
+    }
+
+    private func tableLines(_ style: Style) -> [String] {
+        var table = Table([
+            ("NODE", .left), (heading("STATE", .state), .left), (heading("PEERS", .peers), .right),
+            ("TRANSACTIONS", .right),
+            (heading("IN/s", .messages), .right), (heading("OUT/s", .messages), .right),
+            (heading("CPU", .processor), .right), (heading("MEMORY", .memory), .right),
+            (heading("RESTARTS", .restarts), .right), ("UPTIME", .right),
+            (Activity.historyName, .right),
+        ])
+        let peak = state.activity.peak
+        for node in nodes { table.append(row(of: node, peak: peak)) }
+        return table.lines(
+            style,
+            width: size.columns - 2,
+            // The column that the nodes are sorted by has a mark in its heading, and so stays.
+            dispensable: [Activity.historyName, "UPTIME", "MEMORY", "CPU", "RESTARTS", "OUT/s", "IN/s", "PEERS"]
+        )
+    }
+
+    /// Marks the column that the nodes are sorted by.
+    private func heading(_ text: String, _ order: TopState.Order) -> String {
+        state.order == order ? "▾" + text : text
+    }
+
+    private func row(of node: NodeStatus, peak: Double) -> [Table.Cell] {
+        let messages = state.activity.messages(of: node.name)
+        let share = state.activity.processorShare(of: node.name)
+        return [
+            Table.Cell(node.name, .strong),
+            // Wide enough for most states, so that a change moves no column.
+            Table.Cell(Self.padded(node.state.rawValue, -8), node.state.tone),
+            Table.Cell(node.peers.map { String($0.count) } ?? "-"),
+            Table.Cell(node.transactions.map(String.init) ?? "-"),
+            Self.rate(messages?.received),
+            Self.rate(messages?.sent),
+            Table.Cell(Self.padded(share.map { ReadableText.decimal($0 * 100, places: 1) + " %" } ?? "-", 7)),
+            Table.Cell(Self.padded(node.memoryBytes.map(ReadableText.byteCount) ?? "-", 8)),
+            Table.Cell(String(node.restarts), node.restarts > 0 ? .caution : nil),
+            Table.Cell(Self.padded(node.uptimeSeconds.map(ReadableText.duration) ?? "-", 7)),
+            Table.Cell(Self.bars(messages?.history ?? [], peak: peak), .cyan),
+        ]
+    }
+
+    /// Returns messages a second; quiet nodes are faint, so that busy ones are seen.
+    private static func rate(_ value: Double?) -> Table.Cell {
+        let number = value.map { Int($0.rounded()) }
+        return Table.Cell(padded(number.map(String.init) ?? "-", 5), (number ?? 0) == 0 ? .faint : nil)
+    }
+
+    /// Returns the text with spaces before it, or behind it if the width is negative.
+    private static func padded(_ text: String, _ width: Int) -> String {
+        let spaces = String(repeating: " ", count: max(0, abs(width) - text.count))
+        return width < 0 ? text + spaces : spaces + text
+    }
+
+    /// Returns a bar for each figure, such as `▁▂▅█`. Only zero has none. Heights grow with the square root, so that quiet
+    /// nodes are seen beside a busy one.
+    static func bars(_ figures: [Double], peak: Double) -> String {
+        let heights = Array("▁▂▃▄▅▆▇█")
+        let bars = figures.map { figure -> Character in
+            guard figure > 0, peak > 0 else { return " " }
+            return heights[min(Int((figure / peak).squareRoot() * Double(heights.count)), heights.count - 1)]
+        }
+        return padded(String(bars), Activity.historyLength)
+    }
+
+    // MARK: Messages and logs
+
+    private func divider(_ shown: Range<Int>) -> String {
+        let name = chosen?.name ?? ""
+        let title =
+            switch state.pane {
+            case .messages: "messages"
+            case .messagesOfChosenNode: "messages of \(name)"
+            case .log: "log of \(name)"
+            }
+        var notes: [String] = []
+        if let chosen {
+            let process = chosen.pid.map { "pid \($0)" } ?? "no process"
+            notes.append(
+                "\(name): "
+                    + (["port \(chosen.port)", process] + StatusTable.remarks(on: chosen)).joined(separator: ", ")
+            )
+        }
+        if shown.count < state.status.nodes.count {
+            let count = ReadableText.count(nodes.count, "node")
+            let range = shown.count < nodes.count ? "\(shown.lowerBound + 1)–\(shown.upperBound) of \(count)" : count
+            notes.insert(state.filter.isEmpty ? range : "\(range) with \"\(state.filter)\"", at: 0)
+        }
+        // Cut the notes: the title has to be seen.
+        let room = size.columns - title.count - 10
+        let text = String(ReadableText.onOneLine(notes.joined(separator: " ─ ")).prefix(max(0, room)))
+        let end = text.isEmpty ? "──" : " \(text) ──"
+        return line(style(.faint, "── ") + style(.strong, title) + " ", style(.faint, end), fill: "─")
+    }
+
+    private func pane(_ rows: Int) -> [String] {
+        let lines = state.pane == .log ? log(rows) : messages(rows)
+        return lines.suffix(rows)
+    }
+
+    private func messages(_ rows: Int) -> [String] {
+        let names = Set(nodes.map(\.name))
+        func passes(_ message: NodeMessage) -> Bool {
+            if state.pane == .messagesOfChosenNode { return [message.from, message.to].contains(chosen?.name) }
+            return state.filter.isEmpty || names.contains(message.from) || names.contains(message.to)
+        }
+        let sent = state.messages.filter(passes).suffix(max(rows, Self.formattedMessages))
+        let routine = state.routine.filter(passes).suffix(max(0, rows - sent.count))
+        let newest = (sent + routine).sorted {
+            ($0.time, $0.cursor) < ($1.time, $1.cursor)
+        }
+        if newest.isEmpty {
+            let advice = #"none yet; send a transaction with: supervisor send '{"hello":"world"}'"#
+            return [style(.faint, state.silence.map(ReadableText.onOneLine) ?? advice)]
+        }
+        var lines = MessageLines(style)
+        return lines.text(of: newest, width: size.columns)
+    }
+
+    private func log(_ rows: Int) -> [String] {
+        guard let chosen else { return [] }
+        if state.log.isEmpty { return [style(.faint, "\(chosen.name) has logged nothing yet")] }
+        return state.log.suffix(rows).map { line in
+            let text = ReadableText.onOneLine(ColouredText(line.text).plain.replacing("\t", with: "    "))
+            let word = text.prefix { $0 != " " }
+            // The day is the same in most lines; the time is what tells them apart.
+            guard let time = Timestamp(String(word)) else { return text }
+            return style(.faint, String(time.description.dropFirst("2026-11-21T".count).dropLast()))
+                + text[word.endIndex...]
+        }
+    }
+
+    // MARK: Keys
+
+    private var footer: String {
+        if state.isTypingFilter {
+            return "/\(state.filter)" + style(.inverse, " ") + style(.faint, "  enter: keep, esc: show all")
+        }
+        if let notice = state.notice {
+            return style(notice.isFailure ? .bad : .good, ReadableText.onOneLine(notice.text))
+        }
+        var keys = TopHelp.keys(isPaused: chosen?.state == .paused)
+        let length = { (keys: [(key: String, does: String)]) in
+            keys.reduce(-2) { $0 + $1.key.count + $1.does.count + 3 }
+        }
+        // The last ones are the way to all others, and out.
+        while keys.count > 2, length(keys) > size.columns { keys.removeFirst() }
+        return keys.map { style(.strong, $0.key) + " " + style(.faint, $0.does) }.joined(separator: "  ")
+    }
+
+    /// Returns two texts at the ends of a line; the right one is left out if there is no room.
+    private func line(_ left: String, _ right: String, fill: String) -> String {
+        let gap = size.columns - Self.width(of: left) - Self.width(of: right)
+        guard gap > 0, !right.isEmpty else { return left }
+        let filling = String(repeating: fill, count: gap)
+        return left + (fill == " " ? filling : style(.faint, filling)) + right
+    }
+
+    /// Returns the number of characters that a terminal shows.
+    private static func width(of text: String) -> Int {
+        var isColour = false
+        return text.reduce(0) { count, character in
+            if character == "\u{1B}" { isColour = true }
+            defer { if isColour, character == "m" { isColour = false } }
+            return isColour ? count : count + 1
+        }
+    }
+}
+
+/// The keys of `top`, for the last line and for the page that `?` shows.
+enum TopHelp {
+    /// Returns the keys of the last line. In a narrow window the first ones are left out.
+    static func keys(isPaused: Bool) -> [(key: String, does: String)] {
+        [
+            ("↑↓", "choose"), ("s", "sort"), ("l", "log"), ("m", "messages"), ("/", "filter"), ("r", "restart"),
+            ("x", "kill"), ("p", isPaused ? "resume" : "pause"), ("?", "help"), ("q", "quit"),
+        ]
+    }
+
+    static func lines(_ style: Style, width: Int) -> [String] {
+        let rows = [
+            ("↑ ↓  j k", "choose a node; page up, page down, home and end go further"),
+            ("l", "the log of the chosen node"),
+            ("m", "the newest messages; again for only those of the chosen node"),
+            ("r", "restart the chosen node"), ("x", "kill its process, like a crash"),
+            ("p", "pause or resume it"),
+            ("/", "show only nodes with a text in their name or state; esc: all"),
+            ("s", "sort by the next column, the highest first"), ("q", "quit"),
+        ]
+        let columns = [
+            ("IN/s OUT/s", "messages that the node received and sent in the last second"),
+            ("CPU", "its share of one processor"),
+            ("MEMORY", "of the process; what it shares with others counts in part"),
+            (Activity.historyName, "its messages a second, beside those of the busiest node"),
+        ]
+        let left = (rows + columns).map(\.0.count).max() ?? 0
+        let text = { (row: (String, String)) in
+            "  " + style(.strong, row.0) + String(repeating: " ", count: left + 2 - row.0.count) + row.1
+        }
+        return [""] + rows.map(text) + [""] + columns.map(text) + ["", style(.faint, "  any key: back")]
+    }
+}

@@ -1,0 +1,68 @@
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import Posix
+
+extension Verb {
+    package static let ui = Verb(
+        name: "ui",
+        summary: "print the address of the page that shows the mesh",
+        options: [UI.open],
+        details: """
+            The page shows nodes, links and messages as they are, and lets you act on them. The address contains a key: whoever
+            has it can do all that with your cluster.
+            """,
+        examples: [("ui", "print the address"), ("ui --open", "open the page in your browser")],
+        run: UI.run
+    )
+}
+
+package enum UI {
+    static let open = CommandOption("open", "open the page in your browser, with xdg-open")
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let client = try ControlClient(invocation)
+        let address = try client.pageAddress()
+        if invocation.wantsJSON { try invocation.console.print(address.json) }
+        let url = try url(of: address, client.layout)
+        if !invocation.wantsJSON {
+            try invocation.console.print(url)
+            if let note = address.note { invocation.console.note(note) }
+            if let advice = address.advice, invocation.console.isPrivate { invocation.console.note(advice) }
+        }
+        if invocation.arguments.has(open) { try show(url, client.layout) }
+    }
+
+    /// Returns the URL with its key, or throws why the cluster has no page.
+    package static func url(of address: PageAddress, _ layout: Layout) throws(Failure) -> String {
+        guard let url = address.url else {
+            throw Failure(
+                .failed,
+                "this cluster has no page: \(address.note ?? "")",
+                advice:
+                    "Set `ui` in \(layout.file ?? "cluster.yaml"), then: supervisor down --keep && supervisor up"
+            )
+        }
+        return url
+    }
+
+    /// Ends the output of `up` with the address, if only the user sees it: a key does not belong into a log.
+    package static func mention(_ client: ControlClient, _ invocation: Invocation) {
+        let console = invocation.console
+        // The daemon may be of an older version, and have no page.
+        guard console.isPrivate, !console.isQuiet, !invocation.wantsJSON, let address = try? client.pageAddress() else {
+            return
+        }
+        if let advice = address.advice { console.note(advice) }
+        let note = address.note.map { " (\($0))" } ?? ""
+        if let url = address.url { console.note("watch it: \(url)\(note)") }
+    }
+
+    /// Opens the page by way of a file, because every user can read the arguments of a process, and so a key in them.
+    package static func show(_ url: String, _ layout: Layout) throws(Failure) {
+        let page =
+            "<!doctype html><meta name=referrer content=no-referrer><meta http-equiv=refresh content='0;url=\(url)'>\n"
+        try reporting(File.replace(layout.pageLinkPath, with: Array(page.utf8), mode: 0o600))
+        try Browser.open(layout.pageLinkPath, named: url)
+    }
+}

@@ -1,0 +1,53 @@
+import ControlAPI
+import Posix
+import Supervision
+import Testing
+
+@testable import CommandKit
+
+/// What `status --watch` shows in a window that is too small for everything.
+@Suite struct StatusTableTests {
+    private func table(of states: [NodeState], lineLimit: Int?) -> [String] {
+        let nodes = states.enumerated().map { index, state in
+            NodeStatus(
+                name: "node-\(index + 1)",
+                number: index + 1,
+                state: state,
+                port: 4_001 + index,
+                isPublic: true,
+                directory: ""
+            )
+        }
+        let daemon = ClusterStatus.Supervisor(pid: 7, version: "1", uptimeSeconds: 1)
+        let mesh = MeshStatus(isFormed: true, isConverged: true, links: 780, linksExpected: 780)
+        let status = ClusterStatus(name: "mesh", directory: "", supervisor: daemon, mesh: mesh, nodes: nodes)
+        let table = StatusTable(status: status, style: Style(hasColours: false), width: nil, lineLimit: lineLimit)
+        return table.text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
+    }
+
+    private let summary = "mesh: formed and converged, 780 of 780 links, daemon 7"
+
+    @Test func nodesInTroubleAreShownFirstAndTheOthersCounted() {
+        var states = [NodeState](repeating: .ready, count: 40)
+        states[37] = .failed
+        states[30] = .backoff
+        states[1] = .stopped
+        let lines = table(of: states, lineLimit: 9)
+        #expect(lines.count == 9)
+        #expect(lines[0].hasPrefix("NODE"))
+        #expect(lines[1...5].map { $0.prefix { $0 != " " } } == ["node-1", "node-2", "node-3", "node-31", "node-38"])
+        #expect(lines[6...] == ["35 more nodes: 35 ready", "", summary])
+    }
+
+    @Test(arguments: 1...50) func everyLimitIsKept(_ limit: Int) {
+        let lines = table(of: [NodeState](repeating: .ready, count: 40), lineLimit: limit)
+        #expect(lines.count <= max(2, limit))
+        #expect(lines.last == summary)
+        #expect(lines.count { $0.hasPrefix("node-") } == 40 || lines.contains { $0.hasSuffix(" ready") })
+    }
+
+    @Test func whereAllNodesFitNoneIsCounted() {
+        let states = [NodeState](repeating: .ready, count: 3)
+        #expect(table(of: states, lineLimit: 6) == table(of: states, lineLimit: nil))
+    }
+}

@@ -1,0 +1,90 @@
+import Basics
+import ControlAPI
+import Posix
+import Testing
+
+@testable import CommandKit
+@testable import Inspect
+
+@Suite struct TopScreenTests {
+    private func lines(_ state: TopState, _ columns: Int, _ rows: Int, colours: Bool = false) -> [String] {
+        TopScreen(state, size: Terminal.Size(columns: columns, rows: rows), style: Style(hasColours: colours)).lines
+    }
+
+    /// A state with messages, pressed keys and figures.
+    private func state(nodes: Int, _ keys: Key...) -> TopState {
+        var state = TopState(clusterStatus(of: nodes), at: .origin)
+        for number in 2...max(2, min(nodes, 90)) { state.take(.message(topMessage(1, number))) }
+        state.endPeriod(at: .origin + .seconds(1))
+        for key in keys { _ = state.press(key) }
+        return state
+    }
+
+    @Test(arguments: [1, 10, 200], [1, 2, 3, 9, 10, 24, 60])
+    func everyWindowIsFilledAndNeverExceeded(nodes: Int, rows: Int) {
+        for key in [Key.end, .character("l"), .character("m"), .character("?"), .character("/")] {
+            for columns in [20, 40, 80, 200] {
+                let lines = lines(state(nodes: nodes, key), columns, rows)
+                #expect(lines.count == rows)
+                if columns >= 80 { #expect(lines.allSatisfy { $0.count <= columns }, "\(lines)") }
+            }
+        }
+    }
+
+    @Test func atTheUsualSizeTheMainFiguresAreThere() {
+        let lines = lines(state(nodes: 10), 80, 24)
+        #expect(lines[0].hasPrefix("mesh  ● formed  ● converged  10 nodes ready  45 of 45 links"))
+        #expect(lines[0].hasSuffix(" 9 messages/s"))
+        for heading in ["NODE", "STATE", "PEERS", "IN/s", "OUT/s", "CPU", "TRANSACTIONS", "RESTARTS"] {
+            #expect(lines[1].contains(heading))
+        }
+        #expect(lines[2].hasPrefix("▸ node-1   ready"))
+        #expect(lines[11].hasPrefix("  node-10  ready"))
+        #expect(lines[12].hasPrefix("── messages ──") && lines[12].hasSuffix(" node-1: port 4001, pid 101 ──"))
+        #expect(lines[21].contains("node-1  → node-10"))
+        #expect(lines[23].hasSuffix("? help  q quit"))
+    }
+
+    @Test func digestsTakeOnlyTheRowsThatAreLeft() {
+        var state = state(nodes: 3)
+        var digest = topMessage(3, 2)
+        digest.type = "DIGEST"
+        for _ in 0..<3 * TopState.mostLines { state.take(.message(digest)) }
+        let lines = lines(state, 80, 24)
+        #expect(lines.filter { $0.contains("node-1 → ") }.count == 2)
+        #expect(lines.filter { $0.contains("DIGEST") }.count == 15)
+    }
+
+    @Test func theChosenNodeIsAlwaysSeen() {
+        var state = state(nodes: 200)
+        for _ in 0..<200 {
+            let name = state.chosen?.name ?? ""
+            #expect(lines(state, 80, 24).contains { $0.hasPrefix("▸ \(name) ") })
+            _ = state.press(.down)
+        }
+        #expect(lines(state, 80, 24).contains { $0.contains("── messages ") && $0.contains(" 189–200 of 200 nodes ") })
+    }
+
+    @Test func whatIsWrongIsSeenFirst() {
+        var state = state(nodes: 3)
+        state.daemonIsLost(nil, at: .origin)
+        #expect(lines(state, 80, 24)[0] == "mesh  ○ no daemon is running; start it again with: supervisor up")
+        state = self.state(nodes: 3, .character("/"), .character("z"), .enter)
+        #expect(lines(state, 80, 24).contains { $0.contains(#" 0 nodes with "z" "#) })
+        #expect(lines(state, 80, 24).contains("  no node's name or state has \"z\""))
+    }
+
+    @Test func coloursTakeNoRoom() {
+        let state = state(nodes: 12)
+        let coloured = lines(state, 100, 30, colours: true)
+        let plain = coloured.map { $0.replacing(/\u{1B}\[\d+m/, with: "") }
+        #expect(plain != coloured)
+        #expect(plain.map { Screen.fit($0, in: 100) } == lines(state, 100, 30).map { Screen.fit($0, in: 100) })
+    }
+
+    @Test func barsShowEachFigureButZero() {
+        #expect(TopScreen.bars([0, 1, 16, 64], peak: 64) == String(repeating: " ", count: 17) + "▂▅█")
+        #expect(TopScreen.bars([0.001], peak: 1_000).last == "▁")
+        #expect(TopScreen.bars([], peak: 0) == String(repeating: " ", count: Activity.historyLength))
+    }
+}

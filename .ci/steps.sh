@@ -12,7 +12,7 @@ step() {
         result=FAILED
         echo "$name" >>"$logs/failed"
     fi
-    printf '==> %-12s %s %4d s\n' "$name" "$result" $((SECONDS - began)) | tee --append "$logs/times"
+    printf '==> %-13s %s %4d s\n' "$name" "$result" $((SECONDS - began)) | tee --append "$logs/times"
     [[ $result == passed ]]
 }
 

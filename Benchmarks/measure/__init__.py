@@ -1,9 +1,9 @@
-"""The parts of Benchmarks/run. Shares with Tests/Interop what finds ports and processes."""
+"""The parts of Benchmarks/run. Tests/Support/harness finds ports and processes."""
 
 import sys
 from pathlib import Path
 
 REPOSITORY = Path(__file__).resolve().parents[2]
-INTEROP = REPOSITORY / "Tests/Interop"
+SUPPORT = REPOSITORY / "Tests/Support"
 
-sys.path.insert(0, str(INTEROP))
+sys.path.insert(0, str(SUPPORT / "harness"))

@@ -16,7 +16,7 @@ from .naive import NODE_MODULES
 from .report import note
 
 #: Where Benchmarks/install puts the Python packages.
-PYTHON = REPOSITORY / ".build/interop-venv/bin/python"
+PYTHON = REPOSITORY / ".build/test-venv/bin/python"
 HERE = REPOSITORY / "Benchmarks/echo"
 
 

@@ -14,14 +14,14 @@ from pathlib import Path
 
 from processes import kill, processes_of
 
-from . import INTEROP, REPOSITORY
+from . import REPOSITORY, SUPPORT
 from .compiling import compiled
 from .meshes import ChildMesh, SupervisorMesh
 from .naive import NODE_MODULES
 from .report import Figure
 
 #: The programs that form a mesh; each dials all others until it is linked.
-NODE = ["node", str(INTEROP / "programs/node.js")]
+NODE = ["node", str(SUPPORT / "programs/node.js")]
 
 
 class OwnMesh(SupervisorMesh):

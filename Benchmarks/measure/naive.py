@@ -8,14 +8,14 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from . import INTEROP
+from . import SUPPORT
 from .meshes import ChildMesh
 
 NODE_MODULES = Path("/usr/share/nodejs")
 
 
 class NaiveMesh(ChildMesh):
-    """Tests/Interop/naive-node.js: each node dials every other and sends on what it dialled."""
+    """Tests/Support/programs/naive-node.js: each node dials every other and sends on what it dialled."""
 
     program = "naive nodes on Node's ws"
     most_nodes = 50
@@ -47,7 +47,7 @@ class NaiveMesh(ChildMesh):
         (folder / "known-peers.json").write_text(json.dumps([f"ws://localhost:{self.port(1)}"]))
         (folder / "transactions.json").write_text("[]")
         environment = os.environ | {"NODE_PATH": str(NODE_MODULES), "LOG_EVENTS": "listening,links"}
-        self._start(["node", INTEROP / "naive-node.js"], cwd=folder, env=environment, stderr=subprocess.DEVNULL)
+        self._start(["node", SUPPORT / "programs/naive-node.js"], cwd=folder, env=environment, stderr=subprocess.DEVNULL)
 
     def _said(self, index: int, chunk: bytes) -> None:
         *lines, self._partial[index] = (self._partial[index] + chunk).split(b"\n")

@@ -22,8 +22,8 @@ from .report import Figure, note
 #: Seconds that a program has been healthy before it is killed: longer than any of the supervisors' back-off windows.
 HEALTHY_SECONDS = 11
 
-#: Where `pip install supervisor` puts it, in the environment of the interoperability tests.
-BIN = REPOSITORY / ".build/interop-venv/bin"
+#: Where `pip install supervisor` puts it, in the environment of the end-to-end tests.
+BIN = REPOSITORY / ".build/test-venv/bin"
 
 
 @dataclass(frozen=True)

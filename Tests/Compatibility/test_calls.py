@@ -20,7 +20,9 @@ def test_calls(cluster, path):
         "PATH": f"{SUPERVISOR.parent}:{Path(sys.executable).parent}:{os.environ['PATH']}",
         "PROMISES": str(HERE),
     }
-    for call in transcript.read(path.read_text()):
+    # A record never changes, so it names a program by the folder that the program had then.
+    text = path.read_text().replace("$PROMISES/../Interop/", "$PROMISES/../Support/programs/")
+    for call in transcript.read(text):
         result = subprocess.run(
             ["bash", "-c", f'. "$PROMISES/prelude.sh"\n{call.command}'],
             cwd=cluster.directory, env=environment, input="", capture_output=True, text=True, check=False,

@@ -35,7 +35,7 @@ def programs(tmp_path):
     with closing(Installation(tmp_path, OLD, OWN_PROGRAM)) as cluster:
         template = cluster.directory / "templates/node"
         shutil.copytree(REPOSITORY / "templates/node", template)
-        shutil.copy(REPOSITORY / "Tests/Interop/programs/node.js", template)
+        shutil.copy(REPOSITORY / "Tests/Support/programs/node.js", template)
         (template / "transactions.json").write_text(json.dumps(POOL))
         cluster.do("up")
         yield cluster

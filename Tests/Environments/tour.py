@@ -14,7 +14,7 @@ import urllib.request
 from pathlib import Path
 
 REPOSITORY = Path(__file__).resolve().parents[2]
-sys.path.append(str(REPOSITORY / "Tests/Interop"))
+sys.path.append(str(REPOSITORY / "Tests/Support/harness"))
 
 from eventually import eventually
 

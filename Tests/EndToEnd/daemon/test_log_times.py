@@ -7,14 +7,13 @@ import struct
 import sys
 import time
 from collections.abc import Callable
-from pathlib import Path
 
 import pytest
 
-from cluster import Cluster
+from cluster import SUPPORT, Cluster
 from eventually import eventually
 
-PROGRAMS = Path(__file__).with_name("programs")
+PROGRAMS = SUPPORT / "programs"
 LOGGING, NODE_JS, PRINTING, ALSO_PRINTING = 1, 2, 3, 4
 COMMANDS = {
     LOGGING: [sys.executable, str(PROGRAMS / "speaker.py")],

@@ -11,14 +11,14 @@ from pathlib import Path
 
 import pytest
 
-from cluster import SUPERVISOR
+from cluster import SUPERVISOR, SUPPORT
 from eventually import eventually
 
 SLEEPERS = "health: {check: none}\nmesh: {links: none}\nworker: {command: [sleep, '600']}"
 
 
 def refusing(call, cluster, *words):
-    return [sys.executable, Path(__file__).with_name("refuse.py"), call, *cluster.command(*words)]
+    return [sys.executable, SUPPORT / "programs/refuse.py", call, *cluster.command(*words)]
 
 
 def without(call, cluster, *words):

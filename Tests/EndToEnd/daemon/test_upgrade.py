@@ -9,11 +9,10 @@ import signal
 import subprocess
 import sys
 import urllib.request
-from pathlib import Path
 
 import pytest
 
-from cluster import Cluster
+from cluster import SUPPORT, Cluster
 from control import Control
 
 
@@ -22,7 +21,7 @@ def old_daemon(mesh):
     """Puts a daemon of another version, started with a variable, in the place of the mesh's."""
     status = mesh.status()
     os.kill(status["supervisor"]["pid"], signal.SIGKILL)
-    command = [sys.executable, Path(__file__).with_name("old_daemon.py")]
+    command = [sys.executable, SUPPORT / "programs/old_daemon.py"]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
     with subprocess.Popen(command, cwd=mesh.directory, env={**os.environ, "LAB": "lab"}, **pipes) as daemon:
         try:

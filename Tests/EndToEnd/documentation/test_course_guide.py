@@ -6,11 +6,10 @@ import re
 import subprocess
 import time
 from collections.abc import Callable, Iterator
-from pathlib import Path
 
 import pytest
 
-from cluster import REPOSITORY, Cluster
+from cluster import REPOSITORY, SUPPORT, Cluster
 from eventually import eventually
 from learner import Learner
 from peers import NODE_ENVIRONMENT
@@ -66,7 +65,7 @@ def test_a_learners_hour(new_cluster: Callable[..., Cluster]) -> None:
     assert len(cluster.pool(1)) == 1, "the loop has left nothing in the pool"
 
     checks = subprocess.run(
-        ["node", Path(__file__).with_name("teaching-network.js"), cluster.directory, str(cluster.base_port)],
+        ["node", SUPPORT / "programs/teaching-network.js", cluster.directory, str(cluster.base_port)],
         env=NODE_ENVIRONMENT, capture_output=True, text=True, timeout=60, check=False,
     )
     assert checks.stdout.count("ok: ") == 10, checks.stdout + checks.stderr

@@ -14,6 +14,7 @@ import pytest
 
 from cluster import REPOSITORY as ROOT
 from cluster import SUPERVISOR, Cluster
+from console_blocks import examples, shape
 from eventually import eventually
 from examples import ENVIRONMENT
 
@@ -84,20 +85,6 @@ def test_pages_name_sources_that_exist() -> None:
         if not (ROOT / name).exists() and name not in swift
     ]
     assert missing == []
-
-
-def examples(page: Path) -> Iterator[tuple[str, str]]:
-    """The commands of the page's console blocks, each with the output that the page shows."""
-    for block in re.findall(r"^```console\n(.*?)^```$", page.read_text(), flags=re.MULTILINE | re.DOTALL):
-        for example in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]:
-            command, _, output = example.partition("\n")
-            yield command, output
-
-
-def shape(output: str) -> str:
-    """The output without what differs from run to run: numbers, and the width of columns."""
-    without_numbers = re.sub(r"\d[\d.,]*( [kM]B)?", "0", output)
-    return re.sub(r" +", " ", without_numbers).strip()
 
 
 def save_files(page: Path, cluster: Cluster) -> None:

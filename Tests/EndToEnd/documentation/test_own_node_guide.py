@@ -1,4 +1,4 @@
-"""What docs/guide/your-own-node.md says in its prose, besides the sessions that test_documentation.py replays."""
+"""What docs/guide/your-own-node.md says in its prose, besides the sessions that test_markdown_pages.py replays."""
 
 from __future__ import annotations
 

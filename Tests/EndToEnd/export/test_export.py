@@ -49,7 +49,7 @@ def check(*command: str | Path, folder: Path) -> None:
 
 class TestValidity:
     def test_kubernetes(self, exported: Cluster) -> None:
-        pytest.importorskip("kubernetes_validate", reason="kubernetes-validate is not installed: Tests/Interop/install")
+        pytest.importorskip("kubernetes_validate", reason="kubernetes-validate is not installed: Tests/Support/install")
         text = exported.do("export", "kubernetes", "--namespace", "lab", *image(exported))
         (exported.directory / "mesh.yaml").write_text(text)
         check(Path(sys.executable).parent / "kubernetes-validate", "--strict", "mesh.yaml", folder=exported.directory)

@@ -13,11 +13,11 @@ from pathlib import Path
 
 import pytest
 
-from cluster import SUPERVISOR
+from cluster import SUPERVISOR, SUPPORT
 from eventually import eventually
 from processes import processes_of
 
-REFUSE = [sys.executable, str(Path(__file__).with_name("refuse.py"))]
+REFUSE = [sys.executable, str(SUPPORT / "programs/refuse.py")]
 #: What to run the command behind, so that this is the best barrier that it finds.
 BARRIERS = {
     "mounts": [],

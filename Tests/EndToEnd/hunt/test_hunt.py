@@ -7,17 +7,16 @@ import shutil
 import signal
 import subprocess
 import textwrap
-from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
 
-from cluster import REPOSITORY, SUPERVISOR
+from cluster import REPOSITORY, SUPERVISOR, SUPPORT
 from eventually import eventually
 from learner import Learner
 from processes import processes_of
 
-PROGRAMS = Path(__file__).with_name("programs")
+PROGRAMS = SUPPORT / "programs"
 
 
 @pytest.fixture(autouse=True)

@@ -12,8 +12,8 @@ import pytest
 from cluster import Cluster
 from eventually import eventually
 from http_node import post
+from processes import kill_and_wait
 from raw import RawConnection
-from test_adoption import kill_and_wait
 from transactions import handshake
 
 

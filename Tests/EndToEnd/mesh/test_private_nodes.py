@@ -12,7 +12,7 @@ import pytest
 from cluster import Cluster
 from eventually import eventually
 from http_node import HTTPNode
-from test_clients import request
+from test_node_clients import request
 from transactions import transaction
 
 PUBLIC, PRIVATE, HTTP_ONLY = (1, 2, 3), (4, 5), 6

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import SUPERVISOR, Cluster
+from cluster import SUPERVISOR, SUPPORT, Cluster
 
 TOOLS = ["unshare", "ip"]
 
@@ -28,7 +28,8 @@ def seen(scenario: str, folder: Path) -> list[str]:
     program = [sys.executable, str(Path(__file__).with_name(scenario)), str(SUPERVISOR.with_name("node-worker"))]
     result = subprocess.run(
         ["unshare", "--mount", "--net", "sh", "-c", script, "sh", *program],
-        cwd=folder, capture_output=True, text=True, timeout=200, check=False,
+        cwd=folder, env=os.environ | {"PYTHONPATH": str(SUPPORT / "harness")},
+        capture_output=True, text=True, timeout=200, check=False,
     )
     if "unshare" in result.stderr and result.returncode == 1 and not result.stdout:
         pytest.skip(f"this machine forbids new namespaces: {result.stderr.strip()}")

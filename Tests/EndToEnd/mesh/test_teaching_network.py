@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import Cluster
+from cluster import SUPPORT, Cluster
 from peers import NODE_ENVIRONMENT, Listener, dial
 from transactions import handshake
 
@@ -87,7 +87,7 @@ def test_each_node_lists_all_three(mesh: Cluster) -> None:
 
 @pytest.mark.skipif(shutil.which("node") is None, reason="Node is not installed")
 def test_the_same_checks_with_node(mesh: Cluster) -> None:
-    program = Path(__file__).with_name("teaching-network.js")
+    program = SUPPORT / "programs/teaching-network.js"
     result = subprocess.run(
         ["node", program, mesh.directory, str(mesh.base_port)],
         env=NODE_ENVIRONMENT, capture_output=True, text=True, timeout=60, check=False,

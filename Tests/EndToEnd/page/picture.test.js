@@ -8,7 +8,7 @@ const { test } = require('node:test');
 const { runInThisContext } = require('node:vm');
 
 for (const name of ['math', 'dom', 'mesh', 'agreement', 'layout', 'graph', 'projector']) {
-  const filename = `${__dirname}/../../Sources/Cluster/Page/CPage/files/${name}.js`;
+  const filename = `${__dirname}/../../../Sources/Cluster/Page/CPage/files/${name}.js`;
   runInThisContext(readFileSync(filename, 'utf8'), { filename });
 }
 

@@ -15,11 +15,11 @@ from pathlib import Path
 import pytest
 
 from browser import CHROMIUM
-from cluster import Cluster, MakeCluster
+from cluster import SUPPORT, Cluster, MakeCluster
 from eventually import eventually
 from tab import tab
 
-SOURCES = Path(__file__).parent / "programs" / "failing"
+SOURCES = SUPPORT / "programs/failing"
 NO_RESTART = "restart: {policy: never}\n"
 
 #: For each source: the compiler, the command, and a part of the reason for each way to fail.

@@ -14,10 +14,10 @@ from collections.abc import Callable
 import pytest
 
 from cluster import REPOSITORY, SUPERVISOR, Cluster
+from console_blocks import examples, shape
 from eventually import eventually
 from examples import ENVIRONMENT, require
 from processes import free_base_port
-from test_documentation import examples, shape
 
 #: The base port that the examples have by default, and that the commands in their comments count on.
 DEFAULT_BASE_PORT = 4000
@@ -301,7 +301,7 @@ def test_serf(take: Callable[[str], Shelf]) -> None:
 
 @pytest.mark.parametrize("name", ["node-js", "python", "go"])
 def test_programs_of_your_own(name: str, take: Callable[[str], Shelf]) -> None:
-    """test_examples.py tests them further."""
+    """test_example_nodes.py tests them further."""
     shelf = take(name)
     shelf.cluster.do("up")
     shelf.try_it()

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import SUPERVISOR, Cluster, MakeCluster
+from cluster import SUPERVISOR, SUPPORT, Cluster, MakeCluster
 from eventually import eventually
 from examples import ENVIRONMENT, copy_example
 from observed import PROGRAMS, Observed, observed
@@ -322,7 +322,7 @@ def test_the_wire_process_keeps_nothing_of_earlier_daemons(tmp_path: Path, built
 def old_wire(cluster: Cluster, *arguments: str) -> Iterator[subprocess.Popen[str]]:
     """Kills the daemon, and puts old_wire.py in the place of the wire process."""
     kill_and_wait(cluster.status()["supervisor"]["pid"])
-    command = [sys.executable, str(Path(__file__).with_name("old_wire.py")), str(cluster.directory), *arguments]
+    command = [sys.executable, str(SUPPORT / "programs/old_wire.py"), str(cluster.directory), *arguments]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
             assert process.stdout.readline() == "ready\n"
@@ -413,7 +413,7 @@ class TestWithoutRights:
     def test_where_the_system_refuses_the_wire_all_else_works(
         self, system_call: str, tmp_path: Path, built: Path
     ) -> None:
-        launcher = [sys.executable, str(Path(__file__).with_name("refuse.py")), system_call]
+        launcher = [sys.executable, str(SUPPORT / "programs/refuse.py"), system_call]
         with observed("c", Launched(tmp_path / "mesh", launcher), built) as mesh:
             assert system_call in mesh.cluster.do("status")
             assert_all_but_the_wire_works(mesh, reason=system_call)

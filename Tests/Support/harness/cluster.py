@@ -13,7 +13,8 @@ from pathlib import Path
 from eventually import eventually
 from processes import command_line, describe, free_base_port, kill, processes_of
 
-REPOSITORY = Path(__file__).resolve().parents[2]
+REPOSITORY = Path(__file__).resolve().parents[3]
+SUPPORT = REPOSITORY / "Tests/Support"
 SUPERVISOR = Path(os.environ.get("SUPERVISOR", REPOSITORY / ".build/release/supervisor")).resolve()
 
 #: Outsiders of the tests listen on base_port + this and above; no node of a test gets so far.

@@ -7,12 +7,11 @@ import os
 import shutil
 import subprocess
 from collections.abc import Callable
-from pathlib import Path
 
-from cluster import SUPERVISOR, Cluster
+from cluster import SUPERVISOR, SUPPORT, Cluster
 from examples import require
 
-FILES = Path(__file__).with_name("course")
+FILES = SUPPORT / "course"
 PROJECT = "build-a-peer-to-peer-network"
 SOLUTION = (FILES / PROJECT / "node-1/index.js").read_text()
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Gives the lesson, and saves it as docs/lesson.html: python Tests/Interop/lesson.py, after a release build."""
+"""Gives the lesson, and saves it as docs/lesson.html: python Tests/Support/harness/lesson.py, after a release build."""
 
 from __future__ import annotations
 

@@ -9,10 +9,10 @@ import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
-from cluster import Cluster
+from cluster import SUPPORT, Cluster
 from eventually import eventually
 
-NAIVE_NODE = Path(__file__).with_name("naive-node.js")
+NAIVE_NODE = SUPPORT / "programs/naive-node.js"
 NODE_ENVIRONMENT = os.environ | {"NODE_PATH": "/usr/share/nodejs"}
 
 

@@ -1,4 +1,4 @@
-"""Clusters of the programs in programs/, which log what happens on their links; the README.md there explains how."""
+"""Clusters of the programs in ../programs/, which log what happens on their links; the README.md there explains how."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from pathlib import Path
 
 import pytest
 
-from cluster import Cluster
+from cluster import SUPPORT, Cluster
 from eventually import eventually
 from peers import dial
 
-SOURCES = Path(__file__).with_name("programs")
+SOURCES = SUPPORT / "programs"
 NODE, PYTHON = ["node", str(SOURCES / "node.js")], [sys.executable, str(SOURCES / "node.py")]
 
 #: What compiles the programs that need it, by language.

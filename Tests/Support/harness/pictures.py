@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Makes the pictures of the README: python Tests/Interop/pictures.py, after a release build.
+"""Makes the pictures of the README: python Tests/Support/harness/pictures.py, after a release build.
 
 Each picture shows one moment of a real mesh, so they look alike each time and never quite the same.
 """

@@ -8,13 +8,12 @@ import subprocess
 import sys
 import textwrap
 from concurrent.futures import Future, ThreadPoolExecutor
-from pathlib import Path
 from typing import Any
 
-from cluster import Cluster
+from cluster import SUPPORT, Cluster
 from eventually import eventually
 
-PUPPET = Path(__file__).with_name("programs") / "puppet.py"
+PUPPET = SUPPORT / "programs/puppet.py"
 
 
 class Puppets:

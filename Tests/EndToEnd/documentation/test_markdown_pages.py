@@ -19,6 +19,7 @@ from eventually import eventually
 from examples import ENVIRONMENT
 
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted(ROOT.glob("docs/**/*.md"))]
+MAX_WORDS = 2500
 
 
 def without_code(page: Path) -> str:
@@ -63,6 +64,12 @@ def test_every_page_is_linked() -> None:
     }
     pages = {page.resolve() for page in PAGES if page != ROOT / "README.md"}
     assert sorted(str(page.relative_to(ROOT)) for page in pages - linked) == []
+
+
+def test_no_page_is_too_long() -> None:
+    """Counts as `wc -w` does. A longer page has more than one topic."""
+    words = {str(page.relative_to(ROOT)): len(page.read_text().split()) for page in PAGES}
+    assert {name: count for name, count in words.items() if count > MAX_WORDS} == {}
 
 
 def test_sources_name_pages_that_exist() -> None:

@@ -47,7 +47,7 @@ private func relay(
     _ generator: inout SeededGenerator
 ) -> [[UInt8]] {
     var (dialler, accepter) = (MessageStream(.dialler), MessageStream(.accepter))
-    let recorder = MessageRecorder(largestBatch: 1 << 20)
+    let recorder = MessageRecorder(maxBatchBytes: 1 << 20)
     // Traps split the pieces, and must lose no byte.
     let traps = ArmedTraps()
     for nth in 2...3 { traps.arm(Trap(id: nth, nth: nth, deliversHalf: nth == 2)) }

@@ -5,10 +5,10 @@ import WebSocket
 @_cdecl("LLVMFuzzerTestOneInput")
 func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let input = Array(UnsafeBufferPointer(start: start, count: count))
-    for role in [Role.server, .client] {
+    for side in [WebSocketSide.server, .client] {
         for limits in [WebSocketLimits(), tightLimits] {
-            checkDecoder(input, role: role, limits: limits)
-            checkSession(input, role: role, limits: limits)
+            checkDecoder(input, side: side, limits: limits)
+            checkSession(input, side: side, limits: limits)
         }
     }
     checkURL(String(decoding: input, as: UTF8.self))
@@ -25,18 +25,18 @@ private let tightLimits: WebSocketLimits = {
     return limits
 }()
 
-private func checkDecoder(_ input: [UInt8], role: Role, limits: WebSocketLimits) {
-    let readings = cuts(of: input).map { read($0, role: role, limits: limits) }
+private func checkDecoder(_ input: [UInt8], side: WebSocketSide, limits: WebSocketLimits) {
+    let readings = cuts(of: input).map { read($0, side: side, limits: limits) }
     require(readings.allSatisfy { $0 == readings[0] }, "frames depend on how they are cut: \(readings)")
     var written: [UInt8] = []
-    for event in readings[0] { append(event, from: role == .server ? .client : .server, to: &written) }
+    for event in readings[0] { append(event, from: side == .server ? .client : .server, to: &written) }
     let events = readings[0].filter { if case .error = $0 { false } else { true } }
-    require(read([written], role: role, limits: WebSocketLimits()) == events, "frames change when written: \(events)")
+    require(read([written], side: side, limits: WebSocketLimits()) == events, "frames change when written: \(events)")
 }
 
 /// Decodes the pieces, and checks that the decoder allocates no more than its limits allow.
-private func read(_ pieces: [[UInt8]], role: Role, limits: WebSocketLimits) -> [Received] {
-    var decoder = FrameDecoder(role: role, limits: limits)
+private func read(_ pieces: [[UInt8]], side: WebSocketSide, limits: WebSocketLimits) -> [Received] {
+    var decoder = FrameDecoder(side: side, limits: limits)
     var results: [Received] = []
     for piece in pieces {
         results += decoder.feed(piece)
@@ -46,7 +46,7 @@ private func read(_ pieces: [[UInt8]], role: Role, limits: WebSocketLimits) -> [
     return results
 }
 
-private func append(_ event: Received, from sender: Role, to output: inout [UInt8]) {
+private func append(_ event: Received, from sender: WebSocketSide, to output: inout [UInt8]) {
     func append(_ opcode: Opcode, _ payload: [UInt8]) {
         let mask = sender == .client ? MaskingKey(word: 0x8040_2010) : nil
         payload.withUnsafeBytes { FrameEncoder.append(opcode, payload: $0, mask: mask, to: &output) }
@@ -71,17 +71,17 @@ private struct Course: Equatable {
     var tick: WebSocketSession.TickAction?
 }
 
-private func checkSession(_ input: [UInt8], role: Role, limits: WebSocketLimits) {
+private func checkSession(_ input: [UInt8], side: WebSocketSide, limits: WebSocketLimits) {
     for closesAfter in [Int.max, 1] {
-        let courses = cuts(of: input).map { play($0, role: role, limits: limits, closesAfter: closesAfter) }
+        let courses = cuts(of: input).map { play($0, side: side, limits: limits, closesAfter: closesAfter) }
         require(courses.allSatisfy { $0 == courses[0] }, "a session depends on how its input is cut: \(courses)")
-        checkAnswers(courses[0], of: role)
+        checkAnswers(courses[0], of: side)
     }
 }
 
 /// The peer must accept the answers of a session: pongs, and at most one Close frame, which is the last.
-private func checkAnswers(_ course: Course, of role: Role) {
-    let answers = decode(course.answers, role: role == .server ? .client : .server)
+private func checkAnswers(_ course: Course, of side: WebSocketSide) {
+    let answers = decode(course.answers, side: side == .server ? .client : .server)
     var closes = 0
     for answer in answers {
         switch answer {
@@ -95,8 +95,8 @@ private func checkAnswers(_ course: Course, of role: Role) {
 }
 
 /// Runs a session that starts to close after some actions, and collects its answers.
-private func play(_ pieces: [[UInt8]], role: Role, limits: WebSocketLimits, closesAfter: Int) -> Course {
-    var session = WebSocketSession(role: role, limits: limits, at: .origin)
+private func play(_ pieces: [[UInt8]], side: WebSocketSide, limits: WebSocketLimits, closesAfter: Int) -> Course {
+    var session = WebSocketSession(side: side, limits: limits, at: .origin)
     var generator = SeededGenerator(seed: 0)
     var course = Course()
     var actions = 0

@@ -17,14 +17,14 @@ package final class NodeCommand: EventSource {
         /// The problem with the last line of the output, where most programs say what is wrong.
         package var complaint: String? {
             problem.map { problem in
-                problem + (lines.last.map { "; last output: \($0.prefix(Self.longestQuote))" } ?? "")
+                problem + (lines.last.map { "; last output: \($0.prefix(Self.maxQuoteLength))" } ?? "")
             }
         }
 
-        private static let longestQuote = 200
+        private static let maxQuoteLength = 200
     }
 
-    private static let longestOutput = 64 << 10
+    private static let maxOutputBytes = 64 << 10
 
     private let loop: EventLoop
     private let done: (Result) -> Void
@@ -106,14 +106,14 @@ package final class NodeCommand: EventSource {
     ///
     /// Reads only once per call, so that a program that writes all the time does not block the loop.
     private func readOutput() -> Bool {
-        var buffer = [UInt8](repeating: 0, count: Self.longestOutput)
+        var buffer = [UInt8](repeating: 0, count: Self.maxOutputBytes)
         let transfer = buffer.withUnsafeMutableBytes { buffer in
             (try? output?.read(into: buffer)) ?? .endOfFile
         }
         guard case .bytes(let count) = transfer else { return transfer != .endOfFile }
         text += buffer[..<count]
-        if text.count > Self.longestOutput { isTruncated = true }
-        text.removeFirst(max(0, text.count - Self.longestOutput))
+        if text.count > Self.maxOutputBytes { isTruncated = true }
+        text.removeFirst(max(0, text.count - Self.maxOutputBytes))
         return true
     }
 

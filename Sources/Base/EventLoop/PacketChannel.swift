@@ -7,7 +7,7 @@ import Posix
 /// another one with more of the same message follows. Descriptors travel with the last one.
 package final class PacketChannel: EventSource {
     /// The payload of one packet; the kernel's own limit is about three times as much.
-    private static let longestPiece = 60 << 10
+    private static let maxPieceBytes = 60 << 10
     /// How many packets are read in one turn, so that they cannot delay other events for long.
     private static let packetsPerTurn = 64
 
@@ -61,9 +61,9 @@ package final class PacketChannel: EventSource {
     package func send(_ message: [UInt8], owning descriptors: [Int32] = []) {
         guard isRegistered else { return Self.close(descriptors) }
         var rest = message[...]
-        while rest.count > Self.longestPiece {
-            enqueue([1] + rest.prefix(Self.longestPiece), [])
-            rest = rest.dropFirst(Self.longestPiece)
+        while rest.count > Self.maxPieceBytes {
+            enqueue([1] + rest.prefix(Self.maxPieceBytes), [])
+            rest = rest.dropFirst(Self.maxPieceBytes)
         }
         enqueue([0] + rest, descriptors)
         flush()
@@ -103,7 +103,7 @@ package final class PacketChannel: EventSource {
 
     /// Returns false if nothing more can be read now.
     private func readPacket() -> Bool {
-        withUnsafeTemporaryAllocation(byteCount: Self.longestPiece + 1, alignment: 16) { buffer in
+        withUnsafeTemporaryAllocation(byteCount: Self.maxPieceBytes + 1, alignment: 16) { buffer in
             do throws(SystemCallError) {
                 switch try socket.receivePacket(into: buffer) {
                 case .packet(let count, var descriptors):

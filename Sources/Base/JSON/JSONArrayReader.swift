@@ -16,8 +16,8 @@ package struct JSONArrayReader: Sendable {
         case behindArray
     }
 
-    private static let longestElementInBytes = JSONLimits.standard.bytes
-    private static let longestCharacterInBytes = 4
+    private static let maxElementBytes = JSONLimits.standard.bytes
+    private static let maxCharacterBytes = 4
 
     private var decoder = TextDecoder()
     private var hasEnded = false
@@ -46,7 +46,7 @@ package struct JSONArrayReader: Sendable {
     /// Returns the text of the next element; nil if it takes another piece, or if the file has ended.
     package mutating func next() throws(JSONFileError) -> ArraySlice<UInt8>? {
         // An error names the whole character, so its first byte waits for the others.
-        let end = hasEnded ? text.count : text.count - Self.longestCharacterInBytes
+        let end = hasEnded ? text.count : text.count - Self.maxCharacterBytes
         while place != .inElement, cursor < end { try readPunctuation() }
         if place == .inElement { return try readElement() }
         if hasEnded, place != .behindArray {
@@ -85,8 +85,8 @@ package struct JSONArrayReader: Sendable {
     private mutating func readElement() throws(JSONFileError) -> ArraySlice<UInt8>? {
         let end = scan.end(in: text, from: cursor)
         cursor = end ?? text.count
-        guard cursor - start <= Self.longestElementInBytes else {
-            throw errorInElement("the value is longer than \(Self.longestElementInBytes) bytes")
+        guard cursor - start <= Self.maxElementBytes else {
+            throw errorInElement("the value is longer than \(Self.maxElementBytes) bytes")
         }
         guard end != nil || hasEnded else { return nil }
         place = .behindElement

@@ -85,7 +85,7 @@ extension CurrentProcess {
     static let inheritedLimit = limit().rlim_cur
 
     /// The hard limit.
-    package static var mostDescriptors: Int { Int(clamping: limit().rlim_max) }
+    package static var maxDescriptors: Int { Int(clamping: limit().rlim_max) }
 
     /// Raises the soft limit to the hard one. Children still start with the original limit, because programs that use
     /// select(2) break on descriptors above 1,023.

@@ -44,10 +44,10 @@ package enum Directory {
 
     /// Returns the absolute path that a write to `path` would reach. Unlike ``canonicalPath(_:)``, this function
     /// accepts paths that do not exist yet, and follows dangling links.
-    package static func resolved(_ path: String) -> String { resolved(path, linksLeft: mostLinks) }
+    package static func resolved(_ path: String) -> String { resolved(path, linksLeft: maxLinks) }
 
     /// As many as the kernel follows (path_resolution(7)).
-    private static let mostLinks = 40
+    private static let maxLinks = 40
 
     private static func resolved(_ path: String, linksLeft: Int) -> String {
         if let whole = try? canonicalPath(path) { return whole }
@@ -136,7 +136,7 @@ struct FileName {
 /// by a link meanwhile, or mounts something on it, cannot redirect the deletion.
 package enum Tree {
     /// The deepest nesting that is deleted: each level holds a descriptor and a stack frame.
-    package static let deepestLevel = 128
+    package static let maxDepth = 128
 
     /// Deletes a folder and everything under it; false if there was none.
     ///
@@ -195,7 +195,7 @@ package enum Tree {
         level: Int,
         last: String? = nil
     ) throws(SystemCallError) {
-        if level > deepestLevel { throw SystemCallError("open", path, code: ELOOP) }
+        if level > maxDepth { throw SystemCallError("open", path, code: ELOOP) }
         Directory.makeWritable(name, in: parent)
         try deleteContent(of: openFolder(name, in: parent, path: path), path: path, level: level, last: last)
         _ = try systemCall("rmdir", path) { unlinkat(parent, name, AT_REMOVEDIR) }

@@ -158,13 +158,13 @@ extension FileDescriptor {
 
 /// Extended attributes (xattr(7)), which survive a rename of the file.
 extension FileDescriptor {
-    private static let longestAttribute = 256
+    private static let maxAttributeBytes = 256
 
     /// Returns an extended attribute; nil if it is missing, longer than 256 bytes, or not supported by the file system.
     ///
     /// - Parameter name: with its namespace: `user.origin`.
     package func attribute(_ name: String) -> String? {
-        var bytes = [UInt8](repeating: 0, count: Self.longestAttribute)
+        var bytes = [UInt8](repeating: 0, count: Self.maxAttributeBytes)
         let count = bytes.withUnsafeMutableBytes { fgetxattr(rawValue, name, $0.baseAddress, $0.count) }
         return count < 0 ? nil : String(decoding: bytes[..<count], as: UTF8.self)
     }

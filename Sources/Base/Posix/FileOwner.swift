@@ -47,7 +47,7 @@ package struct FileOwner: Equatable, Sendable {
         _ = try systemCall("lstat", path) { fstatat(folder, name.characters, &status, AT_SYMLINK_NOFOLLOW) }
         let isFolder = status.st_mode & S_IFMT == S_IFDIR
         guard isFolder || status.st_uid == 0 else { return }
-        guard level <= Tree.deepestLevel else { throw SystemCallError("open", path, code: ELOOP) }
+        guard level <= Tree.maxDepth else { throw SystemCallError("open", path, code: ELOOP) }
         // The check and the change use one descriptor, so that nobody can swap the file between them.
         let number = try systemCall("open", path) {
             isFolder

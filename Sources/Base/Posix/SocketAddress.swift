@@ -6,7 +6,7 @@ package enum SocketAddress: Hashable, Sendable {
     case ipv4(UInt32, port: UInt16)
     /// The address as two numbers of 64 bits: ::1 is (0, 1).
     case ipv6(high: UInt64, low: UInt64, port: UInt16)
-    /// The path, at most ``longestUnixPath`` bytes. With a zero byte in front it is an abstract name, which has no file
+    /// The path, at most ``maxUnixPathLength`` bytes. With a zero byte in front it is an abstract name, which has no file
     /// and ends with its socket (unix(7)).
     case unix(path: String)
 
@@ -34,7 +34,7 @@ package enum SocketAddress: Hashable, Sendable {
     }()
 
     /// The longest path of a Unix socket in bytes, without its final zero.
-    package static let longestUnixPath = 107
+    package static let maxUnixPathLength = 107
 
     /// Reads an IP address such as `127.0.0.1`, `::1` or `[::1]`; nil for anything else. Names are not looked up.
     package init?(literal: String, port: UInt16) {
@@ -110,7 +110,7 @@ extension SocketAddress {
     /// byte inside.
     package var isRepresentable: Bool {
         guard case .unix(let path) = self else { return true }
-        return (1...Self.longestUnixPath).contains(path.utf8.count) && !path.utf8.dropFirst().contains(0)
+        return (1...Self.maxUnixPathLength).contains(path.utf8.count) && !path.utf8.dropFirst().contains(0)
     }
 
     /// Calls `body` with the address as a `sockaddr`.

@@ -74,7 +74,7 @@ package struct TCPSocket: Equatable, Sendable {
         var rows: [TCPSocket] = []
         for table in ["/proc/net/\(transport)", "/proc/net/\(transport)6"] {
             do {
-                let text = try File.read(table, limitInBytes: largestTableInBytes) {
+                let text = try File.read(table, limitInBytes: maxTableBytes) {
                     state == .listening && endsBehindListeners($0)
                 }
                 rows += all(state, inTable: text)
@@ -86,7 +86,7 @@ package struct TCPSocket: Equatable, Sendable {
         return rows
     }
 
-    private static let largestTableInBytes = 64 << 20
+    private static let maxTableBytes = 64 << 20
 
     /// Parses a table in the format of `/proc/net/tcp`: `sl local_address rem_address st … inode`, with addresses as
     /// `0100007F:0FA1`, and every number but the inode in hexadecimal.

@@ -86,8 +86,8 @@ package struct PathSurroundings {
 
     /// - Parameters:
     ///   - paths: canonical paths; those within another one are ignored.
-    ///   - mostEntries: the entries of a larger folder are left out.
-    package init(of paths: [String], mostEntries: Int = .max) {
+    ///   - maxEntries: the entries of a larger folder are left out.
+    package init(of paths: [String], maxEntries: Int = .max) {
         var above: Set<String> = []
         for var path in paths where !paths.contains(where: path.isBelow) {
             while path != "/" {
@@ -98,7 +98,7 @@ package struct PathSurroundings {
         ancestors = above.sorted()
         siblings = ancestors.flatMap { folder -> [String] in
             // Some folders, such as /home, may be entered but not read.
-            guard let names = try? Directory.list(folder), names.count <= mostEntries else { return [] }
+            guard let names = try? Directory.list(folder), names.count <= maxEntries else { return [] }
             return names.map { Directory.path(of: $0, in: folder) }.filter {
                 !above.contains($0) && !paths.contains($0)
             }

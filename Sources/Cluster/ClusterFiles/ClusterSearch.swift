@@ -5,7 +5,7 @@ import Posix
 /// Finds the cluster that a user means, who may stand in a node's folder or at the root of a repository.
 package struct ClusterSearch {
     /// A folder with more entries is no project's.
-    private static let mostEntries = 1_000
+    private static let maxEntries = 1_000
 
     private let here: Layout
 
@@ -34,7 +34,7 @@ package struct ClusterSearch {
 
     /// The entries of the directory; none if it cannot be read or is no project's.
     private var names: [String] {
-        guard let names = try? Directory.list(here.directory), names.count <= Self.mostEntries else { return [] }
+        guard let names = try? Directory.list(here.directory), names.count <= Self.maxEntries else { return [] }
         return names
     }
 

@@ -5,7 +5,7 @@ import Posix
 /// most lead nowhere.
 package struct NamedPaths: Sendable {
     /// A larger file is no configuration.
-    private static let largestFileInBytes = 64 << 10
+    private static let maxFileBytes = 64 << 10
 
     /// The guesses that begin with `/`, as they are written.
     package private(set) var absolute: Set<String> = []
@@ -48,7 +48,7 @@ package struct NamedPaths: Sendable {
 
     /// Returns the lines of a configuration file without their comments; none if it cannot be read.
     private static func lines(of path: String) -> [String] {
-        let bytes = (try? File.read(path, limitInBytes: largestFileInBytes)) ?? []
+        let bytes = (try? File.read(path, limitInBytes: maxFileBytes)) ?? []
         return bytes.split(separator: UInt8(ascii: "\n")).map { line in
             String(decoding: line.prefix { $0 != UInt8(ascii: "#") }, as: UTF8.self)
         }

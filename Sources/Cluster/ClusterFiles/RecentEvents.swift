@@ -6,7 +6,7 @@ package struct RecentEvents {
     /// The number of events to keep; up to twice as many are held.
     private static let keptEvents = 1_000
     /// When the file exceeds this size, the daemon reduces it to the kept events.
-    package static let largestFileInBytes = 4 << 20
+    package static let maxFileBytes = 4 << 20
 
     /// Stored as text, which takes the least memory; few are ever read again.
     private var kept: RecentLines
@@ -18,7 +18,7 @@ package struct RecentEvents {
     /// Reads the events of an earlier daemon; returns nil if there is no file.
     package static func left(at path: String) throws(SystemCallError) -> RecentEvents? {
         do {
-            return RecentEvents(of: try File.read(path, limitInBytes: 2 * largestFileInBytes))
+            return RecentEvents(of: try File.read(path, limitInBytes: 2 * maxFileBytes))
         } catch let error where error.isNoSuchPath {
             return nil
         }

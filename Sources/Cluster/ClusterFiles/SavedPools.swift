@@ -6,7 +6,7 @@ import Posix
 package struct SavedPools {
     private static let savedSuffix = ".before-loop.json"
     private static let replacedSuffix = ".after-loop.json"
-    private static let largestBytes = 1 << 30
+    private static let maxBytes = 1 << 30
 
     private let layout: Layout
 
@@ -45,7 +45,7 @@ package struct SavedPools {
     }
 
     private func copy(_ source: String, to target: String, mode: UInt32) throws(SystemCallError) {
-        try File.replace(target, with: try File.read(source, limitInBytes: Self.largestBytes), mode: mode)
+        try File.replace(target, with: try File.read(source, limitInBytes: Self.maxBytes), mode: mode)
     }
 
     private func path(_ node: String, _ suffix: String) -> String { "\(layout.stateFolder)/\(node)\(suffix)" }

@@ -63,7 +63,7 @@ package struct SocketPlace {
     private var linkTarget: String? { try? Directory.linkTarget(layout.socketPath) }
 
     private var noted: String? {
-        let bytes = try? File.read(layout.socketNotePath, limitInBytes: SocketAddress.longestUnixPath)
+        let bytes = try? File.read(layout.socketNotePath, limitInBytes: SocketAddress.maxUnixPathLength)
         return bytes.map { String(decoding: $0, as: UTF8.self) }
     }
 

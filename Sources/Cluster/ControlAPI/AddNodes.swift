@@ -11,7 +11,7 @@ package struct AddNodes: Equatable, Sendable {
         case configured
     }
 
-    package static let largestCount = 1000
+    package static let maxCount = 1000
     private static let configured = "configured"
 
     package var amount: Amount
@@ -33,9 +33,9 @@ package struct AddNodes: Equatable, Sendable {
                 throw .senseless(path: "up_to", problem: "cannot be combined with count")
             }
             let isConfigured = fields.json("up_to") == .string(Self.configured)
-            amount = isConfigured ? .configured : .upTo(try fields.integer("up_to", in: 1...Self.largestCount))
+            amount = isConfigured ? .configured : .upTo(try fields.integer("up_to", in: 1...Self.maxCount))
         } else {
-            amount = .more(fields.has("count") ? try fields.integer("count", in: 1...Self.largestCount) : 1)
+            amount = .more(fields.has("count") ? try fields.integer("count", in: 1...Self.maxCount) : 1)
         }
         isPublic = try fields.optional("public", fields.bool) ?? true
     }

@@ -4,9 +4,9 @@
 /// text. Numbers are in little-endian order.
 package struct MessageBatch: Sendable {
     /// The longest text in bytes; the rest of a longer message is left out.
-    package static let longestText = 4 << 10
+    package static let maxTextBytes = 4 << 10
     /// The longest name or type in bytes; longer ones are cut.
-    package static let longestName = 255
+    package static let maxNameLength = 255
 
     /// The numbers of an entry.
     package struct Header: Equatable, Sendable {
@@ -67,15 +67,15 @@ package struct MessageBatch: Sendable {
         type: UnsafeRawBufferPointer,
         text: UnsafeRawBufferPointer
     ) {
-        let text = Self.prefix(of: text, limitInBytes: Self.longestText)
-        let type = Self.prefix(of: type, limitInBytes: Self.longestName)
+        let text = Self.prefix(of: text, limitInBytes: Self.maxTextBytes)
+        let type = Self.prefix(of: type, limitInBytes: Self.maxNameLength)
         append(UInt64(bitPattern: header.microseconds))
         append(UInt64(clamping: header.bytes))
         append(UInt32(clamping: header.count))
         append(UInt32(clamping: header.delayMicroseconds))
         append(UInt16(text.count))
         bytes.append(header.isLost ? 1 : 0)
-        let (from, to) = (from.utf8.prefix(Self.longestName), to.utf8.prefix(Self.longestName))
+        let (from, to) = (from.utf8.prefix(Self.maxNameLength), to.utf8.prefix(Self.maxNameLength))
         bytes.append(UInt8(from.count))
         bytes.append(UInt8(to.count))
         bytes.append(UInt8(type.count))
@@ -129,7 +129,7 @@ package struct MessageBatchReader {
         let (textCount, isLost) = (Int(take(UInt16.self)), take(UInt8.self))
         let (fromCount, toCount, typeCount) = (take(UInt8.self), take(UInt8.self), take(UInt8.self))
         guard
-            count > 0, isLost <= 1, textCount <= MessageBatch.longestText, let bytes = Int(exactly: bytes),
+            count > 0, isLost <= 1, textCount <= MessageBatch.maxTextBytes, let bytes = Int(exactly: bytes),
             rest.count >= Int(fromCount) + Int(toCount) + Int(typeCount) + textCount
         else { throw DamagedMessageBatch() }
         return Entry(

@@ -12,7 +12,7 @@ package struct NodeMessage: Equatable, Sendable {
     package var type: String?
     /// The size of the whole message, or of all messages if they were only counted.
     package var bytes: Int
-    /// The beginning of the message, at most ``MessageBatch/longestText`` bytes; nil if it is not text.
+    /// The beginning of the message, at most ``MessageBatch/maxTextBytes`` bytes; nil if it is not text.
     package var text: String?
     /// Whether a fault dropped the message.
     package var isLost: Bool

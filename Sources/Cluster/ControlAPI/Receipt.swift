@@ -28,7 +28,7 @@ package struct Receipt: Equatable, Sendable {
 /// The response to `POST /v1/transactions/batch`: for each line, the response that it would have got alone.
 package struct BatchReceipt: Equatable, Sendable {
     /// The most lines of a request. The daemon passes them all on in one turn of its loop.
-    package static let mostLines = 1_024
+    package static let maxLines = 1_024
 
     package let results: [Result<Receipt, APIError>]
 

@@ -33,7 +33,7 @@ package struct Route: Equatable, Sendable {
     }
 
     /// About 31 years, so that no clock goes back before 1970.
-    package static let largestClockOffsetSeconds = 1_000_000_000
+    package static let maxClockOffsetSeconds = 1_000_000_000
 
     package var operation: Operation
     package var method: String

@@ -17,7 +17,7 @@ package enum DaemonProcess {
         let report = StartReport(options.readiness)
         do throws(APIError) {
             try enter(options.directory)
-            if let predecessor = options.predecessor { try Succession(layout: layout).end(predecessor) }
+            if let predecessor = options.predecessor { try Takeover(layout: layout).end(predecessor) }
             let lock = try DaemonLock.acquire(layout)
             let handover = RootHandover(layout)
             defer {
@@ -58,7 +58,7 @@ package enum DaemonProcess {
 /// The parts of a running daemon.
 private struct RunningDaemon {
     /// How long to wait at exit for clients that are slow to read the last events, logs and responses.
-    private static let patienceWithReaders: Duration = .seconds(2)
+    private static let readerTimeout: Duration = .seconds(2)
 
     private let loop: EventLoop
     private let cluster: Cluster
@@ -116,7 +116,7 @@ private struct RunningDaemon {
         }
         DaemonLog.noting { () throws(SystemCallError) in
             try loop.run()
-            try server.transport.writeRest(until: MonotonicClock.now() + Self.patienceWithReaders)
+            try server.transport.writeRest(until: MonotonicClock.now() + Self.readerTimeout)
         }
         signals.cancel()
         if isOrphaned, let root = cluster.copy?.root { DaemonLog.noting(root.delete) }

@@ -6,7 +6,7 @@ import Transport
 ///
 /// A client can send transactions faster than a peer reads them. If the worker skipped the ones that do not fit the
 /// peer's backlog, the peer would have to fetch them later by comparing pools, which costs both nodes far more work. So
-/// the worker stops reading from its clients until the peer has caught up, for at most ``patience``.
+/// the worker stops reading from its clients until the peer has caught up, for at most ``timeout``.
 struct FlowControl {
     /// The peers that the clients wait for, each with its deadline.
     private var awaited: [LinkID: Instant] = [:]
@@ -16,7 +16,7 @@ struct FlowControl {
     private var waiting: [UInt64] = []
 
     /// The longest time that clients wait for a peer.
-    static let patience: Duration = .milliseconds(500)
+    static let timeout: Duration = .milliseconds(500)
 
     /// When to call ``leaveBehind(now:)``.
     var deadline: Instant { awaited.values.min() ?? .distantFuture }
@@ -27,7 +27,7 @@ struct FlowControl {
 
     /// Records that a peer has too much left to read.
     mutating func fellBehind(_ peer: LinkID, now: Instant) {
-        if awaited[peer] == nil && !leftBehind.contains(peer) { awaited[peer] = now + Self.patience }
+        if awaited[peer] == nil && !leftBehind.contains(peer) { awaited[peer] = now + Self.timeout }
     }
 
     /// Records that a peer has caught up, or that its link has closed.
@@ -78,7 +78,7 @@ extension Worker {
     }
 
     /// Leaves the peers behind that are too slow.
-    func endPatience() {
+    func flowTimedOut() {
         flow.leaveBehind(now: loop.now)
         resumeClients()
     }

@@ -4,7 +4,7 @@ import Posix
 /// Asks a running node whether it is healthy, as `node-worker --check` does.
 enum HealthCheck {
     private static let timeout: Duration = .seconds(5)
-    private static let longestAnswerInBytes = 4096
+    private static let maxAnswerBytes = 4096
 
     /// Returns the path of the socket at which a private node answers, since it listens nowhere else.
     static func socketPath(in folder: String) -> String { folder + "/health.socket" }
@@ -34,9 +34,9 @@ enum HealthCheck {
         let socket = try StreamSocket.connectBlocking(to: address)
         try socket.writeAll(Array("GET /healthz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n".utf8))
         var answer: [UInt8] = []
-        let piece = UnsafeMutableRawBufferPointer.allocate(byteCount: longestAnswerInBytes, alignment: 1)
+        let piece = UnsafeMutableRawBufferPointer.allocate(byteCount: maxAnswerBytes, alignment: 1)
         defer { piece.deallocate() }
-        while answer.count < longestAnswerInBytes, try Readable.wait(for: [socket.rawValue], until: deadline) {
+        while answer.count < maxAnswerBytes, try Readable.wait(for: [socket.rawValue], until: deadline) {
             guard case .bytes(let count) = try socket.read(into: piece) else { break }
             answer += piece[..<count]
         }

@@ -22,7 +22,7 @@ enum LogLevel: String, Comparable {
 /// peer=node-3`.
 final class Log {
     /// Number of bytes that wait for the end of a turn.
-    private static let mostUnwritten = 64 << 10
+    private static let maxUnwrittenBytes = 64 << 10
 
     private let level: LogLevel
     private var unwritten: [UInt8] = []
@@ -46,7 +46,7 @@ final class Log {
             for text in [" ", key, "=", Self.quoted(value)] { unwritten.append(contentsOf: text.utf8) }
         }
         unwritten.append(UInt8(ascii: "\n"))
-        if unwritten.count >= Self.mostUnwritten { flush() }
+        if unwritten.count >= Self.maxUnwrittenBytes { flush() }
     }
 
     /// Writes the lines that were added since the last write.

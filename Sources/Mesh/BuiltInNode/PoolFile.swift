@@ -73,8 +73,8 @@ struct PoolFile: ~Copyable {
         guard !locations.isEmpty else { return [] }
         do throws(SystemCallError) {
             try writeRecent(from: start)
-            if recent.count >= Self.mostRecentBytes { try finishRunning() }
-            if durability == .strict || recent.count >= Self.mostRecentBytes { try bringToDisk() }
+            if recent.count >= Self.maxRecentBytes { try finishRunning() }
+            if durability == .strict || recent.count >= Self.maxRecentBytes { try bringToDisk() }
         } catch {
             recent.removeSubrange(Int(start - synchronisedEnd)...)
             failed(error)
@@ -281,7 +281,7 @@ struct PoolFile: ~Copyable {
     /// The number of unsynchronised bytes that starts a background synchronisation early.
     static let burstBytes = 1 << 20
     /// Once this many bytes wait for synchronisation, the file is synchronised at once.
-    private static let mostRecentBytes = 4 << 20
+    private static let maxRecentBytes = 4 << 20
     /// Size in bytes of the trial write. File systems allocate whole blocks, so the write has to be large enough to
     /// need a new one.
     private static let trialBytes = 16 * 1024

@@ -37,7 +37,7 @@ struct PoolLoader {
     let path: String
 
     /// Size in bytes above which a file is rejected, since the machine's memory might not suffice.
-    private static let largestFile: Int64 = 8 << 30
+    private static let maxFileBytes: Int64 = 8 << 30
 
     func load(into node: inout GossipNode) throws(WorkerFailure) -> LoadedPool {
         if try WorkerFailure.accessingFolder(try FileInfo.ifExists(at: path, followingLinks: true) == nil) {
@@ -53,8 +53,8 @@ struct PoolLoader {
         guard size > 0 else {
             throw .pool("\(path): the file is empty (0 bytes); write [] into it to start with an empty pool")
         }
-        guard size <= Self.largestFile else {
-            throw .folder("\(path) has \(size) bytes; at most \(Self.largestFile) are read")
+        guard size <= Self.maxFileBytes else {
+            throw .folder("\(path) has \(size) bytes; at most \(Self.maxFileBytes) are read")
         }
         if size <= PoolFile.emptyArray.count, try Self.isEmptyArray(read(from: 0, to: size)) {
             return LoadedPool(file: try open(end: 0), repair: nil)
@@ -79,7 +79,7 @@ struct PoolLoader {
         do throws(WorkerFailure) {
             return try mend(try readLines(bytes: size, into: &node), bytes: size)
         } catch {
-            guard case .pool = error, info.sizeInBytes <= PoolRewrite.largestFileInBytes else { throw error }
+            guard case .pool = error, info.sizeInBytes <= PoolRewrite.maxFileBytes else { throw error }
         }
         node = empty
         let backup = newBackupPath()
@@ -154,7 +154,7 @@ struct PoolLoader {
     private func otherLayout(from line: Int) -> WorkerFailure {
         .pool(
             "\(path):\(line):1: a file of more than "
-                + "\(PoolRewrite.largestFileInBytes >> 20) MiB needs '[', each transaction with its comma, and ']' on lines of "
+                + "\(PoolRewrite.maxFileBytes >> 20) MiB needs '[', each transaction with its comma, and ']' on lines of "
                 + "their own, in UTF-8 with LF, without indentation or byte order mark"
         )
     }

@@ -6,7 +6,7 @@ import Posix
 /// layout of ``PoolFile``. Only a piece of either file is in memory at a time.
 struct PoolRewrite {
     /// A larger file might not be rewritten before the supervisor gives up on the node's start.
-    static let largestFileInBytes: Int64 = 256 << 20
+    static let maxFileBytes: Int64 = 256 << 20
     private static let pieceBytes: Int64 = 256 << 10
 
     private let path: String

@@ -25,7 +25,7 @@ final class SupervisorLink {
     private var reportedPool: PoolReport?
 
     private static let firstPause: Duration = .milliseconds(20)
-    private static let longestPause: Duration = .milliseconds(500)
+    private static let maxPause: Duration = .milliseconds(500)
     /// How long to collect changes of the pool before reporting them together.
     private static let poolReportDelay: Duration = .milliseconds(20)
     /// Names of peers in one message. Peers choose their names and their number, so the limit keeps messages small
@@ -111,7 +111,7 @@ final class SupervisorLink {
             self?.redial = nil
             self?.connect()
         }
-        pause = min(pause * 2, Self.longestPause)
+        pause = min(pause * 2, Self.maxPause)
     }
 
     private func welcomed(heartbeatSeconds: Double?) {

@@ -18,7 +18,7 @@ extension Worker {
             return .refusal(status: status, code: "unauthorized", reason)
         }
         guard connection.isSurplus, !mayUseReservedConnection(request) else { return nil }
-        let most = connection.door?.mostConnections ?? 0
+        let most = connection.listener?.maxConnections ?? 0
         return .refusal(
             status: 503,
             code: "unavailable",

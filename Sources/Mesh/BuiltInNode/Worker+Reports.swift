@@ -11,15 +11,15 @@ extension Worker {
     /// How long messages are collected. All nodes report at the same times, so that their messages arrive together.
     private static let reportInterval: Duration = .milliseconds(5)
     /// The size of the collected reports, in bytes, beyond which messages are only counted. The supervisor accepts 1 MiB.
-    private static let largestReport = 256 << 10
+    private static let maxReportBytes = 256 << 10
     /// The number of bytes on the way to the supervisor from which on reports wait, so that heartbeats and answers do
     /// not have to.
-    private static let mostUnread = 64 << 10
+    private static let maxUnreadBytes = 64 << 10
 
     /// Starts or ends the reports.
     func reportMessages(perSecond: Int?) {
         sendReportsNow()
-        reports = perSecond.map { MessageRecorder(messagesPerSecond: $0, largestBatch: Self.largestReport) }
+        reports = perSecond.map { MessageRecorder(messagesPerSecond: $0, maxBatchBytes: Self.maxReportBytes) }
     }
 
     /// Reports a message.
@@ -88,7 +88,7 @@ extension Worker {
         )
         if let transaction, reports?.takesText(now: loop.now) == true {
             // The batch cuts the text, but between two characters.
-            let start = transaction.prefix(MessageBatch.longestText + 1)
+            let start = transaction.prefix(MessageBatch.maxTextBytes + 1)
             withUnsafeTemporaryAllocation(byteCount: head.count + start.count + 1, alignment: 1) { text in
                 text.copyMemory(from: head)
                 UnsafeMutableRawBufferPointer(rebasing: text[head.count...]).copyBytes(from: start)
@@ -127,7 +127,7 @@ extension Worker {
     /// Sends the supervisor the collected messages, or waits until it has read earlier ones.
     func sendReports() {
         guard let supervisor else { return }
-        if supervisor.backlog < Self.mostUnread {
+        if supervisor.backlog < Self.maxUnreadBytes {
             reports?.take(now: loop.now) { supervisor.send(messages: $0) }
         }
         armReportTimer()

@@ -50,7 +50,7 @@ final class Worker {
     private lazy var gossipTimer = DeadlineTimer(loop) { [unowned self] in execute(node.tick(now: loop.now)) }
     /// Makes clients wait for slow peers.
     var flow = FlowControl()
-    lazy var flowTimer = DeadlineTimer(loop) { [unowned self] in endPatience() }
+    lazy var flowTimer = DeadlineTimer(loop) { [unowned self] in flowTimedOut() }
     var synchroniseTimer: TimerID?
     /// How often known peers could not be reached since the last time.
     var failedDials: [NodeAddress.Key: Int] = [:]

@@ -262,9 +262,9 @@ struct SettingValues {
             throw .settings("\(setting): \(error)")
         }
         while let last = secret.last, last <= 0x20 { secret.removeLast() }
-        guard secret.count >= MeshSecret.fewestBytes else {
+        guard secret.count >= MeshSecret.minBytes else {
             throw .settings(
-                "\(setting): \(path) has \(secret.count) bytes; expected at least \(MeshSecret.fewestBytes), as from "
+                "\(setting): \(path) has \(secret.count) bytes; expected at least \(MeshSecret.minBytes), as from "
                     + "openssl rand -hex 32"
             )
         }

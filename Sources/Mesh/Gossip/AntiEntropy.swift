@@ -46,7 +46,7 @@ struct AntiEntropy: Sendable {
 
     private var comparisonDue: Instant {
         guard let changes else { return .distantFuture }
-        let longest = hasProbablyLostSome || foundCount > 0 ? limits.longestWithSuspicion : limits.longestWithoutDigest
+        let longest = hasProbablyLostSome || foundCount > 0 ? limits.maxSuspectDigestInterval : limits.maxDigestInterval
         return min(changes.last + limits.quietBeforeDigest, changes.first + longest)
     }
 

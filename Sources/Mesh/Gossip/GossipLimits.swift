@@ -30,12 +30,12 @@ package struct GossipLimits: Sendable {
     package var answersPerWindow = 1024
     package var answerWindow: Duration = .milliseconds(100)
 
-    /// Pause before the first redial, which doubles up to ``longestRedialPause``. The pause is short, since nodes that
+    /// Pause before the first redial, which doubles up to ``maxRedialPause``. The pause is short, since nodes that
     /// start together dial each other before they listen, and a refused connection costs next to nothing.
     package var firstRedialPause: Duration = .milliseconds(10)
-    package var longestRedialPause: Duration = .seconds(5)
+    package var maxRedialPause: Duration = .seconds(5)
     /// Share of a redial pause that always passes, even if a peer mentions the address.
-    package var shortestRedialShare = 0.125
+    package var minRedialShare = 0.125
     /// Random variation of a redial pause in both directions, as a share of the pause.
     package var redialJitter = 0.25
     /// A link that lasted this long is redialled after the shortest pause.
@@ -49,18 +49,18 @@ package struct GossipLimits: Sendable {
     /// the same time, and would otherwise both dial.
     package var dialTieBreak: Duration = .milliseconds(10)
 
-    /// Pause before HANDSHAKE is repeated on a dialled link. The pause doubles up to ``longestGreetingPause``, since a
+    /// Pause before HANDSHAKE is repeated on a dialled link. The pause doubles up to ``maxGreetingPause``, since a
     /// naive peer may never answer.
     package var firstGreetingPause: Duration = .seconds(1)
-    package var longestGreetingPause: Duration = .seconds(5)
+    package var maxGreetingPause: Duration = .seconds(5)
 
     /// Pause between the last change of the pool and a comparison with a peer.
     package var quietBeforeDigest: Duration = .milliseconds(100)
     /// Longest time without a comparison while the pool keeps changing. Pools then always differ by what is on its way,
     /// so a comparison takes much work and finds nothing, unless transactions were lost.
-    package var longestWithoutDigest: Duration = .seconds(10)
+    package var maxDigestInterval: Duration = .seconds(10)
     /// The same after the node has lost a peer, or a comparison has brought missing transactions.
-    package var longestWithSuspicion: Duration = .seconds(1)
+    package var maxSuspectDigestInterval: Duration = .seconds(1)
     /// Pause between comparisons with a random peer while the pool does not change.
     package var idleDigestInterval: Duration = .seconds(10)
     /// How long a reconciliation may make no progress before another one may start.
@@ -98,9 +98,9 @@ package struct GossipLimits: Sendable {
     package var shuffleInterval: Duration = .seconds(10)
     /// Pause between two visits to a known peer that is not a neighbour. Visits reveal whether the mesh has split.
     package var visitInterval: Duration = .seconds(30)
-    /// Pause after all known addresses have refused. The pause doubles up to ``longestHealingPause``.
+    /// Pause after all known addresses have refused. The pause doubles up to ``maxHealingPause``.
     package var firstHealingPause: Duration = .milliseconds(100)
-    package var longestHealingPause: Duration = .seconds(10)
+    package var maxHealingPause: Duration = .seconds(10)
     /// Time for a new link to become a neighbourhood. After that the node closes the link.
     package var settlingTime: Duration = .seconds(2)
     /// Time to gather identities before announcing them to lazy neighbours.

@@ -38,7 +38,7 @@ extension GossipNode {
             guard let link = links[id], link.peer == .unknown, case .dialled(let address) = link.direction else {
                 continue
             }
-            greetings.greeted(id, pause: min(pause * 2, limits.longestGreetingPause), now: now)
+            greetings.greeted(id, pause: min(pause * 2, limits.maxGreetingPause), now: now)
             actions += greet(address, on: id, isRepeated: true, hadFailed: false, now: now)
         }
         return actions

@@ -17,7 +17,7 @@ struct Host: Sendable {
     /// Whether a start has been ordered but not yet executed.
     var isStarting = false
     /// Number of starts so far, which distinguishes the runs of the node.
-    var life: UInt64 = 0
+    var incarnation: UInt64 = 0
     var disk = Disk()
     /// When the node wakes next.
     var wakesAt: Instant?

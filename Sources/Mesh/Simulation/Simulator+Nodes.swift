@@ -10,7 +10,7 @@ extension Simulator {
     mutating func boot(_ index: Int) throws(SafetyViolation) {
         hosts[index].isStarting = false
         guard !hosts[index].isUp else { return }
-        hosts[index].life += 1
+        hosts[index].incarnation += 1
         let known = knownPeers()
         guard !hosts[index].isNaive else {
             var peer = NaivePeer(address: hosts[index].address)
@@ -41,7 +41,7 @@ extension Simulator {
 
     /// Creates a node with an empty pool. ``begin(_:)`` starts it.
     mutating func prepare(_ index: Int) {
-        hosts[index].life += 1
+        hosts[index].incarnation += 1
         hosts[index].run(newNode(index, knownPeers: knownPeers()))
     }
 
@@ -64,7 +64,7 @@ extension Simulator {
     private mutating func newNode(_ index: Int, knownPeers: [NodeAddress]) -> GossipNode {
         GossipNode(
             .init(
-                identity: NodeIdentity(id: hosts[index].name, incarnation: hosts[index].life),
+                identity: NodeIdentity(id: hosts[index].name, incarnation: hosts[index].incarnation),
                 address: hosts[index].isPrivate ? nil : hosts[index].address,
                 knownPeers: knownPeers,
                 topology: settings.topology,

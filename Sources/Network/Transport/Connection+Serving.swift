@@ -101,8 +101,8 @@ extension Connection {
         scheduleHeldInput()
     }
 
-    func beginSession(_ role: Role, sending message: [UInt8]? = nil) {
-        begin(WebSocketSession(role: role, sharing: transport.sessionLimits, at: transport.loop.now))
+    func beginSession(_ side: WebSocketSide, sending message: [UInt8]? = nil) {
+        begin(WebSocketSession(side: side, sharing: transport.sessionLimits, at: transport.loop.now))
         if let message { send(text: message) }
         rearmTimer()
         scheduleHeldInput()
@@ -113,7 +113,7 @@ extension Connection {
 /// Answering requests.
 extension Connection {
     /// Whether more connections are open than the limit allows. Only reserved places are left for this one.
-    package var isSurplus: Bool { door.map { $0.connections > $0.mostConnections } ?? false }
+    package var isSurplus: Bool { listener.map { $0.connections > $0.maxConnections } ?? false }
 
     private var dateLine: [UInt8] { transport.date.line(at: transport.loop.now) }
 

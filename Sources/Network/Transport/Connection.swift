@@ -35,7 +35,7 @@ package final class Connection: EventSource {
     /// Whether this side dialled.
     package let isDialled: Bool
     /// Where the connection was accepted; nil if this side dialled.
-    package let door: Door?
+    package let listener: Listener?
     let transport: Transport
     /// Nil until the first address is dialled, and once closed.
     var socket: FileDescriptor?
@@ -98,7 +98,7 @@ package final class Connection: EventSource {
         socket: consuming FileDescriptor?,
         transport: Transport,
         phase: Phase,
-        door: Door? = nil,
+        listener: Listener? = nil,
         exchange: HTTPExchange? = nil,
         dial: DialState? = nil
     ) {
@@ -106,7 +106,7 @@ package final class Connection: EventSource {
         self.socket = socket
         self.transport = transport
         self.phase = phase
-        self.door = door
+        self.listener = listener
         self.exchange = exchange
         self.dial = dial
         isDialled = dial != nil

@@ -6,7 +6,7 @@ final class NameResolver {
     typealias Answer = Result<[SocketAddress], HostLookupError>
 
     /// The most lookups at a time. Each has its own thread.
-    private static let mostLookups = 8
+    private static let maxLookups = 8
 
     private struct Question {
         let host: String
@@ -33,7 +33,7 @@ final class NameResolver {
     }
 
     private func startNext() {
-        while running < Self.mostLookups, let question = waiting.popFirst() {
+        while running < Self.maxLookups, let question = waiting.popFirst() {
             if !question.isWanted() { continue }
             do throws(SystemCallError) {
                 let search = try Search(question.host, port: question.port, loop: loop) { [weak self] answer in

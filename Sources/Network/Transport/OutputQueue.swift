@@ -249,7 +249,7 @@ final class SpareChunks {
     /// The capacity of a new chunk.
     private static let chunkBytes = 1024
     /// The greatest total capacity of the pool.
-    private static let mostBytes = 256 * 1024
+    private static let maxBytes = 256 * 1024
 
     func take() -> OutputChunk {
         guard let chunk = chunks.popLast() else { return OutputChunk(capacity: Self.chunkBytes) }
@@ -259,7 +259,7 @@ final class SpareChunks {
 
     /// Returns a chunk to the pool. No one else may refer to it.
     func add(_ chunk: OutputChunk) {
-        guard bytes + chunk.capacity <= Self.mostBytes else { return }
+        guard bytes + chunk.capacity <= Self.maxBytes else { return }
         chunk.removeAll()
         bytes += chunk.capacity
         chunks.append(chunk)

@@ -28,11 +28,11 @@ package final class Transport {
     var dirty: [Connection] = []
     private lazy var resolver = NameResolver(loop: loop)
     private var connections: [UInt64: Connection] = [:]
-    private var listeners: [Listener] = []
-    /// The door of all listeners without one of their own.
-    package let mainDoor: Door
-    /// Counts the clients that a door has refused, so that they take none of its places.
-    private lazy var refusedDoor = Door(mostConnections: 0)
+    private var acceptors: [Acceptor] = []
+    /// The listener of all sockets that are given no other.
+    package let mainListener: Listener
+    /// Counts the clients that a listener has refused, so that they take none of its places.
+    private lazy var refusedListener = Listener(maxConnections: 0)
     private var nextID: UInt64 = 1
 
     private static let receiveBytes = 64 * 1024
@@ -42,8 +42,8 @@ package final class Transport {
         self.loop = loop
         self.limits = limits
         sessionLimits = SharedLimits(limits.webSocket)
-        mainDoor = Door(
-            mostConnections: limits.acceptedConnections,
+        mainListener = Listener(
+            maxConnections: limits.acceptedConnections,
             reservedConnections: limits.reservedConnections
         )
         receiveBuffer = .allocate(byteCount: Self.receiveBytes, alignment: 64)
@@ -71,13 +71,15 @@ package final class Transport {
 
     /// Listens on a TCP address and returns it, with the port that the system chose for port 0.
     ///
-    /// - Parameter door: counts the connections; by default together with those of all other listeners.
+    /// - Parameter listener: counts the connections; nil for ``mainListener``.
     @discardableResult
-    package func listen(on address: SocketAddress, at door: Door? = nil) throws(SystemCallError) -> SocketAddress {
+    package func listen(on address: SocketAddress, at listener: Listener? = nil) throws(SystemCallError)
+        -> SocketAddress
+    {
         let socket = try StreamSocket.listen(on: address)
-        let listener = try Listener(socket, isTCP: true, door: door ?? mainDoor, transport: self)
-        let bound = try listener.localAddress()
-        listeners.append(listener)
+        let acceptor = try Acceptor(socket, isTCP: true, listener: listener ?? mainListener, transport: self)
+        let bound = try acceptor.localAddress()
+        acceptors.append(acceptor)
         return bound
     }
 
@@ -86,13 +88,13 @@ package final class Transport {
     /// - Parameter port: 0 lets the system pick one, which may turn out to be taken on the second address.
     /// - Returns: the port.
     @discardableResult
-    package func listen(onLoopbacks port: UInt16, at door: Door) throws(SystemCallError) -> UInt16 {
+    package func listen(onLoopbacks port: UInt16, at listener: Listener) throws(SystemCallError) -> UInt16 {
         do {
-            let port = try listen(on: SocketAddress.loopbacks(port: port)[0], at: door).port ?? port
-            for address in SocketAddress.loopbacks(port: port).dropFirst() { try listen(on: address, at: door) }
+            let port = try listen(on: SocketAddress.loopbacks(port: port)[0], at: listener).port ?? port
+            for address in SocketAddress.loopbacks(port: port).dropFirst() { try listen(on: address, at: listener) }
             return port
         } catch {
-            stopListening(at: door)
+            stopListening(at: listener)
             throw error
         }
     }
@@ -100,22 +102,25 @@ package final class Transport {
     /// Listens on a Unix socket that only this user can connect to.
     package func listen(privatelyAt path: String) throws(SystemCallError) {
         let socket = try StreamSocket.listenPrivately(at: path)
-        listeners.append(try Listener(socket, isTCP: false, door: mainDoor, transport: self))
+        acceptors.append(try Acceptor(socket, isTCP: false, listener: mainListener, transport: self))
     }
 
-    /// Stops accepting connections, at one door or everywhere. Open ones stay.
-    package func stopListening(at door: Door? = nil) {
-        let stopped = listeners.filter { door == nil || $0.door === door }
-        for listener in stopped { listener.stop() }
-        listeners.removeAll { listener in stopped.contains { $0 === listener } }
+    /// Stops accepting connections, at one listener or everywhere. Open ones stay.
+    package func stopListening(at listener: Listener? = nil) {
+        let stopped = acceptors.filter { listener == nil || $0.listener === listener }
+        for acceptor in stopped { acceptor.stop() }
+        acceptors.removeAll { acceptor in stopped.contains { $0 === acceptor } }
     }
 
-    func adopt(_ socket: consuming FileDescriptor, isTCP: Bool, at door: Door) {
-        let refusal = door.refusal(socket)
-        let door = refusal == nil ? door : refusedDoor
-        if door.connections >= door.mostConnections, door.reservedConnections > 0 { dropIdleConnection(at: door) }
-        let isTooMany = door.isFull
-        guard door.connections < door.mostConnections + door.reservedConnections + limits.refusedConnections else {
+    func adopt(_ socket: consuming FileDescriptor, isTCP: Bool, at listener: Listener) {
+        let refusal = listener.refusal(socket)
+        let listener = refusal == nil ? listener : refusedListener
+        if listener.connections >= listener.maxConnections, listener.reservedConnections > 0 {
+            dropIdleConnection(at: listener)
+        }
+        let isTooMany = listener.isFull
+        guard listener.connections < listener.maxConnections + listener.reservedConnections + limits.refusedConnections
+        else {
             return
         }
         let number = socket.rawValue
@@ -125,7 +130,7 @@ package final class Transport {
             socket: socket,
             transport: self,
             phase: .readingRequest,
-            door: door,
+            listener: listener,
             exchange: exchange
         )
         do {
@@ -135,12 +140,12 @@ package final class Transport {
             return
         }
         connections[connection.id] = connection
-        door.connections += 1
+        listener.connections += 1
         if isTCP { connection.setNoDelay() }
         if let refusal {
             connection.refuse(status: 403, message: refusal, end: .dropped)
         } else if isTooMany {
-            let message = "\(door.mostConnections) connections are open, the most allowed; try again later"
+            let message = "\(listener.maxConnections) connections are open, the most allowed; try again later"
             connection.refuse(status: 503, message: message, end: .dropped)
         } else {
             connection.expectRequest()
@@ -148,8 +153,8 @@ package final class Transport {
     }
 
     /// Drops the oldest connection that waits for a request, so that a flood of them keeps nobody out.
-    private func dropIdleConnection(at door: Door) {
-        let idle = connections.values.filter { $0.door === door && $0.phase == .readingRequest }
+    private func dropIdleConnection(at listener: Listener) {
+        let idle = connections.values.filter { $0.listener === listener && $0.phase == .readingRequest }
         idle.min { $0.id < $1.id }?.drop()
     }
 
@@ -232,7 +237,7 @@ package final class Transport {
 
     func forget(_ connection: Connection) {
         guard connections.removeValue(forKey: connection.id) != nil else { return }
-        connection.door?.connections -= 1
+        connection.listener?.connections -= 1
     }
 
     /// Returns an id that no connection of this transport has had or will get.

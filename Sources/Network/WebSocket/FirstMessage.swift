@@ -10,12 +10,12 @@ package enum FirstMessage {
     /// The value in the answer of a server that has read the message.
     package static let acknowledgement = "read"
     /// Longer messages are not worth the space in a head, whose size is limited.
-    private static let mostBytes = 1024
+    private static let maxBytes = 1024
 
     /// Returns the field's value for a message; nil if the message cannot travel in a header field.
     package static func fieldValue(_ message: [UInt8]) -> String? {
         // Proxies may change other characters, and receivers remove white space at the ends.
-        guard message.count <= mostBytes, message.allSatisfy({ (0x20...0x7E).contains($0) }), message.first != 0x20,
+        guard message.count <= maxBytes, message.allSatisfy({ (0x20...0x7E).contains($0) }), message.first != 0x20,
             message.last != 0x20
         else { return nil }
         return String(decoding: message, as: UTF8.self)

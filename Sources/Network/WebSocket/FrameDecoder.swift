@@ -20,21 +20,21 @@ package struct FrameDecoder: ~Copyable {
     }
 
     private let limits: SharedLimits
-    private let sender: Role
+    private let sender: WebSocketSide
     private var isFinished = false
     /// The message or frame that has arrived in part; nil between messages.
     private var assembly: Owned<FrameAssembly>?
 
     /// Creates a decoder for the stream behind the opening handshake.
     ///
-    /// - Parameter role: the receiving end: a server expects masked frames, a client unmasked ones.
-    package init(role: Role, limits: WebSocketLimits = WebSocketLimits()) {
-        self.init(role: role, sharing: SharedLimits(limits))
+    /// - Parameter side: the receiving end: a server expects masked frames, a client unmasked ones.
+    package init(side: WebSocketSide, limits: WebSocketLimits = WebSocketLimits()) {
+        self.init(side: side, sharing: SharedLimits(limits))
     }
 
-    init(role: Role, sharing limits: SharedLimits) {
+    init(side: WebSocketSide, sharing limits: SharedLimits) {
         self.limits = limits
-        sender = role == .server ? .client : .server
+        sender = side == .server ? .client : .server
     }
 
     /// The number of bytes allocated for a partial message.
@@ -117,7 +117,7 @@ package struct FrameDecoder: ~Copyable {
 }
 
 /// One end of a connection. The role decides who masks frames and who closes the transport first.
-package enum Role: Sendable {
+package enum WebSocketSide: Sendable {
     /// Accepted the connection: receives masked frames, sends unmasked ones, closes the transport first.
     case server
 

@@ -84,7 +84,7 @@ extension FrameHeader {
     /// Decodes a header of exactly ``encodedBytes(first:second:)`` bytes.
     ///
     /// - Parameter sender: the role of the peer: only clients mask.
-    init(decoding bytes: UnsafeRawBufferPointer, sender: Role) throws(WebSocketError) {
+    init(decoding bytes: UnsafeRawBufferPointer, sender: WebSocketSide) throws(WebSocketError) {
         let second = bytes[1]
         opcode = try Self.opcode(first: bytes[0], second: second, sender: sender)
         isFinal = bytes[0] & 0x80 != 0
@@ -94,7 +94,7 @@ extension FrameHeader {
 
     /// Checks the first two bytes, so that an invalid frame is refused before the rest arrives.
     @discardableResult
-    static func opcode(first: UInt8, second: UInt8, sender: Role) throws(WebSocketError) -> Opcode {
+    static func opcode(first: UInt8, second: UInt8, sender: WebSocketSide) throws(WebSocketError) -> Opcode {
         // RSV1 to RSV3 belong to extensions, and the opening handshake agrees on none (section 5.2).
         guard first & 0x70 == 0 else { throw .reservedBits(first >> 4 & 0x7) }
         guard let opcode = Opcode(rawValue: first & 0x0F) else { throw .reservedOpcode(first & 0x0F) }
@@ -164,7 +164,7 @@ package struct PartialHeader: Sendable {
     /// its second byte.
     package mutating func take(
         from input: inout UnsafeMutableRawBufferPointer,
-        sender: Role
+        sender: WebSocketSide
     ) throws(WebSocketError) -> FrameHeader? {
         while !input.isEmpty {
             bytes[count] = input[0]
@@ -179,7 +179,7 @@ package struct PartialHeader: Sendable {
         return nil
     }
 
-    private func decode(sender: Role) throws(WebSocketError) -> FrameHeader {
+    private func decode(sender: WebSocketSide) throws(WebSocketError) -> FrameHeader {
         try withUnsafeBytes(of: bytes) { all throws(WebSocketError) in
             try FrameHeader(decoding: UnsafeRawBufferPointer(rebasing: all[..<count]), sender: sender)
         }

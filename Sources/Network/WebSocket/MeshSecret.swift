@@ -18,9 +18,9 @@ import Hashing
 /// stranger in between cannot pass a proof on, because the accepting node knows that the dialled address is not its own.
 package struct MeshSecret: Sendable {
     /// The fewest bytes of a secret. Whoever a node dials can try to guess the secret from the proof, offline.
-    package static let fewestBytes = 32
+    package static let minBytes = 32
 
-    private enum Role: String {
+    private enum Prover: String {
         case dialler, accepter
     }
 
@@ -46,10 +46,11 @@ package struct MeshSecret: Sendable {
         mark = "\(String(random.next() as UInt64, radix: 16))-"
     }
 
-    private func proof(of role: Role, for opening: Opening) -> Digest256 {
+    private func proof(of prover: Prover, for opening: Opening) -> Digest256 {
         // None of these can contain a line break, so two different openings never give the same text.
         let parts = [
-            role.rawValue, opening.dialler, opening.accepter, opening.host, opening.diallerNonce, opening.accepterNonce,
+            prover.rawValue, opening.dialler, opening.accepter, opening.host, opening.diallerNonce,
+            opening.accepterNonce,
         ]
         return code.code(for: Array(parts.joined(separator: "\n").utf8))
     }

@@ -5,7 +5,7 @@ struct FrameAssembly: ~Copyable {
         case payload
     }
 
-    private let sender: Role
+    private let sender: WebSocketSide
     private var stage = Stage.header
     private var header = PartialHeader()
     private var frame = FrameHeader(opcode: .binary, payloadBytes: 0)
@@ -15,7 +15,7 @@ struct FrameAssembly: ~Copyable {
     /// Separate from the message, since a control frame may arrive between its fragments (RFC 6455, section 5.4).
     private var control = AssemblyBuffer()
 
-    init(sender: Role) {
+    init(sender: WebSocketSide) {
         self.sender = sender
     }
 

@@ -53,7 +53,7 @@ package struct WebSocketSession: ~Copyable {
         indirect case ended(SessionOutcome, deadline: Instant)
     }
 
-    package let role: Role
+    package let side: WebSocketSide
     private let limits: SharedLimits
     private var state = State.open
     private var decoder: FrameDecoder
@@ -67,15 +67,15 @@ package struct WebSocketSession: ~Copyable {
     private var owedClose: [UInt8]?
 
     /// Creates the session that follows an opening handshake.
-    package init(role: Role, limits: WebSocketLimits = WebSocketLimits(), at now: Instant) {
-        self.init(role: role, sharing: SharedLimits(limits), at: now)
+    package init(side: WebSocketSide, limits: WebSocketLimits = WebSocketLimits(), at now: Instant) {
+        self.init(side: side, sharing: SharedLimits(limits), at: now)
     }
 
     /// Creates a session that shares its limits with others.
-    package init(role: Role, sharing limits: SharedLimits, at now: Instant) {
-        self.role = role
+    package init(side: WebSocketSide, sharing limits: SharedLimits, at now: Instant) {
+        self.side = side
         self.limits = limits
-        decoder = FrameDecoder(role: role, sharing: limits)
+        decoder = FrameDecoder(side: side, sharing: limits)
         liveness = Liveness(at: now)
     }
 
@@ -199,7 +199,7 @@ extension WebSocketSession {
 extension WebSocketSession {
     /// Returns a new key for a client's frame, nil for a server's.
     private func maskingKey(using generator: inout some RandomNumberGenerator) -> MaskingKey? {
-        role == .client ? MaskingKey(using: &generator) : nil
+        side == .client ? MaskingKey(using: &generator) : nil
     }
 
     private func append(_ opcode: Opcode, _ payload: [UInt8], mask: MaskingKey?, to output: inout [UInt8]) {

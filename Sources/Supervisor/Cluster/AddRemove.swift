@@ -37,7 +37,7 @@ enum Add {
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let arguments = invocation.arguments
-        let count = try arguments.count(in: 1...AddNodes.largestCount, of: invocation.verb) ?? 1
+        let count = try arguments.count(in: 1...AddNodes.maxCount, of: invocation.verb) ?? 1
         let client = try ControlClient(invocation)
         let before = try client.status()
         let wanted = before.nodes.count(where: \.state.isMeantToRun) + count
@@ -60,7 +60,7 @@ enum Remove {
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let selection = try NodeSelection(invocation)
         let layout = try invocation.announcedLayout()
-        let client = try ControlClient(layout, Patience(invocation, layout))
+        let client = try ControlClient(layout, DaemonWaiter(invocation, layout))
         var report = NodeReport([], "removed")
         for node in try selection.names(in: client) {
             try report.note(node) { () throws(Failure) in

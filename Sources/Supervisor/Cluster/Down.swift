@@ -56,7 +56,7 @@ enum Down {
 
     /// Connects to the daemon. If it was killed, starts a new one that takes its nodes over only to stop them.
     private static func connect(_ layout: Layout, _ invocation: Invocation) throws(Failure) -> ControlClient {
-        let daemon = DaemonStart(layout, invocation.console, Patience(invocation, layout))
+        let daemon = DaemonStart(layout, invocation.console, DaemonWaiter(invocation, layout))
         if let running = try daemon.answeringDaemon() { return running.client }
         guard layout.hasState else { throw .noCluster(in: layout.directory) }
         return try daemon.start(isForStopping: true)

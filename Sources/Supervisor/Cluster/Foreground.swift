@@ -26,9 +26,9 @@ struct Foreground {
         case muted
     }
 
-    private static let longestHold: Duration = .seconds(3)
+    private static let maxHold: Duration = .seconds(3)
     /// The time for all nodes to exit and start again.
-    private static let longestRestart: Duration = .seconds(60)
+    private static let maxRestartTime: Duration = .seconds(60)
 
     /// - Parameters:
     ///   - sources: what to watch; nil without `--watch`.
@@ -44,7 +44,7 @@ struct Foreground {
         self.sources = sources
         self.startedAt = startedAt
         printer = try LogPrinter(invocation)
-        if let startedAt { output = .held([], until: startedAt + Self.longestHold) }
+        if let startedAt { output = .held([], until: startedAt + Self.maxHold) }
         crashes = try CrashWatch(client, invocation.console)
     }
 
@@ -113,13 +113,13 @@ struct Foreground {
         let console = invocation.console
         console.note("\(ReadableText.few(changed)) changed; restarting \(ReadableText.count(nodes.count, "node"))")
         // --timeout was for the start of the cluster.
-        let deadline = MonotonicClock.now() + Self.longestRestart
+        let deadline = MonotonicClock.now() + Self.maxRestartTime
         let report = try Restart.action.updating(true).begin(on: nodes.map(\.name), client, until: deadline)
         // The template may have a mistake. The next save is the next try.
         for failure in Set(report.failures.map(\.failure.message)) { console.note(failure) }
         let now = MonotonicClock.now()
         startedAt = now
-        output = .held([], until: now + Self.longestHold)
+        output = .held([], until: now + Self.maxHold)
         crashes.forget()
         try reportFormation()
     }

@@ -10,9 +10,9 @@ package struct SourceWatch {
     /// Editors and compilers write several files in a row; this long after the last one they are done.
     private static let pause: Duration = .milliseconds(30)
     /// The most pauses in a row, since a program may write without end.
-    private static let mostPauses = 20
-    private static let deepestLevel = 32
-    private static let mostFiles = 10_000
+    private static let maxPauses = 20
+    private static let maxDepth = 32
+    private static let maxFiles = 10_000
 
     private let layout: Layout
     private let plan: ClusterPlan
@@ -46,7 +46,7 @@ package struct SourceWatch {
     /// Returns the names of the files that have changed since the last call.
     package mutating func changes() throws(Failure) -> [String] {
         if try reporting(watch.changes(where: isRelevant)).isEmpty { return [] }
-        for _ in 0..<Self.mostPauses {
+        for _ in 0..<Self.maxPauses {
             _ = try reporting(watch.changes())
             guard try reporting(Readable.wait(for: [descriptor], until: MonotonicClock.now() + Self.pause)) else {
                 break
@@ -82,11 +82,11 @@ package struct SourceWatch {
         level: Int,
         into found: inout [String: FileInfo]
     ) throws(SystemCallError) {
-        guard level < Self.deepestLevel, try FileInfo.ifExists(at: folder, followingLinks: true)?.kind == .folder else {
+        guard level < Self.maxDepth, try FileInfo.ifExists(at: folder, followingLinks: true)?.kind == .folder else {
             return
         }
         try watch.addSaves(in: folder)
-        for entry in try Directory.list(folder) where isRelevant(entry) && found.count < Self.mostFiles {
+        for entry in try Directory.list(folder) where isRelevant(entry) && found.count < Self.maxFiles {
             let path = name.isEmpty ? entry : "\(name)/\(entry)"
             guard !NodeTemplate.isWrittenByNodes(path),
                 let info = try FileInfo.ifExists(at: "\(folder)/\(entry)", followingLinks: true)

@@ -44,7 +44,7 @@ enum Up {
         // With SIGPIPE the command would die, and leave the cluster running, when whoever reads the logs exits.
         if stays { CurrentProcess.ignoreBrokenPipes() }
         let sources = arguments.has(watch) ? try SourceWatch(layout) : nil
-        let start = DaemonStart(layout, invocation.console, Patience(invocation, layout, interruption))
+        let start = DaemonStart(layout, invocation.console, DaemonWaiter(invocation, layout, interruption))
         let daemon = try start.findOrStart()
         if let found = daemon.found {
             if let count { try refuseToShrink(found.nodes, to: count) }
@@ -59,28 +59,28 @@ enum Up {
             }
         }
         // --timeout limits neither following the logs nor stopping the cluster afterwards.
-        let patience = Patience(layout, invocation.console, until: nil, interruption)
+        let waiter = DaemonWaiter(layout, invocation.console, until: nil, interruption)
         do {
             let start = MonotonicClock.now()
             // Under --watch nobody waits for the mesh: a program with a mistake shows it in the logs, and may be mended.
             try grow(daemon.client, count.map(AddNodes.Amount.upTo) ?? .configured, invocation, waits: sources == nil)
             UI.mention(daemon.client, invocation)
             if stays {
-                let client = try ControlClient(layout, patience)
+                let client = try ControlClient(layout, waiter)
                 var foreground = try Foreground(client, invocation, sources, startedAt: sources == nil ? nil : start)
                 try foreground.stay(until: interruption)
             }
         } catch {
             // From here on a second Ctrl-C interrupts the cleanup.
             try reporting(interruption.clear())
-            try endEarly(error, layout, patience, startedDaemon: daemon.found == nil, invocation)
+            try endEarly(error, layout, waiter, startedDaemon: daemon.found == nil, invocation)
         }
     }
 
     /// Returns how many nodes there should be; nil for as many as cluster.yaml says.
     static func count(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) -> Int? {
-        let operand = try arguments.count(in: 1...AddNodes.largestCount, of: verb)
-        let option = try arguments.number(nodes, in: 1...AddNodes.largestCount, of: verb)
+        let operand = try arguments.count(in: 1...AddNodes.maxCount, of: verb)
+        let option = try arguments.number(nodes, in: 1...AddNodes.maxCount, of: verb)
         if let operand, let option, operand != option {
             throw .usage("up \(operand) contradicts --nodes \(option); write only one of them", of: verb)
         }
@@ -93,7 +93,7 @@ enum Up {
     private static func endEarly(
         _ failure: Failure,
         _ layout: Layout,
-        _ patience: Patience,
+        _ waiter: DaemonWaiter,
         startedDaemon: Bool,
         _ invocation: Invocation
     ) throws(Failure) {
@@ -107,7 +107,7 @@ enum Up {
             )
         }
         // There may be no daemon any more: it exits by itself if it cannot create its first nodes.
-        let start = DaemonStart(layout, invocation.console, patience)
+        let start = DaemonStart(layout, invocation.console, waiter)
         if isInterruption || startedDaemon, let daemon = try start.answeringDaemon() {
             try Down.stop(daemon.client, keep: true, invocation)
         }

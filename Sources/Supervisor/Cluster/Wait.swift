@@ -64,7 +64,7 @@ enum Wait {
 
 /// Decides when `wait` says what is missing: after an interval, and then at most once an interval if that has changed.
 struct WaitProgress {
-    private static let mostReasons = 3
+    private static let maxReasons = 3
 
     let interval: Duration
     private let deadline: Instant
@@ -81,7 +81,7 @@ struct WaitProgress {
         guard now - last.time >= interval, now < deadline else { return nil }
         // The line about a group of a partition lists all its nodes.
         var reasons = missing().flatMap { $0.split(separator: "; ") }
-        if reasons.count > Self.mostReasons { reasons[Self.mostReasons...] = ["and more"] }
+        if reasons.count > Self.maxReasons { reasons[Self.maxReasons...] = ["and more"] }
         let note = "still waiting: " + reasons.joined(separator: "; ")
         guard note != last.note else { return nil }
         last = (now, note)

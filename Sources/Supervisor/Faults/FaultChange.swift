@@ -3,7 +3,7 @@ import ControlAPI
 
 /// Changes the faults of a cluster without losing a change that somebody else makes at the same time.
 struct FaultChange {
-    private static let mostAttempts = 20
+    private static let maxAttempts = 20
 
     private let client: ControlClient
     private let invocation: Invocation
@@ -41,7 +41,7 @@ struct FaultChange {
                 return (status, try client.setFaults(faults))
             } catch {
                 attempts += 1
-                guard attempts < Self.mostAttempts, try client.status().mesh.faults.revision != faults.revision else {
+                guard attempts < Self.maxAttempts, try client.status().mesh.faults.revision != faults.revision else {
                     throw error
                 }
             }

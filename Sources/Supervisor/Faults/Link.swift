@@ -161,7 +161,7 @@ extension LinkOrder {
         guard let duration = try arguments.duration(Link.delay, of: verb) else { return nil }
         let (whole, rest) = duration.components
         let milliseconds = whole * 1_000 + rest / 1_000_000_000_000_000
-        guard duration == .milliseconds(milliseconds), milliseconds <= LinkImpairment.longestDelayMilliseconds else {
+        guard duration == .milliseconds(milliseconds), milliseconds <= LinkImpairment.maxDelayMilliseconds else {
             throw .usage("--delay takes whole milliseconds up to 1m, not \"\(arguments[Link.delay] ?? "")\"", of: verb)
         }
         return Int(milliseconds)
@@ -181,9 +181,9 @@ extension LinkOrder {
 
     private static func drops(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) -> [MessageDrop] {
         guard let type = arguments[Link.drop] else { return [] }
-        guard (1...MessageDrop.longestType).contains(type.utf8.count) else {
+        guard (1...MessageDrop.maxTypeLength).contains(type.utf8.count) else {
             throw .usage(
-                "--drop takes a message's type such as TRANSACTION, 1 to \(MessageDrop.longestType) bytes",
+                "--drop takes a message's type such as TRANSACTION, 1 to \(MessageDrop.maxTypeLength) bytes",
                 of: verb
             )
         }

@@ -40,7 +40,7 @@ struct HelpText {
     private static let indent = 2
     private static let gap = 2
     /// If the right column would be narrower, its text goes below the left one.
-    private static let leastRightWidth = 28
+    private static let minRightWidth = 28
 
     private let style: Style
     private let width: Int
@@ -107,7 +107,7 @@ struct HelpText {
         let leftWidth = leftWidth ?? rows.map(\.left.count).max() ?? 0
         let start = Self.indent + leftWidth + Self.gap
         let longest = rows.map(\.right.count).max() ?? 0
-        let isStacked = width - start < min(longest, Self.leastRightWidth)
+        let isStacked = width - start < min(longest, Self.minRightWidth)
         let margin = isStacked ? 3 * Self.indent : start
         let blanks = { (count: Int) in String(repeating: " ", count: count) }
         let columns = rows.flatMap { left, right in

@@ -30,7 +30,7 @@ enum Lesson {
         }
         let console = invocation.console
         let layout = try LessonFolder.findOrCreate(in: invocation.exactLayout())
-        let client = try DaemonStart(layout, console, Patience(invocation, layout)).findOrStart().client
+        let client = try DaemonStart(layout, console, DaemonWaiter(invocation, layout)).findOrStart().client
         // The page starts the nodes that do not run, and waits for the mesh.
         if try client.status().nodes.isEmpty { _ = try client.addNodes(AddNodes(.configured), updates: false) }
         let address = try client.pageAddress()

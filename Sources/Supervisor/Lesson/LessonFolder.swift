@@ -10,7 +10,7 @@ enum LessonFolder {
     /// The later names serve if the user has something else under the earlier ones.
     private static let names = ["lesson"] + (2...9).map { "lesson-\($0)" }
     /// How many nodes find a free port, so that a class can add some.
-    private static let mostNodes = 50
+    private static let maxNodes = 50
     private static let configurationLimitInBytes = 1 << 20
 
     /// Returns the directory of an earlier lesson, which may be `here` itself, or makes one in `here`.
@@ -38,7 +38,7 @@ enum LessonFolder {
 
     private static func create(_ layout: Layout) throws(Failure) {
         var plan = ClusterPlan()
-        plan.nodes = mostNodes
+        plan.nodes = maxNodes
         let program = LearnerProgram.forThisMachine
         let text = configuration(basePort: try PortClaim(for: plan).basePort, program)
         try reporting(Directory.create(layout.directory))

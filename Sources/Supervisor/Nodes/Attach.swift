@@ -24,7 +24,7 @@ enum Attach {
     /// After this much silence, a line without an end is a prompt, and the answer to the last line is complete.
     private static let silence: Duration = .milliseconds(300)
     /// How long a program that never falls silent is followed after the last line.
-    private static let longestAnswer: Duration = .seconds(2)
+    private static let answerTimeout: Duration = .seconds(2)
     private static let earlierLines = 10
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
@@ -47,7 +47,7 @@ enum Attach {
             let pipe = try input(of: name, client)
             try reporting(pipe.writeAll(line + [UInt8(ascii: "\n")]))
         }
-        _ = try show(logs, &printer, orUntil: [], before: MonotonicClock.now() + longestAnswer)
+        _ = try show(logs, &printer, orUntil: [], before: MonotonicClock.now() + answerTimeout)
     }
 
     /// Prints the output until the program falls silent; returns false if a descriptor becomes readable first.

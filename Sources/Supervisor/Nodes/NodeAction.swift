@@ -66,7 +66,7 @@ struct NodeAction: Sendable {
         var report = NodeReport([], deed)
         for start in stride(from: 0, to: names.count, by: Self.batchSize) {
             let batch = names[start...].prefix(Self.batchSize)
-            try request(for: batch, client.layout, client.patience.until(deadline), &report)
+            try request(for: batch, client.layout, client.waiter.until(deadline), &report)
         }
         return report
     }
@@ -75,11 +75,11 @@ struct NodeAction: Sendable {
     private func request(
         for names: some Sequence<String>,
         _ layout: Layout,
-        _ patience: Patience,
+        _ waiter: DaemonWaiter,
         _ report: inout NodeReport
     ) throws(Failure) {
         let requests = try names.map { name throws(Failure) in
-            let client = try ControlClient(layout, patience)
+            let client = try ControlClient(layout, waiter)
             try client.begin(operation, on: name, query: query)
             return (name, client)
         }

@@ -62,8 +62,8 @@ extension BroadcastLoad {
         let isUnlimited = arguments[Bench.rate] == "max"
         let rate = isUnlimited ? nil : try arguments.number(Bench.rate, in: 1...1_000_000, of: verb) ?? 1_000
         let seconds = try arguments.number(Bench.seconds, in: 1...3_600, of: verb) ?? 10
-        if let rate, rate * seconds > Self.mostTransactions {
-            let most = Self.mostTransactions
+        if let rate, rate * seconds > Self.maxTransactions {
+            let most = Self.maxTransactions
             throw .usage("--rate times --seconds is \(rate * seconds) transactions; the limit is \(most)", of: verb)
         }
         let sources = try NodeSelection([arguments[Bench.from] ?? "all"], of: verb)

@@ -8,26 +8,26 @@ import WebSocket
 
 /// Handles connections.
 extension BroadcastBench: ConnectionDelegate {
-    package func dial(_ role: Role) {
+    package func dial(_ purpose: Purpose) {
         let index: Int
-        switch role {
+        switch purpose {
         case .joining(let target), .client(let target): index = target
         case .watching: return
         }
         guard let address = targets[index].address else { return }
         let connection = transport.dial(address)
         connection.pausesWhenCongested = false
-        roles[connection.id] = role
-        if case .client = role { clients[index] = connection }
+        purposes[connection.id] = purpose
+        if case .client = purpose { clients[index] = connection }
     }
 
     package func received(_ request: IncomingRequest, on connection: Connection) {
-        roles[connection.id] = .watching(nil)
+        purposes[connection.id] = .watching(nil)
         connection.upgrade()
     }
 
     package func opened(_ connection: Connection) {
-        if case .joining = roles[connection.id] { connection.send(text: handshake) }
+        if case .joining = purposes[connection.id] { connection.send(text: handshake) }
     }
 
     private var handshake: [UInt8] {
@@ -35,7 +35,7 @@ extension BroadcastBench: ConnectionDelegate {
     }
 
     package func received(_ payload: UnsafeRawBufferPointer, _ kind: MessageKind, on connection: Connection) {
-        switch roles[connection.id] {
+        switch purposes[connection.id] {
         case .client(let index): answered(payload, by: index)
         case .watching(let index?): arrived(payload, from: index)
         case .watching(nil): introduced(payload, on: connection)
@@ -47,7 +47,7 @@ extension BroadcastBench: ConnectionDelegate {
 
     /// Redials a node, which may have been restarted.
     package func ended(_ connection: Connection, _ end: ConnectionEnd) {
-        switch roles.removeValue(forKey: connection.id) {
+        switch purposes.removeValue(forKey: connection.id) {
         case .joining(let index): redial(.joining(index))
         case .client(let index):
             ledger.sourceEnded(index)
@@ -57,10 +57,10 @@ extension BroadcastBench: ConnectionDelegate {
         }
     }
 
-    private func redial(_ role: Role) {
+    private func redial(_ purpose: Purpose) {
         loop.schedule(after: Self.redialPause) { [weak self] in
             guard let self, phase != .done else { return }
-            dial(role)
+            dial(purpose)
         }
     }
 
@@ -74,7 +74,7 @@ extension BroadcastBench: ConnectionDelegate {
             target.name == name || address != nil && target.address?.normalized == address?.normalized
         }
         guard let index else { return }
-        roles[connection.id] = .watching(index)
+        purposes[connection.id] = .watching(index)
         watched[index] = connection
         // A private native node forwards transactions to us only after this handshake.
         if name != nil { connection.send(text: handshake) }

@@ -16,7 +16,7 @@ package final class BroadcastBench {
     }
 
     /// The purpose of a connection.
-    package enum Role {
+    package enum Purpose {
         case joining(Int)
         case client(Int)
         /// Opened by a node, which its first message identifies.
@@ -32,7 +32,7 @@ package final class BroadcastBench {
     }
 
     /// How long to wait for nodes to dial, and for missing transactions.
-    package static let patience: Duration = .seconds(5)
+    package static let timeout: Duration = .seconds(5)
     /// How long to wait at the end until the nodes have closed their connections.
     private static let farewell: Duration = .seconds(2)
     package static let redialPause: Duration = .milliseconds(50)
@@ -47,7 +47,7 @@ package final class BroadcastBench {
     package let window: Int
     package var transactions: BenchTransactions
     package var phase = Phase.joining
-    package var roles: [UInt64: Role] = [:]
+    package var purposes: [UInt64: Purpose] = [:]
     package var clients: [Int: Connection] = [:]
     /// Connections from the targets, by index. Those open when the load begins are measured.
     package var watched: [Int: Connection] = [:]
@@ -139,7 +139,7 @@ package final class BroadcastBench {
     private func leave() throws(BroadcastError) {
         phase = .done
         transport.stopListening()
-        for id in roles.keys {
+        for id in purposes.keys {
             guard let connection = transport.connection(id) else { continue }
             if connection.canSend { connection.close(.normal) } else { connection.drop() }
         }
@@ -156,7 +156,7 @@ package final class BroadcastBench {
     private func join() throws(BroadcastError) {
         for index in targets.indices { dial(.joining(index)) }
         for index in sources { dial(.client(index)) }
-        let deadline = MonotonicClock.now() + Self.patience
+        let deadline = MonotonicClock.now() + Self.timeout
         while watched.count < targets.count || clients.values.contains(where: { !$0.canSend }) {
             try turn(until: deadline)
             if phase == .done { throw .interrupted }
@@ -188,7 +188,7 @@ package final class BroadcastBench {
 
     private var deadline: Instant {
         let end = phase == .sending ? start + .seconds(load.seconds) : .distantFuture
-        return min(end, lastProgress + Self.patience)
+        return min(end, lastProgress + Self.timeout)
     }
 
     private var progress: String {
@@ -207,7 +207,7 @@ package final class BroadcastBench {
         }
         let now = loop.now
         if phase == .draining, ledger.isComplete { phase = .done }
-        guard now - lastProgress >= Self.patience else { return }
+        guard now - lastProgress >= Self.timeout else { return }
         // Missing transactions must not block the rest of the load.
         givenUp = ledger.sentCount - ledger.completeCount - ledger.rejectedCount
         lastProgress = now
@@ -219,7 +219,7 @@ package final class BroadcastBench {
         while ledger.sentCount - ledger.completeCount - ledger.rejectedCount - givenUp < window {
             let now = MonotonicClock.now()
             let due = load.rate.map { start + .nanoseconds(Int64(ledger.sentCount) * 1_000_000_000 / Int64($0)) } ?? now
-            if due >= end || ledger.sentCount == BroadcastLoad.mostTransactions {
+            if due >= end || ledger.sentCount == BroadcastLoad.maxTransactions {
                 phase = .draining
                 return
             }

@@ -5,7 +5,7 @@ import Posix
 /// The load of a benchmark run.
 package struct BroadcastLoad: Equatable, Sendable {
     /// The most transactions of one run; each takes memory.
-    package static let mostTransactions = 5_000_000
+    package static let maxTransactions = 5_000_000
 
     /// Transactions per second; nil for as many as possible.
     package let rate: Int?

@@ -116,10 +116,14 @@ enum Check {
         for warning in mesh.warnings { invocation.console.note(warning) }
         var result: Result<[Verdict], Failure>
         // Neither Ctrl-C nor --timeout may separate us from a daemon that is just starting or stopping.
-        let start = DaemonStart(mesh.layout, invocation.console, Patience(mesh.layout, invocation.console, until: nil))
+        let start = DaemonStart(
+            mesh.layout,
+            invocation.console,
+            DaemonWaiter(mesh.layout, invocation.console, until: nil)
+        )
         do throws(Failure) {
             _ = try start.start()
-            let client = try ControlClient(mesh.layout, Patience(invocation, mesh.layout, interruption))
+            let client = try ControlClient(mesh.layout, DaemonWaiter(invocation, mesh.layout, interruption))
             result = .success(try MeshCheck(mesh, client, until: invocation.deadline, report: report).run(rules))
         } catch {
             result = .failure(error)

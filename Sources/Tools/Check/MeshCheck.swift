@@ -10,7 +10,7 @@ import WebSocket
 struct MeshCheck {
     private static let logLineCount = 12
     /// Programs log the messages that they receive, of which one has a million characters.
-    private static let mostOfLogLine = 200
+    private static let maxLogLineLength = 200
 
     private let mesh: TemporaryMesh
     private let client: ControlClient
@@ -118,7 +118,7 @@ struct MeshCheck {
             let folder = mesh.layout.nodePath(log.node)
             crash = crash ?? CrashReason(log: lines.map { $0.text.replacing(folder, with: ".") })
             return CrashDiagnosis.telling(lines).suffix(Self.logLineCount).map { line in
-                (logs.count > 1 ? "\(log.node)  \(line)" : line).shortened(to: Self.mostOfLogLine)
+                (logs.count > 1 ? "\(log.node)  \(line)" : line).shortened(to: Self.maxLogLineLength)
             }
         }
         return NodeControl.Log(lines: Array(lines.joined()), crash: crash)

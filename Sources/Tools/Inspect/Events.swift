@@ -34,7 +34,7 @@ enum Events {
         do throws(Failure) {
             let stream = try EventStream<ClusterEvent>(
                 layout,
-                Patience(invocation, layout),
+                DaemonWaiter(invocation, layout),
                 after: cursor,
                 follows: follows
             )

@@ -76,7 +76,7 @@ enum Logs {
     /// Returns the running daemon; nil if there is none, since logs can be followed without one.
     private static func daemon(of layout: Layout, _ invocation: Invocation) throws(Failure) -> ProcessHandle? {
         do {
-            return try ControlClient(layout, Patience(invocation, layout)).daemon()
+            return try ControlClient(layout, DaemonWaiter(invocation, layout)).daemon()
         } catch {
             guard error.exitCode == .noCluster else { throw error }
             return nil

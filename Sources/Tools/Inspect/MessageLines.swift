@@ -11,9 +11,9 @@ import JSON
 /// The columns grow with their contents and never shrink, so that a stream of messages stays aligned.
 struct MessageLines {
     /// The least room for the text of a message. A narrow terminal shows no times or sizes, to have it.
-    private static let leastText = 24
+    private static let minTextWidth = 24
     /// Longer types are cut.
-    private static let longestType = 24
+    private static let maxTypeLength = 24
     private static let gap = "  "
     private static let timeWidth = "10:34:01.123456".count
     private static let sizeWidth = "999 kB".count
@@ -30,19 +30,19 @@ struct MessageLines {
     mutating func text(of messages: [NodeMessage], width: Int?) -> [String] {
         for message in messages {
             nodeWidth = max(nodeWidth, message.from.count, message.to.count)
-            typeWidth = max(typeWidth, min(message.type?.count ?? 0, Self.longestType))
+            typeWidth = max(typeWidth, min(message.type?.count ?? 0, Self.maxTypeLength))
         }
         var room = width.map { $0 - 2 * nodeWidth - " → ".count - typeWidth - 2 * Self.gap.count } ?? .max
         let (time, size) = (Self.timeWidth + Self.gap.count, Self.sizeWidth + Self.gap.count)
-        let showsTime = room >= time + Self.leastText
+        let showsTime = room >= time + Self.minTextWidth
         if showsTime, width != nil { room -= time }
-        let showsSize = room >= size + Self.leastText
+        let showsSize = room >= size + Self.minTextWidth
         if showsSize, width != nil { room -= size }
         return messages.map { line($0, showsTime: showsTime, showsSize: showsSize, room: max(room, 0)) }
     }
 
     private func line(_ message: NodeMessage, showsTime: Bool, showsSize: Bool, room: Int) -> String {
-        let type = Self.cut(ReadableText.onOneLine(message.type ?? "–"), to: Self.longestType)
+        let type = Self.cut(ReadableText.onOneLine(message.type ?? "–"), to: Self.maxTypeLength)
         let size = ReadableText.byteCount(message.bytes)
         let columns = [
             showsTime ? style(.faint, String(message.time.dropFirst("2026-11-21T".count).dropLast())) : nil,
@@ -66,7 +66,7 @@ struct MessageLines {
         if message.isLost { remark = remark.isEmpty ? "lost" : "lost: " + remark }
         remark = Self.cut(remark, to: room)
         // Only what is shown is worth escaping; one character more shows that the text is cut.
-        let limit = min(room, MessageBatch.longestText) + 1
+        let limit = min(room, MessageBatch.maxTextBytes) + 1
         let data = ReadableText.onOneLine(Self.data(of: message, limit: limit))
         let isCut = message.text.map { $0.utf8.count < message.bytes } ?? false
         let left = remark.isEmpty ? room : room - remark.count - Self.gap.count

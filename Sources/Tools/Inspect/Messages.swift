@@ -39,7 +39,7 @@ enum Messages {
     /// How long to collect new messages, to show them in the order in which they were sent. Nodes report every 5 ms.
     private static let gathering: Duration = .milliseconds(10)
     /// The most messages to collect.
-    private static let mostGathered = 1_000
+    private static let maxGathered = 1_000
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let arguments = invocation.arguments
@@ -60,7 +60,7 @@ enum Messages {
         let cursor = try count.map { count throws(Failure) in
             try showRecorded(count, &output, layout, invocation)
         }
-        let stream = try EventStream<MessageEvent>(layout, Patience(invocation, layout), after: cursor)
+        let stream = try EventStream<MessageEvent>(layout, DaemonWaiter(invocation, layout), after: cursor)
         // Every node reports by now, so whoever waits for this line misses nothing.
         invocation.console.note("watching the messages between nodes; press Ctrl-C to stop")
         let end = invocation.endOfFollowing
@@ -85,7 +85,7 @@ enum Messages {
         _ layout: Layout,
         _ invocation: Invocation
     ) throws(Failure) -> Int {
-        let stream = try EventStream<MessageEvent>(layout, Patience(invocation, layout), after: 0, follows: false)
+        let stream = try EventStream<MessageEvent>(layout, DaemonWaiter(invocation, layout), after: 0, follows: false)
         var events: [MessageEvent] = []
         var cursor = 0
         while case .event(let event) = try stream.next(until: .distantFuture) {
@@ -119,7 +119,7 @@ enum Messages {
         var events: [MessageEvent] = []
         var deadline = end
         var goesOn = Result<Bool, Failure>.success(true)
-        gathering: while events.count < mostGathered {
+        gathering: while events.count < maxGathered {
             do throws(Failure) {
                 switch try stream.next(until: deadline) {
                 case .event(let event):

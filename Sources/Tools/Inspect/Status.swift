@@ -45,7 +45,7 @@ enum Status {
         // A mistake in the operands comes before the absence of a cluster.
         _ = try NodeSelection(invocation)
         do throws(Failure) {
-            let client = try ControlClient(layout, Patience(invocation, layout))
+            let client = try ControlClient(layout, DaemonWaiter(invocation, layout))
             if invocation.arguments.has(watch) { return try follow(client, invocation) }
             try show(client, invocation)
         } catch {
@@ -56,7 +56,7 @@ enum Status {
 
     /// Redraws the status after each event and each resizing of the window, until the daemon exits.
     private static func follow(_ client: ControlClient, _ invocation: Invocation) throws(Failure) {
-        let events = try EventStream<ClusterEvent>(client.layout, client.patience)
+        let events = try EventStream<ClusterEvent>(client.layout, client.waiter)
         // After SIGCONT other text may cover the window.
         let window = try reporting(SignalWatch([.resize, .resume]))
         var screen = Screen(invocation.console)

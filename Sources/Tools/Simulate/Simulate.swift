@@ -33,7 +33,7 @@ extension Verb {
 enum Simulate {
     static let record = CommandOption("record", value: "FILE", "save the run as a page, such as run.html")
     /// The most nodes of a recorded run. More would be too many to see, and their links too many to save.
-    private static let mostRecorded = 300
+    private static let maxRecorded = 300
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let options = try SimulateOptions(invocation)
@@ -61,8 +61,8 @@ enum Simulate {
 
     private static func recordFile(_ options: SimulateOptions, _ invocation: Invocation) throws(Failure) -> RunFile? {
         guard let path = invocation.arguments[record] else { return nil }
-        if !options.isChaos, options.settings.natives > mostRecorded {
-            throw .usage("--record shows at most \(mostRecorded) nodes", of: invocation.verb)
+        if !options.isChaos, options.settings.natives > maxRecorded {
+            throw .usage("--record shows at most \(maxRecorded) nodes", of: invocation.verb)
         }
         return try RunFile(path, beside: try invocation.layout(), replaces: invocation.arguments.has(RunFile.force))
     }
@@ -167,16 +167,16 @@ extension SimulateOptions {
     private enum TopologyName: String, CaseIterable { case full, partial }
 
     /// The largest partial mesh that was tested. A full mesh runs out of memory long before.
-    private static let largestPartialMesh = 20_000
-    private static let largestFullMesh = 2_000
-    private static let longestLatency = Duration.seconds(10)
+    private static let maxPartialMeshNodes = 20_000
+    private static let maxFullMeshNodes = 2_000
+    private static let maxLatency = Duration.seconds(10)
 
     init(_ invocation: Invocation) throws(Failure) {
         let (arguments, verb) = (invocation.arguments, invocation.verb)
         let isPartial = try arguments.choice(Self.topology, of: verb) == TopologyName.partial
         let degree = try arguments.number(Self.degree, in: Topology.degrees, of: verb)
         if degree != nil, !isPartial { throw .usage("--degree needs --topology partial", of: verb) }
-        let most = isPartial ? Self.largestPartialMesh : Self.largestFullMesh
+        let most = isPartial ? Self.maxPartialMeshNodes : Self.maxFullMeshNodes
         var settings = SimulationSettings(natives: try arguments.number(Self.nodes, in: 1...most, of: verb) ?? 100)
         settings.topology = isPartial ? .partial(degree: degree ?? 8) : .full
         settings.transactionBytes = 200
@@ -206,7 +206,7 @@ extension SimulateOptions {
             DurationFormat.parse(String($0))
         }
         if bounds.count <= 2, let least = bounds.first ?? nil, let most = bounds.last ?? nil, least <= most,
-            most > .zero, most <= longestLatency
+            most > .zero, most <= maxLatency
         {
             return bounds.count == 1 ? .longTailed(median: most) : .uniform(least...most)
         }

@@ -16,7 +16,7 @@ import YAML
 ///
 /// Commands and `env` are texts for the nodes' programs, which have their own use for `${…}`; see ``Reader``.
 struct Variables {
-    private static let deepestNesting = 8
+    private static let maxDepth = 8
     private static let programKeys = ["command", "env", "ready"] + HookPlan.Name.allCases.map(\.rawValue)
 
     /// Who reads a value in the end.
@@ -98,7 +98,7 @@ struct Variables {
         depth: Int,
         forgives: (Problem) -> Bool = { _ in false }
     ) throws(Problem) -> String {
-        if depth > Self.deepestNesting { throw Problem(message: "variables are nested too deeply") }
+        if depth > Self.maxDepth { throw Problem(message: "variables are nested too deeply") }
         var script = reader == .shell && depth == 0 ? ShellScript() : nil
         var result = ""
         var rest = text

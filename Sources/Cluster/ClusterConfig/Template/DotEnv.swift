@@ -25,7 +25,7 @@ package struct DotEnv: Equatable, Sendable {
     }
 
     package static let limitInBytes = 1 << 20
-    private static let mostRemarks = 20
+    private static let maxRemarks = 20
 
     /// The last value of each key.
     package private(set) var values: [String: String] = [:]
@@ -41,7 +41,7 @@ package struct DotEnv: Equatable, Sendable {
                 values[key] = statement.value
                 environment[key] = statement.oddity?.isLeftToProgram == true ? nil : statement.value
             }
-            if let oddity = statement.oddity, remarks.count < Self.mostRemarks {
+            if let oddity = statement.oddity, remarks.count < Self.maxRemarks {
                 remarks.append(Remark(line: statement.line, key: statement.key, oddity: oddity))
             }
         }

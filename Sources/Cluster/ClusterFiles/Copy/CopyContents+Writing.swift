@@ -4,7 +4,7 @@ import Posix
 extension CopyContents {
     /// The most entries to link in a parent folder of the cluster. A larger folder is no part of a project, and gets no
     /// links.
-    private static let mostSiblings = 10_000
+    private static let maxSiblings = 10_000
 
     /// Creates the regular files, and their folders, below `target`.
     ///
@@ -48,7 +48,7 @@ extension CopyContents {
     }
 
     private func createAncestors(in target: String, linkingSiblings: Bool) throws(SystemCallError) {
-        let around = PathSurroundings(of: originals, mostEntries: linkingSiblings ? Self.mostSiblings : 0)
+        let around = PathSurroundings(of: originals, maxEntries: linkingSiblings ? Self.maxSiblings : 0)
         for folder in around.ancestors { try Directory.create(target + folder) }
         for path in around.siblings { try Directory.createLink(target + path, to: path) }
     }

@@ -7,7 +7,7 @@ import Posix
 /// The kernel tells only the program, so this is read from what the program prints: the text of the error, and a path on the
 /// same line.
 package struct RefusedWrite: Equatable, Sendable {
-    private static let longestQuote = 300
+    private static let maxQuoteLength = 300
     private static let phrases: [WriteBarrier.Kind: [String]] = [
         .mounts: ["read-only file system", "erofs", "readonly database"],
         .landlock: ["eacces", "os error 13", "os { code: 13", "errno 13", "readonly database"] + vaguePhrases,
@@ -38,7 +38,7 @@ package struct RefusedWrite: Equatable, Sendable {
         let unnamed = suspects.first { !$0.line.contains("/") }.map { ($0.line, String?.none) }
         guard let (line, path) = named.first(where: { _ in true }) ?? unnamed else { return nil }
         self.writer = writer
-        self.line = ReadableText.onOneLine(String(line.drop(while: \.isWhitespace).prefix(Self.longestQuote)))
+        self.line = ReadableText.onOneLine(String(line.drop(while: \.isWhitespace).prefix(Self.maxQuoteLength)))
         self.path = path
         isCertain =
             path != nil || phrases.contains { !Self.vaguePhrases.contains($0) && line.lowercased().contains($0) }

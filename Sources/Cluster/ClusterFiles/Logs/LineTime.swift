@@ -14,7 +14,7 @@ import Posix
 /// A bracket and colours may come before the time, and so may a word in front of a date: `INFO: 2026-12-17 15:04:05`.
 struct LineTime {
     /// A word before the date is at most this long.
-    private static let longestWord = 24
+    private static let maxWordLength = 24
     private static let keys: [StaticString] = ["time", "ts", "timestamp", "@timestamp"]
 
     /// The zone of times that name none.
@@ -29,7 +29,7 @@ struct LineTime {
         reader.skipOpening()
         if let time = time(&reader, written) { return time }
         reader.position = 0
-        guard reader.skipWord(atMost: Self.longestWord) else { return nil }
+        guard reader.skipWord(atMost: Self.maxWordLength) else { return nil }
         reader.skipOpening()
         return date(&reader)
     }

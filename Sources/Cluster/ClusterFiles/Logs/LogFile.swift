@@ -7,7 +7,7 @@ package final class LogFile {
     private static let portion = 64 << 10
     package let node: String
     package let path: String
-    private let patience: Duration
+    private let timeout: Duration
     /// Whether ``readNew()`` has more to return.
     package private(set) var hasMore = false
     /// Whether the rest can be read only after a running rotation.
@@ -23,11 +23,11 @@ package final class LogFile {
     private var unsettledSince: Instant?
     private var splitter: LineSplitter
 
-    /// - Parameter patience: how long to wait for a rotation, which may have been killed and never end.
-    package init(of node: String, at path: String, patience: Duration = .seconds(5)) {
+    /// - Parameter timeout: how long to wait for a rotation, which may have been killed and never end.
+    package init(of node: String, at path: String, timeout: Duration = .seconds(5)) {
         self.node = node
         self.path = path
-        self.patience = patience
+        self.timeout = timeout
         splitter = LineSplitter(node: node)
     }
 
@@ -187,6 +187,6 @@ package final class LogFile {
         let now = MonotonicClock.now()
         let since = unsettledSince ?? now
         unsettledSince = since
-        return now - since < patience
+        return now - since < timeout
     }
 }

@@ -93,7 +93,7 @@ package final class LogFollower {
     private func watchAll() throws(SystemCallError) {
         guard let watch else { return }
         // Otherwise logs that cannot be opened would be missing without a word.
-        guard files.count + Self.otherDescriptors <= CurrentProcess.mostDescriptors else {
+        guard files.count + Self.otherDescriptors <= CurrentProcess.maxDescriptors else {
             throw SystemCallError.tooManyFiles("follow", "the logs of \(files.count) nodes")
         }
         try watch.addFolder(layout.directory)

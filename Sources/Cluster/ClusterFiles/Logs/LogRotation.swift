@@ -72,7 +72,7 @@ package struct LogRotation {
         var rest: [UInt8] = []
         let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 64 << 10, alignment: 1)
         defer { buffer.deallocate() }
-        while rest.count < Self.mostCaughtUpBytes {
+        while rest.count < Self.maxCaughtUpBytes {
             let count = try file.read(into: buffer, at: saved + Int64(rest.count))
             if count == 0 { break }
             rest += buffer[..<count]
@@ -83,7 +83,7 @@ package struct LogRotation {
     }
 
     /// A program may write faster than the rotation reads.
-    private static let mostCaughtUpBytes = 64 << 20
+    private static let maxCaughtUpBytes = 64 << 20
 
     /// A multiple of the block size of all file systems that can remove blocks.
     private static let blockBytes: Int64 = 4 << 10

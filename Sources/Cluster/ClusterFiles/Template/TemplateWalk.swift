@@ -6,9 +6,9 @@ import Posix
 /// Reads a template's folder recursively. Follows symbolic links, so that templates can share files; those of a node stay
 /// links, because programs such as npm's commands find their files by them.
 struct TemplateWalk {
-    private static let deepestLevel = 32
-    private static let mostFiles = 10_000
-    private static let mostBytes = 256 << 20
+    private static let maxDepth = 32
+    private static let maxFiles = 10_000
+    private static let maxBytes = 256 << 20
     private static let ending = ".template"
 
     /// A file of the template, before it is read.
@@ -59,8 +59,8 @@ struct TemplateWalk {
     }
 
     private mutating func list(folder: String, level: Int) throws(APIError) {
-        guard level <= Self.deepestLevel else {
-            throw problem(folder, "folders are nested deeper than \(Self.deepestLevel) levels; does a link lead back?")
+        guard level <= Self.maxDepth else {
+            throw problem(folder, "folders are nested deeper than \(Self.maxDepth) levels; does a link lead back?")
         }
         let names = try reading { () throws(SystemCallError) in try Directory.list("\(root)/\(folder)") }
         for name in names {
@@ -86,8 +86,8 @@ struct TemplateWalk {
                 if isNode { continue }
                 throw problem(path, "expected a file or a folder, not a socket, pipe or device")
             }
-            guard entries.count <= Self.mostFiles else {
-                throw problem(path, "the template has more than \(Self.mostFiles) files")
+            guard entries.count <= Self.maxFiles else {
+                throw problem(path, "the template has more than \(Self.maxFiles) files")
             }
         }
     }
@@ -120,7 +120,7 @@ struct TemplateWalk {
     private mutating func read(file path: String, mode: UInt32) throws(APIError) {
         let contents: [UInt8]
         do throws(SystemCallError) {
-            contents = try File.read("\(root)/\(path)", limitInBytes: Self.mostBytes)
+            contents = try File.read("\(root)/\(path)", limitInBytes: Self.maxBytes)
         } catch {
             if isNode, error.code == ENOENT { return }
             throw unreadable(error)
@@ -128,8 +128,8 @@ struct TemplateWalk {
         bytes += contents.count
         let file = TemplateFile(path: path, contents: contents)
         files.append(file)
-        guard bytes <= Self.mostBytes else {
-            throw problem(path, "the template has more than \(Self.mostBytes >> 20) MiB")
+        guard bytes <= Self.maxBytes else {
+            throw problem(path, "the template has more than \(Self.maxBytes >> 20) MiB")
         }
         modes[file.outputPath] = mode & 0o777 | (isNode ? 0 : 0o600)
     }

@@ -3,7 +3,7 @@ import JSON
 /// Reads and writes the document of `PUT /v1/faults`.
 extension Faults {
     /// The most directions of links with a fault.
-    private static let mostLinks = 100_000
+    private static let maxLinks = 100_000
 
     package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
         try self.init(try FieldReader(parsing: bytes))
@@ -30,7 +30,7 @@ extension Faults {
                 }
             }
         }
-        guard impaired.count <= Self.mostLinks else { throw fields.bad("links", "\(Self.mostLinks) links at most") }
+        guard impaired.count <= Self.maxLinks else { throw fields.bad("links", "\(Self.maxLinks) links at most") }
     }
 
     private mutating func readLink(_ link: FieldReader, _ fields: FieldReader) throws(DocumentError) {
@@ -74,7 +74,7 @@ extension Faults {
 
 extension LinkImpairment {
     init(_ fields: FieldReader) throws(DocumentError) {
-        let most = Double(Self.longestDelayMilliseconds) / 1_000
+        let most = Double(Self.maxDelayMilliseconds) / 1_000
         let delay = try fields.optional("delay_seconds", fields.double) ?? 0
         guard (0...most).contains(delay) else { throw fields.bad("delay_seconds", "a number from 0 to \(Int(most))") }
         let loss = try fields.optional("loss", fields.double) ?? 0
@@ -95,8 +95,8 @@ extension LinkImpairment {
         for drop in try fields.optional("drop", fields.objects) ?? [] {
             try drop.expect(["type", "first"])
             let type = try drop.string("type")
-            guard (1...MessageDrop.longestType).contains(type.utf8.count), !drops.contains(where: { $0.type == type })
-            else { throw drop.bad("type", "1 to \(MessageDrop.longestType) bytes, each type once") }
+            guard (1...MessageDrop.maxTypeLength).contains(type.utf8.count), !drops.contains(where: { $0.type == type })
+            else { throw drop.bad("type", "1 to \(MessageDrop.maxTypeLength) bytes, each type once") }
             let limit = try drop.optional("first") { name throws(DocumentError) in
                 try drop.integer(name, in: MessageDrop.counts)
             }

@@ -158,7 +158,7 @@ package enum LinkCut: Hashable, Sendable {
 
 /// What happens to messages in one direction of a link.
 package struct LinkImpairment: Hashable, Sendable {
-    package static let longestDelayMilliseconds = 60_000
+    package static let maxDelayMilliseconds = 60_000
     /// The valid values of ``bytesPerSecond``.
     package static let rates = 100...1_000_000_000_000
 
@@ -193,7 +193,7 @@ package struct LinkImpairment: Hashable, Sendable {
 /// Drops messages of one type.
 package struct MessageDrop: Hashable, Sendable {
     /// The longest type in bytes.
-    package static let longestType = 255
+    package static let maxTypeLength = 255
     /// The valid values of ``limit``.
     package static let counts = 1...1_000_000
 

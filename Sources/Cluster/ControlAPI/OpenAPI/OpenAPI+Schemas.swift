@@ -66,7 +66,7 @@ extension OpenAPI {
     }
 
     private static var faultyLink: JSONValue {
-        let longest = Int64(LinkImpairment.longestDelayMilliseconds / 1_000)
+        let longest = Int64(LinkImpairment.maxDelayMilliseconds / 1_000)
         return object(
             [
                 "from": text, "to": text,
@@ -106,7 +106,7 @@ extension OpenAPI {
     }
 
     private static var addNodes: JSONValue {
-        let amount: JSONValue = ["type": "integer", "minimum": 1, "maximum": .integer(AddNodes.largestCount)]
+        let amount: JSONValue = ["type": "integer", "minimum": 1, "maximum": .integer(AddNodes.maxCount)]
         let total: JSONValue = ["anyOf": [amount, ["const": "configured"]]]
         return object(["count": amount, "up_to": total, "public": flag], optional: ["count", "up_to", "public"])
     }

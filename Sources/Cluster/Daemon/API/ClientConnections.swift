@@ -6,7 +6,7 @@ struct ClientConnections {
     /// The total limit, besides one link for each node.
     static let most = 1_024
     /// The limit for one process.
-    static let mostOfOne = 256
+    static let maxPerProcess = 256
 
     private var owners: [UInt64: Int32] = [:]
     private var counts: [Int32: Int] = [:]
@@ -17,7 +17,7 @@ struct ClientConnections {
     mutating func add(_ connection: UInt64, of process: Int32) throws(APIError) {
         guard owners[connection] == nil else { return }
         let count = counts[process, default: 0]
-        guard count < Self.mostOfOne else {
+        guard count < Self.maxPerProcess else {
             throw APIError(
                 .unavailable,
                 "process \(process) has \(count) connections to the daemon open, the most for one process; close some of them"

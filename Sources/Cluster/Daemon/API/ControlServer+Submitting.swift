@@ -19,8 +19,8 @@ extension ControlServer {
     /// Submits all lines of the body at once, so that a node stores them with one write.
     func submitBatch(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
         let lines = request.body.split(separator: UInt8(ascii: "\n"))
-        guard (1...BatchReceipt.mostLines).contains(lines.count) else {
-            throw APIError(.badRequest, "the batch has \(lines.count) lines; expected 1 to \(BatchReceipt.mostLines)")
+        guard (1...BatchReceipt.maxLines).contains(lines.count) else {
+            throw APIError(.badRequest, "the batch has \(lines.count) lines; expected 1 to \(BatchReceipt.maxLines)")
         }
         let node = request.head.query("node")
         var results = [Result<Receipt, APIError>?](repeating: nil, count: lines.count)

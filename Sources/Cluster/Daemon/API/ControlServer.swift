@@ -6,13 +6,13 @@ import Posix
 import Transport
 import WebSocket
 
-/// Serves the control API: to commands and workers at the control socket, and to the page at its own door.
+/// Serves the control API: to commands and workers at the control socket, and to the page at its own listener.
 final class ControlServer: ConnectionDelegate {
     let cluster: Cluster
     let transport: Transport
     let eventStreams: EventStreams
     let logStreams: LogStreams
-    let page: PageDoor
+    let page: PageListener
     private let memory: MemoryKeeper
     private var clients = ClientConnections()
 
@@ -22,7 +22,7 @@ final class ControlServer: ConnectionDelegate {
         eventStreams = EventStreams(cluster.loop)
         logStreams = LogStreams(cluster)
         memory = MemoryKeeper(cluster.loop)
-        page = PageDoor(directory: cluster.layout.directory)
+        page = PageListener(directory: cluster.layout.directory)
         page.moved = { [unowned cluster] address, note in
             cluster.page = address
             cluster.events.record(.warning, message: "the page has moved, because \(note); see: supervisor ui")
@@ -46,7 +46,7 @@ final class ControlServer: ConnectionDelegate {
         memory.worked()
         do {
             var client: Int32?
-            if connection.door === page.door {
+            if connection.listener === page.listener {
                 guard try page.passes(request, reply) else { return }
             } else if connection.isAbandoned {
                 // The command has timed out or was interrupted while this process was busy. Its user believes that
@@ -157,7 +157,7 @@ final class ControlServer: ConnectionDelegate {
         case .disk: try setDisk(of: try findNode(name), request, reply)
         case .reset: try reset(request, reply)
         case .events, .messages:
-            let rate = client == nil ? PageDoor.messagesPerSecond : .max
+            let rate = client == nil ? PageListener.messagesPerSecond : .max
             try eventStreams.begin(request, of: try logs(for: operation, request), on: connection, rate: rate)
         case .logs: try logStreams.begin(request, on: connection)
         case .submit: submit(request.body, to: request.head.query("node")) { reply($0.map(\.json)) }
@@ -195,8 +195,8 @@ final class ControlServer: ConnectionDelegate {
 
     /// Answers at once; with `sync`, when every worker has reported its current pool or the time is up.
     private func status(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        guard let patience = try request.seconds("sync") else { return reply(.success(cluster.status().json)) }
-        cluster.whenSynced(within: patience) { [cluster] sync in reply(.success(cluster.status(since: sync).json)) }
+        guard let timeout = try request.seconds("sync") else { return reply(.success(cluster.status().json)) }
+        cluster.whenSynced(within: timeout) { [cluster] sync in reply(.success(cluster.status(since: sync).json)) }
     }
 
     private func findNode(_ name: String) throws(APIError) -> Node {

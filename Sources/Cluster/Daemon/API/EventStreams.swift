@@ -29,7 +29,7 @@ protocol FollowedLog: AnyObject {
 /// anybody else. If the log has dropped entries before a client was ready for them, it tells the client so.
 final class EventStreams {
     /// The most clients that may follow at a time. Out of ``ClientConnections/most``, the rest is left for commands.
-    static let mostFollowers = 768
+    static let maxFollowers = 768
 
     /// A log, and the cursor that the client has named for it.
     typealias Start = (log: any FollowedLog, cursor: Int?)
@@ -76,7 +76,7 @@ final class EventStreams {
         rate: Int
     ) throws(APIError) {
         let follows = try request.flag("follow", default: true)
-        guard !follows || readers.count < Self.mostFollowers else {
+        guard !follows || readers.count < Self.maxFollowers else {
             throw APIError(
                 .unavailable,
                 "\(readers.count) clients follow events or messages, the most allowed; end some of them"

@@ -9,7 +9,7 @@ import WireModel
 /// Messages are kept as they were reported and decoded only for those who read them, since most are never read.
 final class MessageLog: FollowedLog {
     /// The most memory for messages; beyond it the oldest ones are dropped.
-    static let largestBytes = 4 << 20
+    static let maxBytes = 4 << 20
     /// How long messages are recorded after the last client has gone, so that repeated commands miss none.
     static let watchAfterLastReader: Duration = .seconds(60)
     /// The memory that is allocated, and dropped, at a time.
@@ -76,7 +76,7 @@ final class MessageLog: FollowedLog {
 
     private func addBlock(holding count: Int) {
         var block = Block(first: lastCursor + 1, capacity: max(Self.blockBytes, count))
-        while !blocks.isEmpty, memoryBytes + block.capacity > Self.largestBytes { blocks.removeFirst() }
+        while !blocks.isEmpty, memoryBytes + block.capacity > Self.maxBytes { blocks.removeFirst() }
         block.bytes.reserveCapacity(block.capacity)
         blocks.append(block)
     }

@@ -58,10 +58,10 @@ extension Cluster {
     func synchronise(_ nodes: [Node]) {
         if nodes.isEmpty || copy != nil { return }
         folderSync.add(nodes.map { layout.nodePath($0.name) })
-        once({ [unowned self] in isComplete }, orAfter: Self.patienceWithMesh, then: folderSync.begin)
+        once({ [unowned self] in isComplete }, orAfter: Self.meshTimeout, then: folderSync.begin)
     }
 
-    private static let patienceWithMesh: Duration = .seconds(5)
+    private static let meshTimeout: Duration = .seconds(5)
 
     /// Whether every node that shall run is ready and linked.
     private var isComplete: Bool {

@@ -11,7 +11,7 @@ struct Ending {
     /// Whether folders and data are kept. Once any request asks for that, later ones cannot delete them.
     var keepsData = false
     /// Processes that left their node's group; nil until all nodes are at rest.
-    var strays: Remains?
+    var strays: Orphans?
     /// Whether all strays have exited, or the wait for them has timed out.
     var isOver = false
     /// The response to every `down` request.
@@ -21,7 +21,7 @@ struct Ending {
 /// Removes nodes, and takes the cluster down.
 extension Cluster {
     /// How long to wait for killed strays to exit.
-    private static let patienceWithStrays: Duration = .seconds(5)
+    private static let strayTimeout: Duration = .seconds(5)
 
     /// Deletes the folder of a removed node, whose process has exited, then forgets the node.
     func finishRemoval(of node: Node) {
@@ -61,18 +61,18 @@ extension Cluster {
 
     /// Returns a watcher for the background processes of nodes, hooks and clients. Its `isEmpty()` kills those that it
     /// finds.
-    func strays() -> Remains {
-        Remains(
+    func strays() -> Orphans {
+        Orphans(
             loop: loop,
             find: { [layout] () throws(SystemCallError) in try ProcessMarker.strays(of: layout) },
             emptied: { [unowned self] in meshChanged() }
         )
     }
 
-    private func beginWithStrays() -> Remains {
+    private func beginWithStrays() -> Orphans {
         let strays = strays()
         ending?.strays = strays
-        loop.schedule(after: Self.patienceWithStrays) { [weak self] in
+        loop.schedule(after: Self.strayTimeout) { [weak self] in
             guard let self, ending?.isOver == false else { return }
             events.record(.warning, message: "processes started by nodes have not exited after SIGKILL")
             ending?.isOver = true

@@ -64,9 +64,9 @@ extension Cluster {
     /// Asks every worker to sync, and calls `done` when all ready ones have answered or the time is up.
     ///
     /// - Parameter done: receives the number of the request.
-    func whenSynced(within patience: Duration, _ done: @escaping (Int) -> Void) {
+    func whenSynced(within timeout: Duration, _ done: @escaping (Int) -> Void) {
         let sync = syncNodes()
-        once({ self.hasSynced(sync) }, orAfter: patience) { done(sync) }
+        once({ self.hasSynced(sync) }, orAfter: timeout) { done(sync) }
     }
 
     /// Whether every ready worker and the wire process have answered this request or a later one.

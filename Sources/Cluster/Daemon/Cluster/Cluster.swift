@@ -11,7 +11,7 @@ import WebSocket
 /// The nodes of the cluster and the state of their mesh.
 final class Cluster {
     /// How long a client that wants to read messages waits for nodes that do not answer.
-    private static let patienceWithReporters: Duration = .seconds(1)
+    private static let reporterTimeout: Duration = .seconds(1)
 
     let layout: Layout
     let setup: ClusterSetup
@@ -103,7 +103,7 @@ final class Cluster {
         observer = try MeshObserver(self)
         logKeeper.rotationsEnded = { [unowned self] in meshChanged() }
         messages.watchChanged = { [unowned self] in updateReportRate() }
-        messages.catchUp = { [unowned self] start in whenSynced(within: Self.patienceWithReporters) { _ in start() } }
+        messages.catchUp = { [unowned self] start in whenSynced(within: Self.reporterTimeout) { _ in start() } }
     }
 
     /// Returns the node with this name or number.
@@ -188,9 +188,9 @@ final class Cluster {
     }
 
     /// Runs an action once a condition holds or the time is up.
-    func once(_ isDue: @escaping () -> Bool, orAfter patience: Duration, then action: @escaping () -> Void) {
+    func once(_ isDue: @escaping () -> Bool, orAfter timeout: Duration, then action: @escaping () -> Void) {
         let timer = DeadlineTimer(loop) { [unowned self] in meshChanged() }
-        timer.set(after: patience)
+        timer.set(after: timeout)
         once({ !timer.isSet || isDue() }) {
             timer.cancel()
             action()

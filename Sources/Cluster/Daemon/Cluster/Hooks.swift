@@ -17,8 +17,8 @@ final class Hooks {
     }
 
     /// The limits on the output that is recorded as events.
-    private static let mostLines = 100
-    private static let longestLine = 1_000
+    private static let maxLines = 100
+    private static let maxLineLength = 1_000
 
     private unowned let cluster: Cluster
     /// The first job is the running one.
@@ -146,9 +146,9 @@ final class Hooks {
     private func ended(_ result: NodeCommand.Result) {
         command = nil
         let job = jobs.removeFirst()
-        let omitted = result.lines.count - Self.mostLines
+        let omitted = result.lines.count - Self.maxLines
         if omitted > 0 { record("(\(omitted) earlier lines omitted)", of: job) }
-        for line in result.lines.suffix(Self.mostLines) { record(line, of: job) }
+        for line in result.lines.suffix(Self.maxLines) { record(line, of: job) }
         let problem = result.complaint.map { "the hook `\(job.hook.rawValue)` failed in \(job.node.name): \($0)" }
         if let problem { cluster.events.record(.hookFailed, node: job.node.name, message: problem) }
         job.done(problem)
@@ -157,7 +157,7 @@ final class Hooks {
     }
 
     private func record(_ line: String, of job: Job) {
-        let message = "\(job.hook.rawValue): \(line.prefix(Self.longestLine))"
+        let message = "\(job.hook.rawValue): \(line.prefix(Self.maxLineLength))"
         cluster.events.record(.hook, node: job.node.name, message: message)
     }
 }

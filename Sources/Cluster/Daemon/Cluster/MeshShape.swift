@@ -10,7 +10,7 @@ import Supervision
 /// all are expected again, until there are more nodes.
 final class MeshShape {
     /// How long the links have to stay the same.
-    private static let patience: Duration = .seconds(2)
+    private static let timeout: Duration = .seconds(2)
 
     private unowned let cluster: Cluster
     private var seen = (links: 0, ready: 0)
@@ -36,13 +36,13 @@ final class MeshShape {
             linkedCompletely = now.ready
             cluster.formation.isPartial = false
         } else if now.links > 0, now.ready > linkedCompletely, !cluster.formation.isPartial, cluster.ending == nil {
-            timer.set(after: Self.patience)
+            timer.set(after: Self.timeout)
         }
     }
 
     private func settle() {
         // Faults may keep the programs from making their usual links, so wait until the user has healed them.
-        if !cluster.faults.isEmpty { return timer.set(after: Self.patience) }
+        if !cluster.faults.isEmpty { return timer.set(after: Self.timeout) }
         guard cluster.formation.isConnected else { return }
         cluster.formation.isPartial = true
         cluster.meshChanged()

@@ -10,8 +10,8 @@ struct Reset {
     /// A node keeps crashing after so many restarts and so much time. Some programs exit until their peers listen.
     private static let crashLoop: (restarts: Int, time: Duration) = (5, .seconds(2))
     /// How long killed processes may take to exit, and the wire process to answer.
-    private static let patience: Duration = .seconds(10)
-    private static let longestQuote = 200
+    private static let timeout: Duration = .seconds(10)
+    private static let maxQuoteLength = 200
 
     let cluster: Cluster
     /// How long to wait for the mesh once the nodes are ready.
@@ -32,10 +32,10 @@ struct Reset {
             // A copy decides itself whether its nodes need their stop signal.
             if cluster.copy == nil { node.handle { $0.killRequested(at: cluster.loop.now) } }
         }
-        let limit = Self.patience + cluster.setup.plan.lifecycle.stop.timeout
+        let limit = Self.timeout + cluster.setup.plan.lifecycle.stop.timeout
         wait(limit, for: { cluster.nodes.allSatisfy(\.lifecycle.isAtRest) }) {
             let strays = cluster.strays()
-            wait(Self.patience, for: strays.isEmpty) { () throws(APIError) in
+            wait(Self.timeout, for: strays.isEmpty) { () throws(APIError) in
                 strays.cancel()
                 try heal(beforeRenewingFrom: template)
             }
@@ -55,7 +55,7 @@ struct Reset {
         cluster.wiring.releaseTraps()
         if !cluster.faults.isEmpty { try onDisk(cluster.setFaults(Faults())) }
         let sync = cluster.syncNodes()
-        wait(Self.patience, for: { cluster.hasSynced(sync) }) { () throws(APIError) in
+        wait(Self.timeout, for: { cluster.hasSynced(sync) }) { () throws(APIError) in
             try renew(from: template)
             start()
         }
@@ -84,7 +84,7 @@ struct Reset {
         // The hook `ready` has a timeout of its own.
         wait(timeToStart, for: { areReady || problem(since: since) != nil }) { () throws(APIError) in
             try requireReady(since: since)
-            let limit = cluster.setup.plan.hooks.timeout + Self.patience
+            let limit = cluster.setup.plan.hooks.timeout + Self.timeout
             wait(limit, for: { areReady && haveJoined || problem(since: since) != nil }) { () throws(APIError) in
                 try requireReady(since: since)
                 awaitMesh(cursor: cursor, since: since)
@@ -136,9 +136,9 @@ struct Reset {
 
     /// Returns what the supervisor knows and what the program has said, each after a colon.
     private func reason(of node: Node) -> String {
-        let log = LogFile(of: node.name, at: cluster.layout.logPath(of: node.name), patience: .zero)
+        let log = LogFile(of: node.name, at: cluster.layout.logPath(of: node.name), timeout: .zero)
         let said =
-            node.explanation?.summary ?? log.tail(lines: 1).first.map { String($0.text.prefix(Self.longestQuote)) }
+            node.explanation?.summary ?? log.tail(lines: 1).first.map { String($0.text.prefix(Self.maxQuoteLength)) }
         let known = node.status(now: cluster.loop.now).reason ?? node.lifecycle.lastExit.map { "\($0.status)" }
         return [known, said].compactMap(\.self).map { ": \(ReadableText.harmless($0))" }.joined()
     }

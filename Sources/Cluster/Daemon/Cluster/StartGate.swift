@@ -14,7 +14,7 @@ import Supervision
 final class StartGate {
     /// No event tells that a program listens.
     private static let portCheckInterval: Duration = .milliseconds(20)
-    private static let patienceWithPort: Duration = .seconds(10)
+    private static let portTimeout: Duration = .seconds(10)
 
     private unowned let cluster: Cluster
     private var waiting: [(node: Node, id: SpawnID)] = []
@@ -77,7 +77,7 @@ final class StartGate {
             return false
         }
         let addresses = SocketAddress.loopbacks(port: UInt16(clamping: node.settings.port))
-        return uptime >= Self.patienceWithPort || addresses.contains { (try? AcceptQueue.count(at: $0)) != nil }
+        return uptime >= Self.portTimeout || addresses.contains { (try? AcceptQueue.count(at: $0)) != nil }
     }
 
     private func isComing(_ node: Node) -> Bool {

@@ -24,7 +24,7 @@ final class EventLog: FollowedLog {
     init(_ path: @escaping @autoclosure () -> String) {
         self.path = path
         // An unreadable file is started over: nothing depends on old events.
-        let bytes = (try? File.read(path(), limitInBytes: 2 * RecentEvents.largestFileInBytes)) ?? []
+        let bytes = (try? File.read(path(), limitInBytes: 2 * RecentEvents.maxFileBytes)) ?? []
         fileBytes = bytes.count
         isDamaged = bytes.last.map { $0 != UInt8(ascii: "\n") } ?? false
         kept = RecentEvents(of: bytes)
@@ -97,7 +97,7 @@ final class EventLog: FollowedLog {
 
     private func write(_ lines: [UInt8]) {
         do throws(SystemCallError) {
-            if isDamaged || fileBytes + lines.count > RecentEvents.largestFileInBytes {
+            if isDamaged || fileBytes + lines.count > RecentEvents.maxFileBytes {
                 let recent = Array(kept.newestLines)
                 try File.replace(path(), with: recent, mode: 0o600)
                 fileBytes = recent.count

@@ -47,7 +47,7 @@ final class FileRepair {
     private func listenAgain() throws(SystemCallError) {
         let (place, transport) = (SocketPlace(layout), cluster.transport)
         let paths = try place.prepare()
-        transport.stopListening(at: transport.mainDoor)
+        transport.stopListening(at: transport.mainListener)
         for path in paths { try transport.listen(privatelyAt: path) }
         socketPaths = place.existingPaths
         cluster.socketPathInNodes = place.pathInNodes

@@ -13,7 +13,7 @@ final class LogKeeper: EventSource {
     /// The time between two checks of a log.
     private static let pause: Duration = .seconds(1)
     /// The least time between two checks of a log whose growth is noted.
-    private static let leastPause: Duration = .milliseconds(10)
+    private static let minPause: Duration = .milliseconds(10)
     /// The time between two checks for each log whose growth is noted, so that many busy logs cost no more than a few.
     private static let pausePerLog: Duration = .milliseconds(2)
     /// The pause after a failed rotation, since the next one would probably fail, too.
@@ -126,7 +126,7 @@ final class LogKeeper: EventSource {
 
     /// Schedules the next check of a log that is growing. All such logs are checked in the same turn of the loop.
     private func lookAgain(at path: String) {
-        let usual = min(max(Self.leastPause, Self.pausePerLog * growing.count), Self.pause)
+        let usual = min(max(Self.minPause, Self.pausePerLog * growing.count), Self.pause)
         let pause = growing[path] == nil ? Self.pause : usual
         look(at: path, after: (loop.now + pause).roundedUp(to: pause) - loop.now)
     }

@@ -11,7 +11,7 @@ import Supervision
 final class ClockChange {
     private static let pause: Duration = .milliseconds(1)
     /// How long all processes together may take to stop. A thread that waits for the disk stops only afterwards.
-    private static let patience: Duration = .seconds(5)
+    private static let timeout: Duration = .seconds(5)
     private static let headerBytes = 64
 
     private let node: Node
@@ -37,7 +37,7 @@ final class ClockChange {
         self.seconds = seconds
         self.patch = patch
         self.done = done
-        deadline = node.loop.now + Self.patience
+        deadline = node.loop.now + Self.timeout
         waiting = [process]
     }
 

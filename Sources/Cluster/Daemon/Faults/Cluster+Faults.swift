@@ -46,13 +46,13 @@ extension Cluster {
 
     /// Records an event for each line, up to a limit: more would push all other events out.
     private func announce(_ deed: String, _ lines: [String]) {
-        var announced = lines.prefix(Self.mostAnnounced).map { "\(deed): \($0)" }
-        let rest = lines.count - Self.mostAnnounced
+        var announced = lines.prefix(Self.maxAnnounced).map { "\(deed): \($0)" }
+        let rest = lines.count - Self.maxAnnounced
         if rest > 0 { announced.append("\(deed): faults of \(rest) more links") }
         for message in announced { events.record(.faults, message: message, partition: faults.partition) }
     }
 
-    private static let mostAnnounced = 20
+    private static let maxAnnounced = 20
 
     /// Returns how many expected links are cut by faults. The count visits every pair of nodes, so it is cached until
     /// something changes.

@@ -5,13 +5,13 @@ import Posix
 struct InspectedProcess {
     /// How far above a thread's stack pointer to look for the frame of a signal.
     private static let searchedStackBytes = 32 << 10
-    private static let largestFileInBytes = 16 << 20
+    private static let maxFileBytes = 16 << 20
 
     let pid: Int32
 
     /// Returns the addresses of the vDSO; nil if the process has none.
     func vdso() throws(SystemCallError) -> Range<Int64>? {
-        let maps = try File.read("/proc/\(pid)/maps", limitInBytes: Self.largestFileInBytes)
+        let maps = try File.read("/proc/\(pid)/maps", limitInBytes: Self.maxFileBytes)
         let lines = maps.split(separator: UInt8(ascii: "\n"))
         guard let line = lines.last(where: { $0.suffix(7).elementsEqual(" [vdso]".utf8) }) else { return nil }
         let ends = String(decoding: line, as: UTF8.self).prefix { $0 != " " }.split(separator: "-")
@@ -56,7 +56,7 @@ struct InspectedProcess {
     private func words(inEachThread file: String) throws(SystemCallError) -> [[Substring]] {
         var found: [[Substring]] = []
         for thread in try Directory.list("/proc/\(pid)/task") {
-            let bytes = try File.read("/proc/\(pid)/task/\(thread)/\(file)", limitInBytes: Self.largestFileInBytes)
+            let bytes = try File.read("/proc/\(pid)/task/\(thread)/\(file)", limitInBytes: Self.maxFileBytes)
             found.append(String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isWhitespace))
         }
         return found

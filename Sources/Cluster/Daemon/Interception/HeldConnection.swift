@@ -9,10 +9,10 @@ import Posix
 /// would find nobody.
 final class HeldConnection: EventSource {
     /// How long a program waits for a target that does not listen.
-    static let patience: Duration = .seconds(10)
+    static let timeout: Duration = .seconds(10)
     /// The first pause after the target has called `listen`, which the kernel is just carrying out.
     private static let firstPause: Duration = .microseconds(50)
-    private static let longestPause: Duration = .milliseconds(20)
+    private static let maxPause: Duration = .milliseconds(20)
 
     let from: String
     let to: String
@@ -53,7 +53,7 @@ final class HeldConnection: EventSource {
         self.loop = loop
         self.done = done
         super.init()
-        deadline = loop.schedule(after: Self.patience) { [weak self] in self?.finish(nil) }
+        deadline = loop.schedule(after: Self.timeout) { [weak self] in self?.finish(nil) }
     }
 
     /// Dials the target now, and again in growing pauses. Call this when the target has called `listen`, which the kernel
@@ -66,7 +66,7 @@ final class HeldConnection: EventSource {
     private func tryAgain() {
         if let timer { loop.cancel(timer) }
         timer = loop.schedule(after: pause) { [weak self] in self?.dial() }
-        pause = min(pause * 2, Self.longestPause)
+        pause = min(pause * 2, Self.maxPause)
     }
 
     private func dial() {
@@ -97,7 +97,7 @@ final class HeldConnection: EventSource {
     private func refused() {
         attempt = nil
         if !untried.isEmpty { return dial() }
-        if pause < Self.longestPause { tryAgain() }
+        if pause < Self.maxPause { tryAgain() }
     }
 
     /// Gives up.

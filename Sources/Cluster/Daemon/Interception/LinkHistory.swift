@@ -42,7 +42,7 @@ struct LinkHistory {
     /// How long a link outlasts a request.
     static let linger = Duration.seconds(10)
     /// How long a program may take to dial again before that is remarked on.
-    static let patience = Duration.seconds(2)
+    static let timeout = Duration.seconds(2)
     /// Events within this time belong together: a connection's start and end, or an exit and the connections it closes.
     private static let moment = Duration.seconds(1)
 
@@ -102,7 +102,7 @@ struct LinkHistory {
     func finding(about ends: Ends, isReverseOpen: Bool, now: Instant) -> String? {
         // Programs may close connections on purpose.
         guard let loss = losses[ends], let cause = loss.cause else { return nil }
-        guard now - max(loss.at, disturbedAt[ends.to] ?? loss.at) >= Self.patience else { return nil }
+        guard now - max(loss.at, disturbedAt[ends.to] ?? loss.at) >= Self.timeout else { return nil }
         let ago = { (instant: Instant) in ReadableText.duration(seconds: (now - instant).seconds) + " ago" }
         let dial = loss.dialledAt.map { "last dialled it \(ago($0))" } ?? "has not dialled it since"
         let story = "\(ends.from) lost its connection to \(ends.to) \(ago(loss.at)) \(cause.text(ends)), and \(dial)"

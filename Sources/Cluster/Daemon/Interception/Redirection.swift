@@ -5,7 +5,7 @@ import Posix
 /// Leads the sockets of programs to this process instead of to where they wanted to connect.
 final class Redirection {
     /// How long a connection may take to arrive here, which on the loopback takes no time.
-    private static let patience: Duration = .seconds(2)
+    private static let timeout: Duration = .seconds(2)
     /// The pause after accepting has failed.
     private static let pause: Duration = .milliseconds(100)
 
@@ -41,7 +41,7 @@ final class Redirection {
             ready(.readable)
             guard expected[port] === connection else { return }
             // It never arrives if the program has closed its socket already.
-            loop.schedule(after: Redirection.patience) { [weak self] in
+            loop.schedule(after: Redirection.timeout) { [weak self] in
                 if self?.expected[port] === connection { self?.expected[port] = nil }
             }
         }

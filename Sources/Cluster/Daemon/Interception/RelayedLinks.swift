@@ -8,7 +8,7 @@ import WireModel
 final class RelayedLinks {
     private typealias Ends = LinkHistory.Ends
 
-    private static let mostFindings = 4
+    private static let maxFindings = 4
 
     private unowned let cluster: Cluster
     private let loop: EventLoop
@@ -111,8 +111,8 @@ final class RelayedLinks {
             return history.finding(about: ends, isReverseOpen: isOpen(ends.reversed), now: loop.now)
         }
         if findings.isEmpty { return [] }
-        let rest = findings.count - Self.mostFindings
-        return findings.sorted().prefix(Self.mostFindings) + (rest > 0 ? ["and \(rest) more"] : []) + [
+        let rest = findings.count - Self.maxFindings
+        return findings.sorted().prefix(Self.maxFindings) + (rest > 0 ? ["and \(rest) more"] : []) + [
             "a node has to forget a closed connection and dial again; see also: supervisor check --only 14"
         ]
     }

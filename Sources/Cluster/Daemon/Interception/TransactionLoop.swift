@@ -47,7 +47,7 @@ final class TransactionLoop {
     /// Whether the file was cut short. A copy may be old, and the node may have failed of something else.
     private func hasDamagedPool(_ node: String) -> Bool {
         let path = "\(cluster.layout.nodePath(node))/transactions.json"
-        guard let pool = try? File.read(path, limitInBytes: PoolHistory.largestBytes) else { return true }
+        guard let pool = try? File.read(path, limitInBytes: PoolHistory.maxBytes) else { return true }
         return pool.last { $0 > UInt8(ascii: " ") } != UInt8(ascii: "]")
     }
 

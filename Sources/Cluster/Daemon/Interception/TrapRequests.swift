@@ -5,7 +5,7 @@ import WireModel
 /// The traps that clients have set in the wire process, by the names that they have chosen.
 final class TrapRequests {
     /// Each message is compared with every trap. Further ones are refused.
-    private static let mostTraps = 256
+    private static let maxTraps = 256
 
     private struct Request {
         let id: Int
@@ -31,8 +31,8 @@ final class TrapRequests {
         guard requests[name] == nil else {
             throw APIError(.conflict, "the trap \(name) is already set; release it, or choose another name")
         }
-        guard requests.count < Self.mostTraps else {
-            throw APIError(.conflict, "\(Self.mostTraps) traps are already set; release some first")
+        guard requests.count < Self.maxTraps else {
+            throw APIError(.conflict, "\(Self.maxTraps) traps are already set; release some first")
         }
         requests[name] = Request(id: trap.id, waiting: (connection, reply))
         process.send(.trap(trap))

@@ -8,7 +8,7 @@ import WireModel
 /// The process that carries the connections between nodes, as the daemon sees it; its code is `WireProcess`.
 final class WireHandle {
     /// How long the process may take to start, and to exit.
-    private static let patience: Duration = .seconds(2)
+    private static let timeout: Duration = .seconds(2)
 
     private unowned let wiring: Wiring
     private let layout: Layout
@@ -118,7 +118,7 @@ final class WireHandle {
     /// Looks at the first call as at any other, and returns what went wrong.
     private static func tryOut(_ calls: borrowing InterceptedCalls) -> SystemCallError? {
         do throws(SystemCallError) {
-            let deadline = MonotonicClock.now() + patience
+            let deadline = MonotonicClock.now() + timeout
             guard try Readable.wait(for: [calls.descriptor.rawValue], until: deadline), let call = try calls.next()
             else {
                 return SystemCallError("connect", "wire process", code: 0)
@@ -163,7 +163,7 @@ final class WireHandle {
         self.exit = nil
         exit.cancel()
         let descriptor = exit.process.descriptor.rawValue
-        if try !Readable.wait(for: [descriptor], until: MonotonicClock.now() + Self.patience) {
+        if try !Readable.wait(for: [descriptor], until: MonotonicClock.now() + Self.timeout) {
             try exit.process.send(.kill)
         }
         _ = try exit.process.waitForEnd()

@@ -13,10 +13,10 @@ import WireModel
 /// (`WireProcess`), which sees the messages and applies the faults. Everything else proceeds.
 final class Wiring {
     /// How often the wire process may exit within ``exitTime``. Beyond that it would only crash again.
-    private static let mostExits = 20
+    private static let maxExits = 20
     private static let exitTime: Duration = .seconds(1)
     /// How many hanging attempts from one node to another end when their link heals. The kernel times older ones out.
-    private static let mostHanging = 1_024
+    private static let maxHanging = 1_024
 
     private unowned let cluster: Cluster
     let loop: EventLoop
@@ -134,7 +134,7 @@ final class Wiring {
         guard cluster.ending == nil, isActive else { return }
         cluster.events.record(.warning, message: "the wire process has exited; connections between nodes were closed")
         exits = exits.filter { loop.now - $0 < Self.exitTime } + [loop.now]
-        if exits.count <= Self.mostExits { return start() }
+        if exits.count <= Self.maxExits { return start() }
         isActive = false
         obstacle = "the wire process keeps exiting; \(cluster.layout.daemonLogPath) may say why"
         DaemonLog.write("the wire process has exited \(exits.count) times within \(Self.exitTime); giving up")
@@ -293,7 +293,7 @@ final class Wiring {
         case .silent:
             let ends = LinkHistory.Ends(from: from, to: to)
             let inode = try TCPSocket.inode(of: socket)
-            hanging[ends] = hanging[ends, default: []].suffix(Self.mostHanging - 1) + [inode]
+            hanging[ends] = hanging[ends, default: []].suffix(Self.maxHanging - 1) + [inode]
             return try redirection.hang(socket, insteadOf: address, answer: answer)
         case nil: break
         }

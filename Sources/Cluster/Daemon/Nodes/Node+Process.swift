@@ -147,7 +147,7 @@ extension Node {
     func killGroup(_ id: SpawnID) {
         if let process, process.spawn == id, !process.isReaped { place = ProcessPlace.of(pid: process.pid) }
         signalGroup(.kill, id)
-        remains?.kill()
+        orphans?.kill()
     }
 
     /// Checks whether the group of an exited process is empty, and tells the lifecycle.
@@ -156,23 +156,23 @@ extension Node {
             handle { $0.groupEmptied(id, at: loop.now) }
             return
         }
-        let remains = self.remains ?? makeRemains(of: pid, id)
-        if remains.isEmpty() {
-            remains.cancel()
-            self.remains = nil
+        let orphans = self.orphans ?? makeOrphans(of: pid, id)
+        if orphans.isEmpty() {
+            orphans.cancel()
+            self.orphans = nil
             process = nil
             lost = nil
             handle { $0.groupEmptied(id, at: loop.now) }
         } else {
-            self.remains = remains
+            self.orphans = orphans
             handle { $0.groupNotEmpty(id, at: loop.now) }
         }
     }
 
     /// If the leader exited unseen, its group id may have been reused, so each member has to carry the node's marker.
-    private func makeRemains(of pid: Int32, _ id: SpawnID) -> Remains {
+    private func makeOrphans(of pid: Int32, _ id: SpawnID) -> Orphans {
         let marker = lost == nil ? nil : cluster.layout.marker(of: name)
-        return Remains(ofGroup: pid, marker: marker, loop: loop) { [weak self] in self?.verifyGroupEmpty(id) }
+        return Orphans(ofGroup: pid, marker: marker, loop: loop) { [weak self] in self?.verifyGroupEmpty(id) }
     }
 }
 

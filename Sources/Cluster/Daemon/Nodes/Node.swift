@@ -22,7 +22,7 @@ final class Node {
     var process: NodeProcess?
     /// The process that copies the program's terminal to the log; nil without one, or if the program was adopted.
     var terminalCopier: Int32?
-    var remains: Remains?
+    var orphans: Orphans?
     /// A process that exited while no daemon was running, and whose group has to be cleared.
     var lost: NodeRecord.Process?
     private(set) lazy var driver = cluster.observer?.makeDriver(for: self) ?? ReportingNode(self)
@@ -158,10 +158,10 @@ final class Node {
     private var placeText: String? {
         guard let place else { return nil }
         let said = LogFile(of: name, at: cluster.layout.logPath(of: name)).tail(lines: 1).first
-        return "\(place)" + (said.map { "; its last log line: \($0.text.prefix(Self.longestQuote))" } ?? "")
+        return "\(place)" + (said.map { "; its last log line: \($0.text.prefix(Self.maxQuoteLength))" } ?? "")
     }
 
-    private static let longestQuote = 200
+    private static let maxQuoteLength = 200
 
     // MARK: Time
 
@@ -169,7 +169,7 @@ final class Node {
         // The members' pidfds tell when the group is empty; the timer is only a fallback.
         let instant =
             switch deadline.purpose {
-            case .groupCheck where remains != nil: max(deadline.at, loop.now + Self.groupCheckInterval)
+            case .groupCheck where orphans != nil: max(deadline.at, loop.now + Self.groupCheckInterval)
             // Workers send heartbeats at the same time, so their deadlines can share one turn of the loop.
             case .health: deadline.at.roundedUp(to: Self.healthGrain)
             case .restart, .stop, .groupCheck, .startup: deadline.at

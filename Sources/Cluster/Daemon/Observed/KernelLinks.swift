@@ -14,12 +14,12 @@ import Supervision
 /// only tells when to check.
 final class KernelLinks {
     private static let firstPause: Duration = .milliseconds(10)
-    private static let longestPause: Duration = .seconds(1)
+    private static let maxPause: Duration = .seconds(1)
     /// The pause after a check is at least this many times the duration of the check, to leave time for the daemon's
     /// other work.
     private static let restFactor = 10
     /// The longest such pause. A check also seems to take long if the daemon was suspended during it.
-    private static let longestRest: Duration = .seconds(10)
+    private static let maxRest: Duration = .seconds(10)
 
     private unowned let cluster: Cluster
     private unowned let observer: MeshObserver
@@ -45,7 +45,7 @@ final class KernelLinks {
     /// Checks the links, unless the last check is recent.
     func refresh() {
         guard cluster.formation.readyCount > 1 else { return }
-        if let lookedAt, cluster.loop.now - lookedAt < Self.longestPause { return }
+        if let lookedAt, cluster.loop.now - lookedAt < Self.maxPause { return }
         look()
     }
 
@@ -60,15 +60,15 @@ final class KernelLinks {
     ///   - pause: the desired pause.
     ///   - cost: the duration of the last check.
     static func rest(pause: Duration, cost: Duration) -> Duration {
-        max(pause, min(cost * restFactor, longestRest))
+        max(pause, min(cost * restFactor, maxRest))
     }
 
     /// Continues while links are missing, unless the programs seem to make none.
     private func goOn() {
         look()
-        pause = min(pause * 2, Self.longestPause)
+        pause = min(pause * 2, Self.maxPause)
         if cluster.formation.links == cluster.formation.linksExpected { return }
-        if pause == Self.longestPause, !observer.isMesh { observer.isQuiet = true } else { scheduleLook() }
+        if pause == Self.maxPause, !observer.isMesh { observer.isQuiet = true } else { scheduleLook() }
     }
 
     private func look() {

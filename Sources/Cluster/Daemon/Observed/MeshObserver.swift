@@ -10,7 +10,7 @@ import Supervision
 /// the links of all are: on the wire, or in the kernel's table where there is no wire.
 final class MeshObserver {
     /// How long programs that are ready may take to make their first link, before they seem to make none.
-    private static let patience: Duration = .seconds(2)
+    private static let timeout: Duration = .seconds(2)
 
     private unowned let cluster: Cluster
     let pools: ProgramPools
@@ -68,7 +68,7 @@ final class MeshObserver {
         guard readyCount != cluster.formation.readyCount else { return }
         readyCount = cluster.formation.readyCount
         lookSoon()
-        if kernel == nil, !isMesh, !quietTimer.isSet, readyCount > 1 { quietTimer.set(after: Self.patience) }
+        if kernel == nil, !isMesh, !quietTimer.isSet, readyCount > 1 { quietTimer.set(after: Self.timeout) }
     }
 
     func lookSoon() { kernel?.changed() }

@@ -3,10 +3,10 @@ import Basics
 /// The latest contents of a pool's file. By the time a loop of transactions is recognised, it has changed the file.
 struct PoolHistory {
     /// The largest file that is remembered.
-    static let largestBytes = 4 << 20
+    static let maxBytes = 4 << 20
     /// How far the history reaches back: longer than it takes to recognise a loop.
     static let reach = Duration.seconds(10)
-    private static let mostVersions = 4
+    private static let maxVersions = 4
 
     private var versions: [(since: Instant, bytes: [UInt8])] = []
 
@@ -14,7 +14,7 @@ struct PoolHistory {
     mutating func read(_ bytes: [UInt8], now: Instant) {
         if bytes == versions.last?.bytes { return }
         versions.removeFirst(indexOfEarlier(now: now))
-        if versions.count == Self.mostVersions { versions.removeLast() }
+        if versions.count == Self.maxVersions { versions.removeLast() }
         versions.append((now, bytes))
     }
 

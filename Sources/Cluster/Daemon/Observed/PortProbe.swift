@@ -32,7 +32,7 @@ final class PortProbe: EventSource, Probe {
     /// The same while the program is known to listen.
     private static let firstLook: Duration = .milliseconds(1)
     /// How long a program that listens may be busy before the probe connects.
-    private static let patience: Duration = .milliseconds(500)
+    private static let timeout: Duration = .milliseconds(500)
 
     /// What becomes of a connection of the probe.
     enum Contact {
@@ -119,8 +119,7 @@ final class PortProbe: EventSource, Probe {
         busySince = isWaiting == false ? busySince ?? loop.now : nil
         if isWaiting == true {
             finish(isServing: true)
-        } else if let busySince, !mayConnect || loop.now - busySince < Self.patience || isLoading(loop.now - busySince)
-        {
+        } else if let busySince, !mayConnect || loop.now - busySince < Self.timeout || isLoading(loop.now - busySince) {
             schedule()
         } else if !isConnected {
             // The attempt has timed out, because the program's queue is full.

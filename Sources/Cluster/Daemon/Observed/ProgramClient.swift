@@ -20,7 +20,7 @@ final class ProgramClient: ConnectionOwner {
     private static let answerTime: Duration = .seconds(10)
     /// How long an idle connection is kept for more transactions.
     private static let idleTime: Duration = .seconds(1)
-    private static let longestQuote = 500
+    private static let maxQuoteLength = 500
 
     private struct Submission {
         let message: [UInt8]
@@ -188,8 +188,8 @@ final class ProgramClient: ConnectionOwner {
     // MARK: Time
 
     private func rearmTimer() {
-        let patience = transport.loop.now + (sent.isEmpty ? Self.idleTime : Self.answerTime)
-        timer.set(to: habit == .unknown ? silenceAt ?? patience : patience)
+        let timeout = transport.loop.now + (sent.isEmpty ? Self.idleTime : Self.answerTime)
+        timer.set(to: habit == .unknown ? silenceAt ?? timeout : timeout)
     }
 
     private func timeIsUp() {
@@ -207,7 +207,7 @@ final class ProgramClient: ConnectionOwner {
     private func refusal(_ answer: [UInt8]) -> APIError {
         let data = (try? JSONValue(parsing: answer))?["data"]
         let text = data?["info"]?.string ?? data?.string ?? String(decoding: answer, as: UTF8.self)
-        return APIError(.rejected, "\(name) refused the transaction: \(text.prefix(Self.longestQuote))")
+        return APIError(.rejected, "\(name) refused the transaction: \(text.prefix(Self.maxQuoteLength))")
     }
 
     private func unreachable(_ reason: String) -> APIError {

@@ -17,8 +17,8 @@ final class ProgramPool {
     private static let fileName = "transactions.json"
     /// The time from a change to the next reading, in which further changes gather.
     private static let pause: Duration = .milliseconds(100)
-    private static let largestFile: Int64 = 1 << 30
-    private static let mostAttempts = 3
+    private static let maxFileBytes: Int64 = 1 << 30
+    private static let maxAttempts = 3
 
     /// The node's folder.
     let folder: String
@@ -32,11 +32,11 @@ final class ProgramPool {
     private(set) var history = PoolHistory()
     /// The latest sync request (see ``Cluster/syncNodes()``) that was made before the last reading began; 0 while a
     /// received transaction may still appear in the file.
-    var lastSynced: Int { endOfPatience.isSet ? 0 : syncOfReport }
+    var lastSynced: Int { unusedTimer.isSet ? 0 : syncOfReport }
     private var syncOfReport = 0
     private var wantedSync: Int
     /// Fires when the file counts as unused, if it is still empty.
-    private lazy var endOfPatience = DeadlineTimer(pools.loop) { [unowned self] in
+    private lazy var unusedTimer = DeadlineTimer(pools.loop) { [unowned self] in
         pools.unused.insert(folder)
         if file == nil { begin() }
     }
@@ -72,19 +72,19 @@ final class ProgramPool {
     }
 
     /// Whether ``transactionReceived(after:)`` would tell something new.
-    var isUnproven: Bool { !isUsed && !endOfPatience.isSet && !pools.unused.contains(folder) }
+    var isUnproven: Bool { !isUsed && !unusedTimer.isSet && !pools.unused.contains(folder) }
 
     /// The program has received a transaction, which should soon be in the file.
     ///
     /// - Parameter delay: how long the transaction is still under way.
     func transactionReceived(after delay: Duration = .zero) {
-        if isUnproven { endOfPatience.set(after: delay + pools.patience) }
+        if isUnproven { unusedTimer.set(after: delay + pools.timeout) }
     }
 
     /// Stops reading; the process has exited.
     func cancel() {
         timer.cancel()
-        endOfPatience.cancel()
+        unusedTimer.cancel()
         file = nil
         pools.forget(self)
     }
@@ -149,8 +149,8 @@ final class ProgramPool {
             throw Unreadable(reason: "\(error)")
         }
         offset += Int64(count)
-        guard offset <= Self.largestFile else { throw Unreadable(reason: "it is larger than 1 GiB") }
-        if offset > PoolHistory.largestBytes { content = nil }
+        guard offset <= Self.maxFileBytes else { throw Unreadable(reason: "it is larger than 1 GiB") }
+        if offset > PoolHistory.maxBytes { content = nil }
         content?.append(contentsOf: pools.buffer[..<count])
         let isLast = count < pools.buffer.count
         do {
@@ -162,12 +162,12 @@ final class ProgramPool {
     }
 
     private func failed(_ reason: String) {
-        failedAttempts = min(failedAttempts + 1, Self.mostAttempts + 1)
-        if failedAttempts < Self.mostAttempts {
+        failedAttempts = min(failedAttempts + 1, Self.maxAttempts + 1)
+        if failedAttempts < Self.maxAttempts {
             file = nil
             return schedule(after: Self.pause)
         }
-        if failedAttempts == Self.mostAttempts { DaemonLog.write("the pool in \(path) is unknown: \(reason)") }
+        if failedAttempts == Self.maxAttempts { DaemonLog.write("the pool in \(path) is unknown: \(reason)") }
         finish(nil)
     }
 
@@ -191,7 +191,7 @@ final class ProgramPool {
     private func proveUse() {
         isUsed = true
         pools.unused.remove(folder)
-        endOfPatience.cancel()
+        unusedTimer.cancel()
     }
 
     /// Schedules a reading, unless there is one already.
@@ -207,7 +207,7 @@ final class ProgramPools: EventSource {
 
     fileprivate let loop: EventLoop
     /// How long a program may take to write its first transaction.
-    fileprivate let patience: Duration
+    fileprivate let timeout: Duration
     /// The folders of programs that have received transactions and left the file empty. Their next processes will do the
     /// same.
     fileprivate var unused: Set<String> = []
@@ -216,9 +216,9 @@ final class ProgramPools: EventSource {
     /// The pools by the paths that are watched: the file, and its folder for the case that the file is replaced.
     private var pools: [String: ProgramPool] = [:]
 
-    init(loop: EventLoop, patience: Duration = .seconds(2)) throws(SystemCallError) {
+    init(loop: EventLoop, timeout: Duration = .seconds(2)) throws(SystemCallError) {
         self.loop = loop
-        self.patience = patience
+        self.timeout = timeout
         watch = try FileWatch()
         super.init()
         try loop.register(watch.rawValue, source: self, interest: .readable)

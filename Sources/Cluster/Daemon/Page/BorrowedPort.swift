@@ -9,7 +9,7 @@ import Posix
 /// socket is visible exactly where the port is, also to the clusters of other users.
 final class BorrowedPort: EventSource {
     /// How long the other daemon may take to move its page.
-    private static let patience: Duration = .seconds(2)
+    private static let timeout: Duration = .seconds(2)
 
     private var listener: FileDescriptor?
     private let loop: EventLoop
@@ -36,10 +36,10 @@ final class BorrowedPort: EventSource {
     /// Makes the page of another cluster leave a port. Returns whether there was one that did.
     @discardableResult
     static func claim(_ port: Int) -> Bool {
-        guard let socket = try? StreamSocket.connectBlocking(toPath: name(of: port), pausingAfter: patience) else {
+        guard let socket = try? StreamSocket.connectBlocking(toPath: name(of: port), pausingAfter: timeout) else {
             return false
         }
-        return (try? Readable.wait(for: [socket.rawValue], until: MonotonicClock.now() + patience)) == true
+        return (try? Readable.wait(for: [socket.rawValue], until: MonotonicClock.now() + timeout)) == true
     }
 
     private static func name(of port: Int) -> String { "\0supervisor-page-\(port)" }

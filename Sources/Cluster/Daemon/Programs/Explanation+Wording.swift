@@ -53,7 +53,7 @@ extension LastExit.Explanation {
     /// Adds the supervisor's interference to an explanation, as a possible cause. Quotes the log's last line if `found`
     /// is nil.
     static func blaming(_ interference: Interference, besides found: Self?, log: [String]) -> Self {
-        let last = log.last { !$0.allSatisfy(\.isWhitespace) }.map { ColouredText($0).plain.prefix(longestQuote) }
+        let last = log.last { !$0.allSatisfy(\.isWhitespace) }.map { ColouredText($0).plain.prefix(maxQuoteLength) }
         let own = found?.summary ?? last.map { "logged last: \($0)" }
         return Self(
             [own, interference.text].compactMap(\.self).joined(separator: "; "),
@@ -61,5 +61,5 @@ extension LastExit.Explanation {
         )
     }
 
-    private static let longestQuote = 200
+    private static let maxQuoteLength = 200
 }

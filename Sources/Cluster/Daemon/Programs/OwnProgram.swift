@@ -15,7 +15,7 @@ final class OwnProgram {
     /// How many last lines are searched for signs of an ``Interference``.
     private static let searchedLineCount = 50
     /// Linux keeps a closed connection for up to a minute in FIN_WAIT2, and for another in TIME_WAIT.
-    private static let longestPortWait: Duration = .seconds(130)
+    private static let portTimeout: Duration = .seconds(130)
     private static let portCheckInterval: Duration = .milliseconds(250)
 
     private unowned let node: Node
@@ -139,7 +139,7 @@ final class OwnProgram {
     }
 
     /// The daemon must not wait for a rotation.
-    private var log: LogFile { LogFile(of: node.name, at: cluster.layout.logPath(of: node.name), patience: .zero) }
+    private var log: LogFile { LogFile(of: node.name, at: cluster.layout.logPath(of: node.name), timeout: .zero) }
 
     // MARK: Old connections
 
@@ -154,7 +154,7 @@ final class OwnProgram {
         blockedPort = firstBlockedPort()
         guard let portProblem else { return }
         node.warn(portProblem, advice: "A program that sets SO_REUSEADDR before it binds need not wait")
-        checkPortLater(until: node.loop.now + Self.longestPortWait)
+        checkPortLater(until: node.loop.now + Self.portTimeout)
     }
 
     private func checkPortLater(until end: Instant) {

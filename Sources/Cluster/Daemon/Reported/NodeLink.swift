@@ -8,7 +8,7 @@ import WebSocket
 final class NodeLink: ConnectionOwner {
     private static let registrationTimeout: Duration = .seconds(5)
     /// The built-in node closes its link after a larger message, and the transactions behind that one would be lost.
-    private static let largestOrderInBytes = 1 << 20
+    private static let maxOrderBytes = 1 << 20
     /// A little longer than a node of b6388ec holds back the report of its pool.
     private static let poolReportDelay: Duration = .milliseconds(25)
     /// How long a ready program may take to answer its first `sync`, for which commands wait.
@@ -115,7 +115,7 @@ final class NodeLink: ConnectionOwner {
 
     func submit(_ message: String, answer: @escaping NodeDriver.Answer) throws(APIError) {
         let order = SupervisorMessage.submit(request: nextRequest, message: message).json.bytes()
-        guard order.count <= Self.largestOrderInBytes else {
+        guard order.count <= Self.maxOrderBytes else {
             throw APIError(.rejected, "the transaction is too large: \(message.utf8.count) bytes")
         }
         submissions[nextRequest] = answer

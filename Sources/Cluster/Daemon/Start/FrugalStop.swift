@@ -9,7 +9,7 @@ import Supervision
 /// limit on open files is too low for that.
 struct FrugalStop {
     /// How long to wait for a killed process to exit.
-    private static let patienceAfterKill: Duration = .seconds(5)
+    private static let killTimeout: Duration = .seconds(5)
 
     let layout: Layout
     let policy: StopPolicy
@@ -43,7 +43,7 @@ struct FrugalStop {
         let deadline = MonotonicClock.now() + policy.timeout
         for (_, process) in running where try !hasEnded(process, by: deadline) {
             try signal(process, [.kill])
-            _ = try hasEnded(process, by: MonotonicClock.now() + Self.patienceAfterKill)
+            _ = try hasEnded(process, by: MonotonicClock.now() + Self.killTimeout)
         }
         return record.nodes.map(\.name).filter { name in running.contains { $0.name == name } }
     }

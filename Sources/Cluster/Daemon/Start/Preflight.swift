@@ -279,7 +279,7 @@ struct DescriptorNeed {
     var count: Int { Self.reserve + nodes * (isObserved ? max(4, nodes) : 2) }
 
     /// Whether the cluster is small enough for the hard limit (`ulimit -Hn`).
-    func fits(_ most: Int = CurrentProcess.mostDescriptors) -> Bool { count <= most }
+    func fits(_ most: Int = CurrentProcess.maxDescriptors) -> Bool { count <= most }
 
     /// Throws if the cluster is too large for the hard limit.
     ///
@@ -287,7 +287,7 @@ struct DescriptorNeed {
     ///   - isInUse: whether nodes run under this daemon already. It keeps its limit, so it has to be replaced.
     ///   - isRoot: whether the user may raise the hard limit of a shell without further rights.
     func check(
-        most: Int = CurrentProcess.mostDescriptors,
+        most: Int = CurrentProcess.maxDescriptors,
         isInUse: Bool = false,
         isRoot: Bool = CurrentProcess.uid == 0
     ) throws(APIError) {

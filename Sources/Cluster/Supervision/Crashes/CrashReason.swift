@@ -6,7 +6,7 @@ import Basics
 /// Python prints the cause above the trace.
 package struct CrashReason: Equatable, Sendable {
     /// Longer lines are cut, in characters.
-    private static let longestLine = 300
+    private static let maxLineLength = 300
     private typealias Lines = ArraySlice<Substring>
 
     /// `Error: Cannot find module 'ws'`.
@@ -20,7 +20,7 @@ package struct CrashReason: Equatable, Sendable {
 
     /// Finds the last error in a log; nil if there is none in a known form.
     package init?(log: [String]) {
-        let lines = log.map { ColouredText($0).plain.prefix(Self.longestLine) }.filter { !$0.unindented.isEmpty }
+        let lines = log.map { ColouredText($0).plain.prefix(Self.maxLineLength) }.filter { !$0.unindented.isEmpty }
         for index in lines.indices.reversed() where !lines[index].isIndented {
             let (above, line, below) = (lines[..<index], lines[index], lines[(index + 1)...])
             guard let found = Self.python(above, line) ?? Self.rust(line, below) ?? Self.thrown(above, line, below)

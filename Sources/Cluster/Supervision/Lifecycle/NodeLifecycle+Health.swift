@@ -4,54 +4,55 @@ import Basics
 extension NodeLifecycle {
     /// The process is ready. For a program without readiness checks the shell calls this right after the start.
     package mutating func becameReady(_ id: SpawnID, at now: Instant) -> [LifecycleAction] {
-        guard var life = audible(id) else { return [] }
-        let before = life.condition
-        life.lastHeard = now
-        life.condition = .ready
-        guard case .running = phase, before != .ready else { return note(life) }
-        life.readySince = now
-        let armed = before == .starting ? watch(life, from: now) : note(life)
-        return armed + [.report(.ready(id, after: max(now - life.startedAt, .zero)))]
+        guard var incarnation = audible(id) else { return [] }
+        let before = incarnation.condition
+        incarnation.lastHeard = now
+        incarnation.condition = .ready
+        guard case .running = phase, before != .ready else { return note(incarnation) }
+        incarnation.readySince = now
+        let armed = before == .starting ? watch(incarnation, from: now) : note(incarnation)
+        return armed + [.report(.ready(id, after: max(now - incarnation.startedAt, .zero)))]
     }
 
     /// The process is no longer ready, or has lost its link.
     package mutating func becameUnready(_ id: SpawnID, at now: Instant) -> [LifecycleAction] {
-        guard var life = audible(id), life.condition == .ready else { return [] }
-        life.condition = .unready
-        creditHealth(of: &life, at: now)
-        guard case .running = phase else { return note(life) }
-        return note(life) + [.report(.unready(id))]
+        guard var incarnation = audible(id), incarnation.condition == .ready else { return [] }
+        incarnation.condition = .unready
+        creditHealth(of: &incarnation, at: now)
+        guard case .running = phase else { return note(incarnation) }
+        return note(incarnation) + [.report(.unready(id))]
     }
 
     /// The process has given a sign of life.
     ///
     /// Does not move the deadline, which is adjusted when it is reached, so that a heartbeat costs almost nothing.
     package mutating func heartbeat(_ id: SpawnID, at now: Instant) {
-        guard case .running(var life) = phase, life.id == id else { return }
-        life.lastHeard = now
-        phase = .running(life)
+        guard case .running(var incarnation) = phase, incarnation.id == id else { return }
+        incarnation.lastHeard = now
+        phase = .running(incarnation)
     }
 
     /// Enters `running` with the deadline for the process's condition.
-    mutating func watch(_ life: Life, from now: Instant) -> [LifecycleAction] {
-        guard let health = policy.health else { return enter(.running(life)) }
+    mutating func watch(_ incarnation: Incarnation, from now: Instant) -> [LifecycleAction] {
+        guard let health = policy.health else { return enter(.running(incarnation)) }
         let deadline =
-            life.condition == .starting
-            ? Deadline(.startup, at: now + health.startup) : Deadline(.health, at: life.lastHeard + health.timeout)
-        return enter(.running(life), until: deadline)
+            incarnation.condition == .starting
+            ? Deadline(.startup, at: now + health.startup)
+            : Deadline(.health, at: incarnation.lastHeard + health.timeout)
+        return enter(.running(incarnation), until: deadline)
     }
 
     /// Returns the process with this id if it is running or paused.
-    private func audible(_ id: SpawnID) -> Life? {
+    private func audible(_ id: SpawnID) -> Incarnation? {
         switch phase {
-        case .running(let life), .paused(let life): life.id == id ? life : nil
+        case .running(let incarnation), .paused(let incarnation): incarnation.id == id ? incarnation : nil
         case .created, .spawning, .stopping, .clearing, .backoff, .stopped, .failed, .removed: nil
         }
     }
 
     /// Stores the updated process without changing the phase or the deadline.
-    private mutating func note(_ life: Life) -> [LifecycleAction] {
-        if case .paused = phase { phase = .paused(life) } else { phase = .running(life) }
+    private mutating func note(_ incarnation: Incarnation) -> [LifecycleAction] {
+        if case .paused = phase { phase = .paused(incarnation) } else { phase = .running(incarnation) }
         return []
     }
 }
@@ -64,10 +65,10 @@ extension NodeLifecycle {
         guard now >= reached.at else { return [.arm(reached)] }
         deadline = nil
         switch phase {
-        case .running(let life):
-            return judge(life, by: reached, at: now)
-        case .stopping(let life, let goal, _):
-            return kill(life, towards: goal, because: .stopTimedOut(policy.stop.timeout))
+        case .running(let incarnation):
+            return judge(incarnation, by: reached, at: now)
+        case .stopping(let incarnation, let goal, _):
+            return kill(incarnation, towards: goal, because: .stopTimedOut(policy.stop.timeout))
         case .clearing(let clearing):
             return [.killGroup(clearing.id), .verifyGroupEmpty(clearing.id)]
         case .backoff:
@@ -78,19 +79,21 @@ extension NodeLifecycle {
     }
 
     /// Kills a silent process, unless the supervisor itself was suspended.
-    private mutating func judge(_ life: Life, by reached: Deadline, at now: Instant) -> [LifecycleAction] {
+    private mutating func judge(_ incarnation: Incarnation, by reached: Deadline, at now: Instant) -> [LifecycleAction]
+    {
         guard let health = policy.health else { return [] }
-        let silence = now - life.lastHeard
-        if life.condition != .starting, silence < health.timeout {
-            return watch(life, from: now)
+        let silence = now - incarnation.lastHeard
+        if incarnation.condition != .starting, silence < health.timeout {
+            return watch(incarnation, from: now)
         }
         // If the deadline is noticed late, the supervisor itself was suspended, and signs of life may be waiting to be
         // read. Give all nodes another chance instead of killing them.
         if now - reached.at > Limits.punctuality {
             let again = now + max(health.interval, Limits.punctuality)
-            return enter(.running(life), until: Deadline(reached.purpose, at: again))
+            return enter(.running(incarnation), until: Deadline(reached.purpose, at: again))
         }
-        let reason: KillReason = life.condition == .starting ? .startupTimedOut(health.startup) : .silent(silence)
-        return kill(life, towards: .applyPolicy, because: reason)
+        let reason: KillReason =
+            incarnation.condition == .starting ? .startupTimedOut(health.startup) : .silent(silence)
+        return kill(incarnation, towards: .applyPolicy, because: reason)
     }
 }

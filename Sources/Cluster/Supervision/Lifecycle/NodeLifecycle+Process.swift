@@ -5,9 +5,9 @@ extension NodeLifecycle {
     /// The requested process was started.
     package mutating func spawned(_ id: SpawnID, at now: Instant) -> [LifecycleAction] {
         guard case .spawning(id, let goal) = phase else { return [] }
-        let life = Life(id, startedAt: now, at: now)
-        guard let goal else { return watch(life, from: now) + [.report(.started(id))] }
-        return [.report(.started(id))] + ask(life, towards: goal, at: now)
+        let incarnation = Incarnation(id, startedAt: now, at: now)
+        guard let goal else { return watch(incarnation, from: now) + [.report(.started(id))] }
+        return [.report(.started(id))] + ask(incarnation, towards: goal, at: now)
     }
 
     /// The requested process could not be started.
@@ -45,8 +45,8 @@ extension NodeLifecycle {
     ) -> [LifecycleAction] {
         guard isAtRest, !isRemoved else { return [] }
         lastSpawn = max(lastSpawn, id)
-        let life = Life(id, startedAt: startedAt, at: now)
-        return (paused ? enter(.paused(life)) : watch(life, from: now)) + [.report(.adopted(id))]
+        let incarnation = Incarnation(id, startedAt: startedAt, at: now)
+        return (paused ? enter(.paused(incarnation)) : watch(incarnation, from: now)) + [.report(.adopted(id))]
     }
 
     /// The process has exited; other members of its group may remain.
@@ -56,13 +56,13 @@ extension NodeLifecycle {
         at now: Instant,
         using random: inout some RandomNumberGenerator
     ) -> [LifecycleAction] {
-        guard var life, life.id == id else { return [] }
+        guard var incarnation, incarnation.id == id else { return [] }
         lastExit = Exit(status: status, at: now)
         if case .stopping(_, let goal, _) = phase, let aftermath = goal.aftermath {
             let report = aftermath.restartInstant.map { LifecycleReport.exited(status, nextTry: $0) }
             return clear(id, before: aftermath, at: now, reporting: report)
         }
-        creditHealth(of: &life, at: now)
+        creditHealth(of: &incarnation, at: now)
         let aftermath = plan(after: status, at: now, using: &random)
         return clear(id, before: aftermath, at: now, reporting: .exited(status, nextTry: aftermath.restartInstant))
     }
@@ -80,9 +80,9 @@ extension NodeLifecycle {
     package mutating func groupNotEmpty(_ id: SpawnID, at now: Instant) -> [LifecycleAction] {
         guard case .clearing(var clearing) = phase, clearing.id == id else { return [] }
         let next = Deadline(.groupCheck, at: now + clearing.pause)
-        clearing.pause = min(clearing.pause * 2, Limits.longestGroupCheck)
+        clearing.pause = min(clearing.pause * 2, Limits.maxGroupCheckInterval)
         let lingering = now - clearing.since
-        guard lingering >= Limits.patienceWithGroup, !clearing.isReported else {
+        guard lingering >= Limits.groupTimeout, !clearing.isReported else {
             return enter(.clearing(clearing), until: next)
         }
         clearing.isReported = true
@@ -108,16 +108,19 @@ extension NodeLifecycle {
     /// Asks a process and its group to exit, and arms the timeout.
     ///
     /// CONT follows the signal, because a stopped process receives no other signal except KILL.
-    mutating func ask(_ life: Life, towards goal: Goal, at now: Instant) -> [LifecycleAction] {
+    mutating func ask(_ incarnation: Incarnation, towards goal: Goal, at now: Instant) -> [LifecycleAction] {
         let end = Deadline(.stop, at: now + policy.stop.timeout)
-        return [.signal(policy.stop.signal, life.id), .signal(.resume, life.id)]
-            + enter(.stopping(life, goal, .asked), until: end)
-            + [.report(.stopping(life.id))]
+        return [.signal(policy.stop.signal, incarnation.id), .signal(.resume, incarnation.id)]
+            + enter(.stopping(incarnation, goal, .asked), until: end)
+            + [.report(.stopping(incarnation.id))]
     }
 
     /// Kills a process and its group. No timeout is needed: KILL cannot be ignored.
-    mutating func kill(_ life: Life, towards goal: Goal, because reason: KillReason) -> [LifecycleAction] {
-        [.killGroup(life.id)] + enter(.stopping(life, goal, .killed)) + [.report(.killing(life.id, reason))]
+    mutating func kill(_ incarnation: Incarnation, towards goal: Goal, because reason: KillReason) -> [LifecycleAction]
+    {
+        [.killGroup(incarnation.id)] + enter(.stopping(incarnation, goal, .killed)) + [
+            .report(.killing(incarnation.id, reason))
+        ]
     }
 
     /// Changes what happens after a start or stop that is already in progress.
@@ -127,8 +130,8 @@ extension NodeLifecycle {
         switch phase {
         case .spawning(let id, _):
             phase = .spawning(id, goal == .restart ? nil : goal)
-        case .stopping(let life, _, let stage):
-            phase = .stopping(life, goal, stage)
+        case .stopping(let incarnation, _, let stage):
+            phase = .stopping(incarnation, goal, stage)
         case .clearing(var clearing):
             clearing.aftermath = goal.aftermath ?? clearing.aftermath
             phase = .clearing(clearing)
@@ -226,9 +229,9 @@ extension NodeLifecycle {
     }
 
     /// Ends a period of readiness. Resets the backoff if it was long enough.
-    mutating func creditHealth(of life: inout Life, at now: Instant) {
-        if let since = life.readySince, now - since >= policy.backoff.resetAfter { row.reset() }
-        life.readySince = nil
+    mutating func creditHealth(of incarnation: inout Incarnation, at now: Instant) {
+        if let since = incarnation.readySince, now - since >= policy.backoff.resetAfter { row.reset() }
+        incarnation.readySince = nil
     }
 
     private mutating func spawn() -> [LifecycleAction] {

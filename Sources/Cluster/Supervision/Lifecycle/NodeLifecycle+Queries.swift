@@ -6,7 +6,7 @@ extension NodeLifecycle {
         switch phase {
         case .created: .created
         case .spawning: .starting
-        case .running(let life): life.condition.shown
+        case .running(let incarnation): incarnation.condition.shown
         case .paused: .paused
         case .stopping: .stopping
         case .clearing(let clearing): clearing.aftermath.shown
@@ -18,7 +18,7 @@ extension NodeLifecycle {
 
     /// The running process, or nil if there is none or it is still being started.
     package var process: SpawnID? {
-        life?.id
+        incarnation?.id
     }
 
     package var isRemoved: Bool {
@@ -47,7 +47,7 @@ extension NodeLifecycle {
     }
 
     package func uptime(at now: Instant) -> Duration? {
-        life.map { max(now - $0.startedAt, .zero) }
+        incarnation.map { max(now - $0.startedAt, .zero) }
     }
 
     /// The record for the next daemon, to be saved after each change.
@@ -55,9 +55,9 @@ extension NodeLifecycle {
         LifecycleRecord(intent: intent, lastSpawn: lastSpawn, restarts: restarts, lastExit: lastExit)
     }
 
-    var life: Life? {
+    var incarnation: Incarnation? {
         switch phase {
-        case .running(let life), .paused(let life), .stopping(let life, _, _): life
+        case .running(let incarnation), .paused(let incarnation), .stopping(let incarnation, _, _): incarnation
         case .created, .spawning, .clearing, .backoff, .stopped, .failed, .removed: nil
         }
     }

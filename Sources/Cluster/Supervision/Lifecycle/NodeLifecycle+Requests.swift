@@ -23,8 +23,8 @@ extension NodeLifecycle {
         switch phase {
         case .created, .stopped, .failed:
             return []
-        case .running(let life), .paused(let life):
-            return ask(life, towards: .stop, at: now)
+        case .running(let incarnation), .paused(let incarnation):
+            return ask(incarnation, towards: .stop, at: now)
         case .spawning, .stopping, .clearing:
             return redirect(towards: .stop)
         case .backoff:
@@ -39,9 +39,9 @@ extension NodeLifecycle {
         switch phase {
         case .created, .backoff, .stopped, .failed:
             return startByHand()
-        case .running(let life), .paused(let life):
+        case .running(let incarnation), .paused(let incarnation):
             forgetCrashes()
-            return ask(life, towards: .restart, at: now)
+            return ask(incarnation, towards: .restart, at: now)
         case .spawning, .stopping, .clearing:
             return redirect(towards: .restart)
         case .removed:
@@ -53,10 +53,10 @@ extension NodeLifecycle {
     /// at once and stays stopped.
     package mutating func killRequested(at now: Instant) -> [LifecycleAction] {
         switch phase {
-        case .running(let life), .paused(let life):
-            return kill(life, towards: .applyPolicy, because: .requested)
-        case .stopping(let life, let goal, .asked):
-            return kill(life, towards: goal, because: .requested)
+        case .running(let incarnation), .paused(let incarnation):
+            return kill(incarnation, towards: .applyPolicy, because: .requested)
+        case .stopping(let incarnation, let goal, .asked):
+            return kill(incarnation, towards: goal, because: .requested)
         case .stopping(_, _, .killed):
             return []
         case .spawning, .created, .clearing, .backoff, .stopped, .failed:
@@ -70,12 +70,12 @@ extension NodeLifecycle {
     /// waits until then.
     package mutating func killRequested(at now: Instant, restUntil end: Instant) -> [LifecycleAction] {
         switch phase {
-        case .running(let life), .paused(let life):
+        case .running(let incarnation), .paused(let incarnation):
             forgetCrashes()
-            return kill(life, towards: .rest(until: end), because: .requested)
-        case .stopping(let life, .applyPolicy, .killed), .stopping(let life, .rest, .killed):
+            return kill(incarnation, towards: .rest(until: end), because: .requested)
+        case .stopping(let incarnation, .applyPolicy, .killed), .stopping(let incarnation, .rest, .killed):
             forgetCrashes()
-            phase = .stopping(life, .rest(until: end), .killed)
+            phase = .stopping(incarnation, .rest(until: end), .killed)
             return []
         case .clearing(var clearing) where clearing.aftermath.restartInstant != nil:
             forgetCrashes()
@@ -93,9 +93,9 @@ extension NodeLifecycle {
     /// Suspends the node's processes and its health checks.
     package mutating func pauseRequested(at now: Instant) -> [LifecycleAction] {
         switch phase {
-        case .running(var life):
-            creditHealth(of: &life, at: now)
-            return enter(.paused(life)) + [.signal(.pause, life.id), .report(.paused(life.id))]
+        case .running(var incarnation):
+            creditHealth(of: &incarnation, at: now)
+            return enter(.paused(incarnation)) + [.signal(.pause, incarnation.id), .report(.paused(incarnation.id))]
         case .paused:
             return []
         case .stopping:
@@ -110,10 +110,12 @@ extension NodeLifecycle {
     /// Resumes the node's processes.
     package mutating func resumeRequested(at now: Instant) -> [LifecycleAction] {
         switch phase {
-        case .paused(var life):
-            life.lastHeard = now
-            if life.condition == .ready { life.readySince = now }
-            return watch(life, from: now) + [.signal(.resume, life.id), .report(.resumed(life.id))]
+        case .paused(var incarnation):
+            incarnation.lastHeard = now
+            if incarnation.condition == .ready { incarnation.readySince = now }
+            return watch(incarnation, from: now) + [
+                .signal(.resume, incarnation.id), .report(.resumed(incarnation.id)),
+            ]
         case .running:
             return [.refuse(.notPaused)]
         case .stopping:
@@ -130,8 +132,8 @@ extension NodeLifecycle {
         switch phase {
         case .created, .backoff, .stopped, .failed:
             return enter(.removed) + [.removed]
-        case .running(let life), .paused(let life):
-            return ask(life, towards: .remove, at: now)
+        case .running(let incarnation), .paused(let incarnation):
+            return ask(incarnation, towards: .remove, at: now)
         case .spawning, .stopping, .clearing:
             return redirect(towards: .remove)
         case .removed:

@@ -96,10 +96,10 @@ extension NodeLifecycle {
         case created
         /// `.spawn` was returned and not answered yet. The goal is set by requests made in the meantime.
         case spawning(SpawnID, Goal?)
-        case running(Life)
-        case paused(Life)
+        case running(Incarnation)
+        case paused(Incarnation)
         /// The processes were asked to exit, or killed.
-        case stopping(Life, Goal, Stage)
+        case stopping(Incarnation, Goal, Stage)
         /// The leader has exited, but members of its group may remain.
         case clearing(Clearing)
         case backoff(until: Instant)
@@ -108,7 +108,7 @@ extension NodeLifecycle {
         case removed
     }
 
-    struct Life: Sendable {
+    struct Incarnation: Sendable {
         let id: SpawnID
         let startedAt: Instant
         var condition = Condition.starting

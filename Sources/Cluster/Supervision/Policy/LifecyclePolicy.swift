@@ -117,7 +117,7 @@ struct RestartWindow: Sendable {
 enum Limits {
     /// The longest delay or timeout; longer ones are clamped. A year is "never" for a development cluster, and keeps
     /// nanoseconds far from overflow.
-    static let longestDuration: Duration = .seconds(365 * 24 * 3600)
+    static let maxDuration: Duration = .seconds(365 * 24 * 3600)
 
     /// The largest number of restarts that an intensity limit remembers.
     static let restartsRemembered = 1_000
@@ -127,19 +127,19 @@ enum Limits {
 
     /// The first and the longest pause between two checks of a process group that is not empty yet.
     static let firstGroupCheck: Duration = .milliseconds(1)
-    static let longestGroupCheck: Duration = .seconds(1)
+    static let maxGroupCheckInterval: Duration = .seconds(1)
 
     /// When to report survivors of a killed process group. Only the kernel can delay their exit that long, for example
     /// in a file system that does not answer.
-    static let patienceWithGroup: Duration = .seconds(5)
+    static let groupTimeout: Duration = .seconds(5)
 
     /// If a deadline is noticed later than this, the supervisor itself was suspended.
     static let punctuality: Duration = .milliseconds(500)
 }
 
 extension Duration {
-    /// The duration, clamped to zero and ``Limits/longestDuration``.
+    /// The duration, clamped to zero and ``Limits/maxDuration``.
     var bounded: Duration {
-        min(max(self, .zero), Limits.longestDuration)
+        min(max(self, .zero), Limits.maxDuration)
     }
 }

@@ -7,7 +7,7 @@ package final class LinkDirection {
     /// How long TCP waits before it sends a lost segment again. Each further loss doubles it.
     private static let retransmission = Duration.milliseconds(200)
     /// How often TCP sends a segment again before it gives up (tcp_retries2).
-    private static let mostRetransmissions = 15
+    private static let maxRetransmissions = 15
 
     package let from: String
     package let to: String
@@ -64,7 +64,7 @@ package final class LinkDirection {
         var arrival = arrival(ofBytes: count, now: now)
         if conditions?.impairment.loss == 1 { return .distantFuture }
         var wait = Self.retransmission
-        for _ in 0..<Self.mostRetransmissions {
+        for _ in 0..<Self.maxRetransmissions {
             guard conditions?.loses() == true else { break }
             arrival = arrival + wait
             wait *= 2

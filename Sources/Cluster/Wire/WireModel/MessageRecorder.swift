@@ -9,7 +9,7 @@ package final class MessageRecorder {
     /// The number of messages that the whole cluster may report one by one in a second.
     package static let messagesPerSecond = 50_000
     /// The number of kinds that are counted apart; messages of further kinds are counted without their type.
-    private static let mostKinds = 10_000
+    private static let maxKinds = 10_000
     /// Counts are reported, and the budget grows, once in such a period.
     private static let period = Duration.milliseconds(100)
     private static let periodsPerSecond = 10
@@ -22,7 +22,7 @@ package final class MessageRecorder {
     }
 
     private let perSecond: Int
-    private let largestBatch: Int
+    private let maxBatchBytes: Int
     /// How many messages may be reported one by one now, in tenths. After a second of silence it is as many as in a
     /// second, so that a short burst is reported whole.
     private var budget = 0
@@ -33,10 +33,10 @@ package final class MessageRecorder {
 
     /// - Parameters:
     ///   - messagesPerSecond: this process's part of the budget.
-    ///   - largestBatch: the size of the gathered reports, in bytes, beyond which messages are only counted, too.
-    package init(messagesPerSecond: Int = MessageRecorder.messagesPerSecond, largestBatch: Int) {
+    ///   - maxBatchBytes: the size of the gathered reports, in bytes, beyond which messages are only counted, too.
+    package init(messagesPerSecond: Int = MessageRecorder.messagesPerSecond, maxBatchBytes: Int) {
         perSecond = messagesPerSecond
-        self.largestBatch = largestBatch
+        self.maxBatchBytes = maxBatchBytes
     }
 
     /// Returns whether a message that is recorded now is reported with its text.
@@ -47,7 +47,7 @@ package final class MessageRecorder {
             budget = min(budget + periods * perSecond, Self.periodsPerSecond * perSecond)
             budgetGrowsAt = now + Self.period
         }
-        return budget >= Self.periodsPerSecond && batch.bytes.count < largestBatch
+        return budget >= Self.periodsPerSecond && batch.bytes.count < maxBatchBytes
     }
 
     /// Adds a message. See ``ControlAPI/MessageBatch/append(_:from:to:type:text:)`` for the parameters.
@@ -65,9 +65,9 @@ package final class MessageRecorder {
         }
         if counted.isEmpty { countsAreDue = now + Self.period }
         // Up to 15 bytes, such a string needs no memory of its own.
-        let name = String(decoding: type.prefix(MessageBatch.longestName), as: UTF8.self)
+        let name = String(decoding: type.prefix(MessageBatch.maxNameLength), as: UTF8.self)
         var kind = Kind(from: from, to: to, type: name, isLost: header.isLost)
-        if counted.count >= Self.mostKinds, counted[kind] == nil {
+        if counted.count >= Self.maxKinds, counted[kind] == nil {
             kind = Kind(from: from, to: to, type: "", isLost: header.isLost)
         }
         let zero = MessageBatch.Header(microseconds: header.microseconds, bytes: 0, count: 0, isLost: header.isLost)

@@ -20,7 +20,7 @@ package struct MessageStream {
 
     /// The longest message that is held back until its end, to decide about it as a whole. A longer one is decided
     /// about by its beginning.
-    private static let longestHeld = 4 << 20
+    private static let maxHeldBytes = 4 << 20
 
     package let side: Side
     /// Nil until the first bytes have arrived.
@@ -173,7 +173,7 @@ package struct MessageStream {
     private mutating func open(with bytes: UnsafeRawBufferPointer, _ passage: Passage) {
         let start = opening + Array(bytes.prefix(Self.tellingBytes - opening.count))
         // A method and " /" tell a request. A shorter message must not wait for bytes that may never come.
-        let isEnough = start.count >= Self.longestMethod + 2 || start.contains(where: "\n}]".utf8.contains)
+        let isEnough = start.count >= Self.maxMethodLength + 2 || start.contains(where: "\n}]".utf8.contains)
         if isEnough { begin(Self.form(of: start, from: side), passage) }
     }
 
@@ -191,7 +191,7 @@ package struct MessageStream {
     /// How many of the first bytes have to be text.
     private static let tellingBytes = 64
     /// The longest method of a request: `OPTIONS`.
-    private static let longestMethod = 7
+    private static let maxMethodLength = 7
 
     /// Guesses the protocol from the first bytes.
     private static func form(of start: [UInt8], from side: Side) -> StreamProtocol {
@@ -199,7 +199,7 @@ package struct MessageStream {
         guard isText else { return .bytes }
         let method = start.prefix { (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains($0) }
         let isRequest =
-            (3...longestMethod).contains(method.count) && start.dropFirst(method.count).starts(with: " /".utf8)
+            (3...maxMethodLength).contains(method.count) && start.dropFirst(method.count).starts(with: " /".utf8)
         return side == .dialler && isRequest ? .http : .lines
     }
 
@@ -209,7 +209,7 @@ package struct MessageStream {
             text.append(exchange(&rest, with: .empty))
             if text.isBlank { return followsLostLine ? .isLost : .passes(nil) }
             // Only JSON has a type. Other text may be a prompt, whose line does not end before it is answered.
-            if !boundary.isInJSON || held.count > Self.longestHeld { unitFate = .passes }
+            if !boundary.isInJSON || held.count > Self.maxHeldBytes { unitFate = .passes }
             return unitFate == .isHeld ? .isHeld : .passes(nil)
         }
         let end = rest[last] == UInt8(ascii: "\n") ? last : last + 1
@@ -337,7 +337,7 @@ package struct MessageStream {
             }
         case .isHeld:
             held.append(contentsOf: piece.bytes)
-            guard piece.isLast || held.count > Self.longestHeld else { return }
+            guard piece.isLast || held.count > Self.maxHeldBytes else { return }
             if repetition == .isDropped || frames.isMessage && link.loses(frames.text) {
                 held = []
                 unitFate = .isLost

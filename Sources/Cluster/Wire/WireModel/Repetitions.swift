@@ -29,8 +29,8 @@ package struct Repetitions {
     static let endlessPauses = 4
     static let silence = Duration.seconds(2)
     /// How many different transactions are counted in a period, and how many repeated ones are remembered.
-    private static let mostCounted = 64
-    private static let mostRepeated = 1_024
+    private static let maxCounted = 64
+    private static let maxRepeated = 1_024
 
     /// Whether the copies of repeated transactions are thinned out.
     private(set) var isSlowed = false
@@ -71,12 +71,12 @@ package struct Repetitions {
             counts.removeAll(keepingCapacity: true)
             periodEnd = now + Self.period
         }
-        guard counts.count < Self.mostCounted || counts[hash] != nil else { return }
+        guard counts.count < Self.maxCounted || counts[hash] != nil else { return }
         counts[hash, default: 0] += 1
         // A program that repeats one transaction repeats all of them.
         guard counts[hash, default: 0] >= (isSlowed ? 2 : Self.copies) else { return }
         lastCopy = now
-        if repeated.count == Self.mostRepeated { repeated.removeFirst() }
+        if repeated.count == Self.maxRepeated { repeated.removeFirst() }
         repeated.insert(hash)
     }
 

@@ -14,7 +14,7 @@ struct WebSocketStream {
         let isLast: Bool
     }
 
-    private let sender: Role
+    private let sender: WebSocketSide
     private var header = PartialHeader()
     /// The frame whose payload is being read, and how much of it has arrived.
     private var frame: FrameHeader?
@@ -27,7 +27,7 @@ struct WebSocketStream {
     private(set) var isMessage = false
 
     /// - Parameter sender: the side that sends the frames.
-    init(sender: Role) {
+    init(sender: WebSocketSide) {
         self.sender = sender
     }
 

@@ -27,7 +27,7 @@ final class RelayEnd: EventSource {
     private weak var connection: RelayedConnection?
     private weak var peer: RelayEnd?
     /// What waits for this program. Only the first piece can leave, so a shorter delay overtakes nothing.
-    private var output = WaitingLine<Piece>()
+    private var output = FIFOQueue<Piece>()
     private var outputBytes = 0
     /// How much of the first piece was written.
     private var writtenBytes = 0
@@ -173,7 +173,7 @@ final class RelayEnd: EventSource {
 
     /// Drops what waits for the program.
     func discard() {
-        output = WaitingLine()
+        output = FIFOQueue()
         (outputBytes, writtenBytes) = (0, 0)
         awaitOutput()
     }

@@ -79,7 +79,7 @@ final class RelayedConnection {
         }
         // Report the end of the link now, because the programs may take a while to close their connections.
         relay.report(.closed(id: id))
-        relay.loop.schedule(after: RelayLimits.patienceWithCut) { [weak self] in self?.reset() }
+        relay.loop.schedule(after: RelayLimits.cutTimeout) { [weak self] in self?.reset() }
         closeIfDone()
     }
 }
@@ -93,9 +93,9 @@ enum RelayLimits {
     /// The same while a fault delays or limits the link.
     static let delayedBytes = 8 << 20
     /// How long the first daemon may take to connect.
-    static let patienceWithDaemon: Duration = .seconds(10)
+    static let daemonTimeout: Duration = .seconds(10)
     /// How long a program may take to close a connection that was cut.
-    static let patienceWithCut: Duration = .seconds(2)
+    static let cutTimeout: Duration = .seconds(2)
     /// How often to look whether a loop of transactions has ended.
     static let loopCheckInterval: Duration = .seconds(1)
     /// How long after the end of its stream a program is taken to have closed its socket, if it does so at all.

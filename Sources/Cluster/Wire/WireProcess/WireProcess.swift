@@ -24,7 +24,7 @@ package final class WireProcess: EventSource {
     private var repeating: [Int: RelayedConnection] = [:]
     private var looping: Set<String> = []
     private var loopCheck: TimerID?
-    let recorder = MessageRecorder(largestBatch: RelayLimits.unreadBytes)
+    let recorder = MessageRecorder(maxBatchBytes: RelayLimits.unreadBytes)
     let traps = ArmedTraps()
     private var reportTimer: TimerID?
 
@@ -47,7 +47,7 @@ package final class WireProcess: EventSource {
         // is sent.
         StreamSocket.connectDatagram(to: .loopbackIPv4(port: 9))
         // The daemon connects now, unless it was killed meanwhile.
-        loop.schedule(after: RelayLimits.patienceWithDaemon) { [unowned self] in exitIfUseless() }
+        loop.schedule(after: RelayLimits.daemonTimeout) { [unowned self] in exitIfUseless() }
         try loop.run()
     }
 

@@ -118,7 +118,7 @@ struct LinkFaults {
             link in
             var messages: [[UInt8]] = []
             while let message = lines[link]?.takeDue(now: now) { messages.append(message) }
-            let hasRoom = (lines[link]?.bytes ?? 0) <= DelayLine.largestBytes / 2
+            let hasRoom = (lines[link]?.bytes ?? 0) <= DelayLine.maxBytes / 2
             if lines[link]?.isEmpty == true { lines[link] = nil }
             return (link, messages, hasRoom && overfull.remove(link) != nil)
         }
@@ -166,16 +166,16 @@ extension LinkConditions {
 /// Delayed messages to one peer. They are sent in their original order, even if the delay changes.
 struct DelayLine {
     /// Number of bytes that may wait, more than any message has. Further messages are refused.
-    static let largestBytes = 8 << 20
+    static let maxBytes = 8 << 20
 
-    private var waiting = WaitingLine<(due: Instant, message: [UInt8])>()
+    private var waiting = FIFOQueue<(due: Instant, message: [UInt8])>()
     private(set) var bytes = 0
 
     var isEmpty: Bool { waiting.isEmpty }
 
     var nextDeadline: Instant { waiting.first?.due ?? .distantFuture }
 
-    func hasRoom(for message: [UInt8]) -> Bool { bytes + message.count <= Self.largestBytes }
+    func hasRoom(for message: [UInt8]) -> Bool { bytes + message.count <= Self.maxBytes }
 
     /// Delays a message until `due`, or longer if earlier messages are still waiting then.
     mutating func append(_ message: [UInt8], until due: Instant) {

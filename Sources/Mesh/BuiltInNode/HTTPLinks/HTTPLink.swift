@@ -179,7 +179,7 @@ extension HTTPLink {
     /// a tight loop.
     private static let pauseBeforeProbe: Duration = .milliseconds(10)
     /// Number of requests that may wait for the peer's HANDSHAKE. A peer sends one at a time.
-    private static let mostHeld = 4
+    private static let maxHeld = 4
 
     /// Handles the response to the current request.
     func received(_ response: IncomingResponse) {
@@ -235,7 +235,7 @@ extension HTTPLink {
     ///
     /// - Returns: false if too many requests are waiting already.
     func hold(_ body: [UInt8], answering connection: UInt64) -> Bool {
-        guard held.count < Self.mostHeld else { return false }
+        guard held.count < Self.maxHeld else { return false }
         held.append((body, connection))
         return true
     }

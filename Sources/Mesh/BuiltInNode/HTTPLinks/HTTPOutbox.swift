@@ -16,7 +16,7 @@ struct HTTPOutbox {
     private(set) var backlog = 0
     /// Whether to hold back transactions: the backlog has reached ``highMark`` and not yet fallen below ``lowMark``.
     private(set) var isCongested = false
-    private var waiting = WaitingLine<HTTPPost>()
+    private var waiting = FIFOQueue<HTTPPost>()
 
     /// Size in bytes at which a request takes no further messages.
     static let gatheredBytes = 256 * 1024

@@ -6,7 +6,7 @@ import Transport
 /// Opens, serves and closes links over HTTP. Their messages take the same path as WebSocket messages.
 extension Worker {
     /// Number of open HTTP links at which the node rejects further ones.
-    private static let mostHTTPLinks = 1024
+    private static let maxHTTPLinks = 1024
     private static let linkNameBytes = 64
 
     /// Dials an address with the protocol that its scheme names. A node without WebSocket dials every address over
@@ -95,8 +95,8 @@ extension Worker {
         guard (1...Self.linkNameBytes).contains(name.utf8.count) else {
             return (400, "malformed_message", "\(HTTPLink.field) has \(name.utf8.count) bytes; expected 1 to 64")
         }
-        guard httpLinks.count < Self.mostHTTPLinks else {
-            return (503, "unavailable", "\(Self.mostHTTPLinks) links over HTTP are open, the most allowed")
+        guard httpLinks.count < Self.maxHTTPLinks else {
+            return (503, "unavailable", "\(Self.maxHTTPLinks) links over HTTP are open, the most allowed")
         }
         return nil
     }

@@ -48,7 +48,7 @@ extension AddressBook {
         using random: inout some RandomNumberGenerator
     ) {
         guard leave(link, of: address.key), let contact = contacts[address.key] else { return }
-        if contact.isAlias && contact.patience != .known {
+        if contact.isAlias && contact.retryPolicy != .known {
             forget(address.key, now: now)
             return
         }
@@ -60,7 +60,7 @@ extension AddressBook {
         }
         // A peer can claim to listen at any address. Until a dial has reached the address, the limit on untested
         // addresses applies.
-        if contact.wasReached || contact.patience == .known || entrust(address.key, to: .closedLinks) {
+        if contact.wasReached || contact.retryPolicy == .known || entrust(address.key, to: .closedLinks) {
             scheduleRedial(address.key, now: now, using: &random)
         } else {
             forget(address.key, now: now)
@@ -71,7 +71,7 @@ extension AddressBook {
     /// address is forgotten.
     mutating func released(_ link: LinkID, to address: NodeAddress, retry: Instant, now: Instant) {
         guard leave(link, of: address.key), let contact = contacts[address.key] else { return }
-        if contact.patience == .known {
+        if contact.retryPolicy == .known {
             schedule(address.key, at: retry)
         } else {
             forget(address.key, now: now)
@@ -101,9 +101,9 @@ extension AddressBook {
         let redialAt = now + contact.pause * jitter
         contacts[key]?.failed(limits, now: now)
         let hasFailedForLong = now - contact.failingSince >= limits.forgetLearnedAfter
-        switch contact.patience {
+        switch contact.retryPolicy {
         case .once, .exhausted:
-            contacts[key]?.patience = .exhausted
+            contacts[key]?.retryPolicy = .exhausted
             if let source = contact.source { _ = entrust(key, to: source) }
             schedule(key, at: now + limits.forgetLearnedAfter)
         case .learned:

@@ -44,9 +44,9 @@ extension AddressBook {
         at instant: Instant
     ) {
         if isNative { contacts[key]?.isNative = true }
-        if contacts[key]?.patience == .exhausted {
+        if contacts[key]?.retryPolicy == .exhausted {
             guard contacts[key]?.source != nil || entrust(key, to: source) else { return }
-            contacts[key]?.patience = .learned
+            contacts[key]?.retryPolicy = .learned
         }
         hasten(key, to: instant)
     }
@@ -58,7 +58,7 @@ extension AddressBook {
         for key in untested.remove(.link(link)) where !entrust(key, to: .closedLinks) {
             contacts[key]?.source = nil
             if case .attempting = contacts[key]?.state {
-                contacts[key]?.patience = .once
+                contacts[key]?.retryPolicy = .once
             } else {
                 contacts[key] = nil
             }
@@ -110,7 +110,7 @@ extension AddressBook {
             untested.began(key, from: source)
             return false
         }
-        contacts[next]?.pause = min(contact.pause, limits.longestRedialPause)
+        contacts[next]?.pause = min(contact.pause, limits.maxRedialPause)
         contacts[key] = nil
         guard !isGivenUp else { return true }
         contacts[next]?.failingSince = contact.failingSince

@@ -44,7 +44,7 @@ package struct AddressBook: Sendable {
     package mutating func addKnownPeer(_ address: NodeAddress, now: Instant) {
         if insert(address, dialAt: now, now: now) == .full { return }
         endTest(of: address.key, now: now)
-        contacts[address.key]?.patience = .known
+        contacts[address.key]?.retryPolicy = .known
     }
 
     /// Marks an address as the node's own, so that it is never dialled. A node may have several spellings of its
@@ -68,7 +68,7 @@ package struct AddressBook: Sendable {
     package func isNative(_ address: NodeAddress) -> Bool { contacts[address.key]?.isNative ?? false }
 
     /// Returns whether the address comes from the node's own settings.
-    package func isKnownPeer(_ address: NodeAddress) -> Bool { contacts[address.key]?.patience == .known }
+    package func isKnownPeer(_ address: NodeAddress) -> Bool { contacts[address.key]?.retryPolicy == .known }
 
     /// Records that the node at this address calls itself by another one. Peers are told only the other address.
     package mutating func markAlias(_ address: NodeAddress) {
@@ -111,13 +111,13 @@ package struct AddressBook: Sendable {
         guard let contact = contacts[address.key] else {
             if let source, !untested.hasRoom(for: source) { return false }
             guard insert(address, dialAt: now, now: now) == .added else { return false }
-            contacts[address.key]?.patience = .once
+            contacts[address.key]?.retryPolicy = .once
             contacts[address.key]?.source = source
             return true
         }
         switch contact.state {
         case .waiting(let until):
-            if contact.patience == .exhausted { contacts[address.key]?.patience = .once }
+            if contact.retryPolicy == .exhausted { contacts[address.key]?.retryPolicy = .once }
             let sooner = max(now, contact.notBefore)
             if until > sooner { schedule(address.key, at: sooner) }
             return true
@@ -134,8 +134,8 @@ package struct AddressBook: Sendable {
 
     /// Keeps an address that has proved useful from being given up after a single failed dial.
     mutating func keep(_ address: NodeAddress) {
-        switch contacts[address.key]?.patience {
-        case .once, .exhausted: contacts[address.key]?.patience = .learned
+        switch contacts[address.key]?.retryPolicy {
+        case .once, .exhausted: contacts[address.key]?.retryPolicy = .learned
         case .learned, .known, nil: break
         }
     }
@@ -147,7 +147,7 @@ package struct AddressBook: Sendable {
 
     /// Returns whether the address was given up, or was never known.
     func isGivenUp(_ address: NodeAddress) -> Bool {
-        contacts[address.key].map { $0.patience == .exhausted } ?? true
+        contacts[address.key].map { $0.retryPolicy == .exhausted } ?? true
     }
 
     /// Returns the address that is being dialled, and whether it had failed before.
@@ -158,7 +158,7 @@ package struct AddressBook: Sendable {
     /// The addresses from the node's own settings that are neither connected nor being dialled.
     var waitingKnownPeers: [NodeAddress] {
         contacts.all.filter { contact in
-            guard contact.patience == .known, case .waiting = contact.state else { return false }
+            guard contact.retryPolicy == .known, case .waiting = contact.state else { return false }
             return true
         }.sorted { $0.sequence < $1.sequence }.map(\.address)
     }
@@ -228,7 +228,7 @@ package struct AddressBook: Sendable {
         while attempts.count < limits.maximumConcurrentDials, let entry = dialQueue.first, entry.instant <= now {
             dialQueue.removeFirst()
             guard let contact = contacts[entry.key], contact.isWaiting(for: entry) else { continue }
-            if contact.patience == .exhausted {
+            if contact.retryPolicy == .exhausted {
                 forget(entry.key, now: now)
                 continue
             }

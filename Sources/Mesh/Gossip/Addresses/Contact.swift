@@ -15,7 +15,7 @@ struct Contact: Sendable {
     }
 
     /// How long to keep dialling an address that cannot be reached.
-    enum Patience: Sendable {
+    enum RetryPolicy: Sendable {
         /// Given up, because the single dial has failed. The contact is kept for a while, so that its redial pause
         /// still holds if the address is requested again.
         case exhausted
@@ -33,7 +33,7 @@ struct Contact: Sendable {
     private var alternative: NodeAddress?
     /// Position in the order of discovery.
     let sequence: Int
-    var patience = Patience.learned
+    var retryPolicy = RetryPolicy.learned
     /// The peer that named the address; nil once a link has reached it, and for addresses from the node's own settings.
     var source: AddressSource?
     /// Whether one of this node's dials has ever reached the address.
@@ -69,7 +69,7 @@ struct Contact: Sendable {
     /// Whether the address is waiting for a dial and still untested, or is given up.
     var isUnreached: Bool {
         guard case .waiting = state else { return false }
-        return source != nil || patience == .exhausted
+        return source != nil || retryPolicy == .exhausted
     }
 
     /// Replaces the spelling of the address. Redials may return to the old one.
@@ -101,8 +101,8 @@ struct Contact: Sendable {
     /// Records that a dial has failed or the last link has closed.
     mutating func failed(_ limits: GossipLimits, now: Instant) {
         hasFailed = true
-        notBefore = now + max(limits.firstRedialPause, pause * limits.shortestRedialShare)
-        pause = min(pause * 2, limits.longestRedialPause)
+        notBefore = now + max(limits.firstRedialPause, pause * limits.minRedialShare)
+        pause = min(pause * 2, limits.maxRedialPause)
         alternate()
     }
 

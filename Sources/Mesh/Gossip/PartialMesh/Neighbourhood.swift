@@ -150,9 +150,9 @@ struct Neighbourhood: Sendable {
     mutating func rest(now: Instant, using random: inout some RandomNumberGenerator) {
         guard healsAt == .distantFuture else { return }
         // A single missing neighbour does no harm, so the next attempt can wait.
-        if missing <= 1 && publicCount > 1 { pause = limits.longestHealingPause }
+        if missing <= 1 && publicCount > 1 { pause = limits.maxHealingPause }
         healsAt = now + pause * Double.random(in: 0.75...1.25, using: &random)
-        pause = min(pause * 2, limits.longestHealingPause)
+        pause = min(pause * 2, limits.maxHealingPause)
     }
 
     var awaitsWalks: Bool { askedToJoinAt != nil }

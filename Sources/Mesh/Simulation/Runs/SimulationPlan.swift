@@ -111,10 +111,10 @@ package struct SimulationLoad: Sendable {
     }
 
     /// Number of nodes up to which a full mesh forms on its own. Larger meshes start already formed.
-    package static let largestMeshToForm = 300
+    package static let maxNodesToForm = 300
 
     private var formation: SimulationPlan.Formation {
-        let isGiven = settings.topology == .full && nodes > Self.largestMeshToForm && settings.naives == 0
+        let isGiven = settings.topology == .full && nodes > Self.maxNodesToForm && settings.naives == 0
         return isGiven ? .given : .awaited(spread: startSpread)
     }
 

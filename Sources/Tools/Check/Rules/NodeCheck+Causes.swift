@@ -3,9 +3,9 @@ import Posix
 
 /// Traces a broken rule back to the mistake in the program.
 extension NodeCheck {
-    private static let largestSourceInBytes = 1 << 20
-    private static let mostSourceLines = 3
-    private static let mostOfSourceLine = 120
+    private static let maxSourceBytes = 1 << 20
+    private static let maxSourceLines = 3
+    private static let maxSourceLineLength = 120
 
     /// Adds the log, the error that has ended the program, and the lines of its source that are at fault.
     func explain(_ finding: inout Finding, of rule: Rule) throws(CheckError) {
@@ -25,7 +25,7 @@ extension NodeCheck {
             finding.source = [quote(place.path) { number, _ in number == place.number }.first ?? place.text]
         } else if let mistake = finding.mistake {
             let lines = control.arguments.flatMap { quote($0) { _, line in mistake.shows(in: line) } }
-            finding.source = Array(lines.prefix(Self.mostSourceLines))
+            finding.source = Array(lines.prefix(Self.maxSourceLines))
         }
     }
 
@@ -42,13 +42,13 @@ extension NodeCheck {
         let path = path.hasPrefix("/") ? path : "\(node.folder ?? "")/\(path)"
         // An argument need not be a file, and the source of a compiled program need not be here.
         guard (try? FileInfo.ifExists(at: path, followingLinks: true))?.kind == .regular,
-            let bytes = try? File.read(path, limitInBytes: Self.largestSourceInBytes)
+            let bytes = try? File.read(path, limitInBytes: Self.maxSourceBytes)
         else { return [] }
         let name = path.split(separator: "/").last ?? ""
         let lines = String(decoding: TextDecoder.decode(bytes), as: UTF8.self)
             .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         return zip(1..., lines).filter(isWanted).map { number, line in
-            "\(name):\(number)  \(line.drop(while: \.isWhitespace))".shortened(to: Self.mostOfSourceLine)
+            "\(name):\(number)  \(line.drop(while: \.isWhitespace))".shortened(to: Self.maxSourceLineLength)
         }
     }
 }

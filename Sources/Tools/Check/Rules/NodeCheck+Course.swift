@@ -6,7 +6,7 @@ import WebSocket
 
 /// The ten checks of the teaching network.
 extension NodeCheck {
-    private static let largestFileInBytes = 1 << 20
+    private static let maxFileBytes = 1 << 20
 
     private func address(ofNode number: UInt16) -> String {
         "ws://localhost:\(node.address.port - 1 + number)"
@@ -15,7 +15,7 @@ extension NodeCheck {
     func namesKnownPeers() throws(CheckError) {
         let path = "\(node.folder ?? "")/known-peers.json"
         let isThere = try checking(FileInfo.ifExists(at: path)) != nil
-        let text = isThere ? try checking(File.read(path, limitInBytes: Self.largestFileInBytes)) : []
+        let text = isThere ? try checking(File.read(path, limitInBytes: Self.maxFileBytes)) : []
         let present =
             isThere
             ? withUsualPorts(String(decoding: TextDecoder.decode(text), as: UTF8.self)) : "there is no such file"
@@ -69,7 +69,7 @@ extension NodeCheck {
         let trials = [(type: "handshake", peer: try listen()), (type: "Handshake", peer: try listen())]
         for (type, peer) in trials { sendHandshake([peer.address], on: client, type: type) }
         let answered = { trials.first { !$0.peer.calls.isEmpty } }
-        _ = try wait(Self.patience / 4) { answered() != nil }
+        _ = try wait(Self.timeout / 4) { answered() != nil }
         return answered().map { .wrongCase($0.type) }
     }
 
@@ -142,9 +142,9 @@ extension NodeCheck {
 
 /// Compares the folders of nodes.
 enum FolderComparison {
-    private static let deepestLevel = 32
-    private static let mostFiles = 10_000
-    private static let largestFileInBytes = 256 << 20
+    private static let maxDepth = 32
+    private static let maxFiles = 10_000
+    private static let maxFileBytes = 256 << 20
 
     /// Returns the first difference; nil if there is none.
     static func difference(between folders: [String]) throws(SystemCallError) -> String? {
@@ -167,8 +167,8 @@ enum FolderComparison {
 
     private static func areEqual(_ one: String, _ other: String) throws(SystemCallError) -> Bool {
         guard try FileInfo(at: one).sizeInBytes == FileInfo(at: other).sizeInBytes else { return false }
-        return try File.read(one, limitInBytes: largestFileInBytes)
-            == File.read(other, limitInBytes: largestFileInBytes)
+        return try File.read(one, limitInBytes: maxFileBytes)
+            == File.read(other, limitInBytes: maxFileBytes)
     }
 
     /// Whether the file differs from node to node by its nature: the settings, and what the supervisor writes.
@@ -180,11 +180,11 @@ enum FolderComparison {
     private static func paths(in root: String) throws(SystemCallError) -> [String] {
         var files: [String] = []
         var folders = [(path: "", level: 0)]
-        while let (folder, level) = folders.popLast(), files.count < mostFiles {
+        while let (folder, level) = folders.popLast(), files.count < maxFiles {
             for name in try Directory.list("\(root)/\(folder)") where !isIndividual(name) {
                 let path = folder.isEmpty ? name : "\(folder)/\(name)"
                 switch try FileInfo.ifExists(at: "\(root)/\(path)")?.kind {
-                case .folder: if level < deepestLevel { folders.append((path, level + 1)) }
+                case .folder: if level < maxDepth { folders.append((path, level + 1)) }
                 case .regular: files.append(path)
                 case .symbolicLink, .special, nil: break
                 }

@@ -66,7 +66,7 @@ extension NodeCheck {
         }
         try control?.restart()
         let joins = { knownPeers.contains { $0.handshake != nil } }
-        guard try wait(Self.startPatience, until: joins) else {
+        guard try wait(Self.startTimeout, until: joins) else {
             throw broken("after its restart, a connection to one of its known peers, and a HANDSHAKE on it")
         }
     }

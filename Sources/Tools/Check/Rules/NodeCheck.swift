@@ -87,9 +87,9 @@ package struct NodeControl {
 /// peer fails only where that is the subject.
 package final class NodeCheck {
     /// How long a node may take to react.
-    static let patience: Duration = .seconds(4)
+    static let timeout: Duration = .seconds(4)
     /// How long a program may take to start.
-    static let startPatience: Duration = .seconds(10)
+    static let startTimeout: Duration = .seconds(10)
     /// How long to wait for what must not happen.
     static let quiet: Duration = .milliseconds(100)
     /// The time between two looks at what causes no event, such as a file.
@@ -183,7 +183,7 @@ package final class NodeCheck {
     ///
     /// - Parameter pause: how often to look if no event announces the change.
     func wait(
-        _ duration: Duration = NodeCheck.patience,
+        _ duration: Duration = NodeCheck.timeout,
         lookingEvery pause: Duration? = nil,
         until condition: () throws(CheckError) -> Bool
     ) throws(CheckError) -> Bool {
@@ -236,19 +236,19 @@ package final class NodeCheck {
 /// What was said during a check, cut to what a reader wants to see.
 struct Transcript {
     struct Side {
-        private static let mostLines = 6
-        private static let mostCharacters = 240
+        private static let maxLines = 6
+        private static let maxCharacters = 240
         /// The start and the end of a transaction are enough to tell it from others.
-        private static let mostOfTransaction = 100
+        private static let maxTransactionLength = 100
         private var first: [String] = []
         private var omitted = 0
 
         mutating func append(_ text: String, isTransaction: Bool = false) {
-            guard first.count < Self.mostLines else {
+            guard first.count < Self.maxLines else {
                 omitted += 1
                 return
             }
-            let most = isTransaction ? Self.mostOfTransaction : Self.mostCharacters
+            let most = isTransaction ? Self.maxTransactionLength : Self.maxCharacters
             first.append(text.shortened(to: most))
         }
 

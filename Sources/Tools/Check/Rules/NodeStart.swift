@@ -28,7 +28,7 @@ extension NodeCheck {
     /// How long a connection has to stay open: a program that crashes when it dials its known peers does so soon.
     private static let steadyTime: Duration = .milliseconds(250)
     /// How often a program may crash in a row before it counts as broken.
-    private static let mostCrashes = 3
+    private static let maxCrashes = 3
 
     /// Finds out whether the node runs while its known peers are down. Afterwards the check plays these peers.
     ///
@@ -49,10 +49,10 @@ extension NodeCheck {
     /// Waits until the node runs and keeps a connection open; returns what happened instead.
     func firstFailure(_ control: NodeControl) throws(CheckError) -> NodeStart.Failure? {
         let before = try control.condition().crashCount
-        let deadline = MonotonicClock.now() + Self.startPatience
+        let deadline = MonotonicClock.now() + Self.startTimeout
         var condition = try control.condition()
         var hasOpened = false
-        while MonotonicClock.now() < deadline, condition.crashCount - before < Self.mostCrashes {
+        while MonotonicClock.now() < deadline, condition.crashCount - before < Self.maxCrashes {
             let client = dial(node)
             _ = try wait { client.isOpen || client.hasEnded }
             if client.isOpen {

@@ -9,7 +9,7 @@ final class Peer {
     /// `ws://localhost:40123`.
     let address: String
     let port: UInt16
-    let door: Door
+    let listener: Listener
     /// Whether it leaves the opening handshake unanswered, like a program that hangs.
     var hesitates = false
     /// Whether the current check is about this peer, so that a finding shows what arrives here.
@@ -19,10 +19,10 @@ final class Peer {
     /// How often each transaction of the check has arrived.
     var copies: [Int: Int] = [:]
 
-    init(port: UInt16, door: Door) {
+    init(port: UInt16, listener: Listener) {
         address = "ws://localhost:\(port)"
         self.port = port
-        self.door = door
+        self.listener = listener
     }
 
     /// The data of the latest HANDSHAKE; nil if none has arrived.
@@ -61,18 +61,18 @@ final class Client {
 }
 
 extension NodeCheck {
-    private static let mostAttempts = 20
+    private static let maxAttempts = 20
     /// The most connections to a peer, open and closed ones; further ones are refused.
-    private static let mostCalls = 1_000
+    private static let maxCalls = 1_000
 
     /// Starts a peer.
     ///
     /// - Parameter port: 0 for a free one.
     func listen(at port: UInt16 = 0) throws(CheckError) -> Peer {
-        for _ in 0..<Self.mostAttempts {
-            let door = Door(mostConnections: 64)
+        for _ in 0..<Self.maxAttempts {
+            let listener = Listener(maxConnections: 64)
             do throws(SystemCallError) {
-                let peer = Peer(port: try transport.listen(onLoopbacks: port, at: door), door: door)
+                let peer = Peer(port: try transport.listen(onLoopbacks: port, at: listener), listener: listener)
                 peers.append(peer)
                 return peer
             } catch {
@@ -84,14 +84,14 @@ extension NodeCheck {
 
     /// Listens at the address of a peer that has gone away.
     func resume(_ peer: Peer) throws(CheckError) {
-        _ = try checking(transport.listen(onLoopbacks: peer.port, at: peer.door))
+        _ = try checking(transport.listen(onLoopbacks: peer.port, at: peer.listener))
     }
 
     /// Has a peer stop listening and close its connections.
     ///
     /// - Parameter politely: with the closing handshake, not like a program that was killed.
     func close(_ peer: Peer, politely: Bool) throws(CheckError) {
-        transport.stopListening(at: peer.door)
+        transport.stopListening(at: peer.listener)
         for call in peer.calls where !call.hasEnded {
             if politely, call.isOpen { call.connection.close(.normal) } else { call.connection.drop() }
         }
@@ -109,7 +109,7 @@ extension NodeCheck {
     /// Connects to a node, which may still be starting.
     func connect(
         to node: CheckedNode? = nil,
-        within duration: Duration = NodeCheck.startPatience
+        within duration: Duration = NodeCheck.startTimeout
     ) throws(CheckError) -> Client {
         let node = node ?? self.node
         var client = dial(node)
@@ -192,7 +192,7 @@ extension NodeCheck {
 
 extension NodeCheck: ConnectionDelegate {
     package func received(_ request: IncomingRequest, on connection: Connection) {
-        guard let peer = peer(of: connection), peer.calls.count < Self.mostCalls else { return connection.drop() }
+        guard let peer = peer(of: connection), peer.calls.count < Self.maxCalls else { return connection.drop() }
         let call = Call(connection)
         peer.calls.append(call)
         if peer.isSubject { transcript.received.append("a connection to \(peer.address)") }
@@ -239,7 +239,7 @@ extension NodeCheck: ConnectionDelegate {
     }
 
     private func peer(of connection: Connection) -> Peer? {
-        connection.door.flatMap { door in peers.first { $0.door === door } }
+        connection.listener.flatMap { listener in peers.first { $0.listener === listener } }
     }
 
     private func call(on connection: Connection) -> Call? {

@@ -11,7 +11,7 @@ package final class ControlClient {
     static let limits = HTTPLimits(bodyBytes: 64 << 20)
 
     package let layout: Layout
-    package let patience: Patience
+    package let waiter: DaemonWaiter
     private var connection: ControlConnection?
     /// How many requests have no response yet.
     private var unanswered = 0
@@ -19,30 +19,30 @@ package final class ControlClient {
     /// Connects to the daemon.
     ///
     /// - Throws: ``ExitCode/noCluster`` if none is running.
-    package init(_ layout: Layout, _ patience: Patience) throws(Failure) {
+    package init(_ layout: Layout, _ waiter: DaemonWaiter) throws(Failure) {
         self.layout = layout
-        self.patience = patience
-        connection = try ControlConnection(to: layout, limits: Self.limits, patience)
+        self.waiter = waiter
+        connection = try ControlConnection(to: layout, limits: Self.limits, waiter)
     }
 
     /// Connects to the daemon of the cluster that the command line selects.
     package convenience init(_ invocation: Invocation) throws(Failure) {
         let layout = try invocation.layout()
-        try self.init(layout, Patience(invocation, layout))
+        try self.init(layout, DaemonWaiter(invocation, layout))
     }
 
     /// Returns the cluster's status.
     ///
-    /// - Parameter patience: how long to wait for a fresh pool report of every node; nil to use the latest reports.
-    package func status(syncingFor patience: Duration? = nil) throws(Failure) -> ClusterStatus {
-        let bytes = try statusDocument(syncingFor: patience)
+    /// - Parameter timeout: how long to wait for a fresh pool report of every node; nil to use the latest reports.
+    package func status(syncingFor timeout: Duration? = nil) throws(Failure) -> ClusterStatus {
+        let bytes = try statusDocument(syncingFor: timeout)
         return try Self.read(ClusterStatus(parsing: bytes))
     }
 
     /// Returns the status as the daemon sent it, without the final newline.
-    package func statusDocument(syncingFor patience: Duration? = nil) throws(Failure) -> [UInt8] {
-        let target = "/v1/status" + (patience.map { "?sync=\($0.seconds)" } ?? "")
-        let lack = patience.map { _ in "some nodes have not reported their transactions" }
+    package func statusDocument(syncingFor timeout: Duration? = nil) throws(Failure) -> [UInt8] {
+        let target = "/v1/status" + (timeout.map { "?sync=\($0.seconds)" } ?? "")
+        let lack = timeout.map { _ in "some nodes have not reported their transactions" }
         var bytes = try request("GET", target, lacking: lack)
         while bytes.last == UInt8(ascii: "\n") { bytes.removeLast() }
         return bytes
@@ -132,7 +132,7 @@ package final class ControlClient {
         let daemon = try daemon()
         let bytes = try request("POST", "/v1/down", DownRequest(keep: keep).json, lacking: "some nodes have not exited")
         let result = try Self.read(DownResult(parsing: bytes))
-        if let daemon { try patience.wait(for: [daemon.descriptor.rawValue], of: daemon.pid) }
+        if let daemon { try waiter.wait(for: [daemon.descriptor.rawValue], of: daemon.pid) }
         // NFS and FUSE keep deleted files under other names while they are open, so the daemon could not do this.
         if !keep { _ = rmdir(layout.stateFolder) }
         return result
@@ -156,7 +156,7 @@ package final class ControlClient {
 
     private func send(_ method: String, _ target: String, body: [UInt8]?) throws(Failure) {
         if unanswered == 0, connection?.isClosed != false {
-            connection = try ControlConnection(to: layout, limits: Self.limits, patience)
+            connection = try ControlConnection(to: layout, limits: Self.limits, waiter)
         }
         guard let connection else { throw .disconnected(layout) }
         try connection.send(method, target, body: body)

@@ -16,7 +16,7 @@ final class ControlConnection {
 
     private let socket: FileDescriptor
     private let layout: Layout
-    private let patience: Patience
+    private let waiter: DaemonWaiter
     private let daemonPID: Int32?
     private var parser: HTTPResponseParser
     private let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 64 << 10, alignment: 1)
@@ -26,15 +26,15 @@ final class ControlConnection {
     /// Connects to the daemon of a cluster.
     ///
     /// - Throws: ``ExitCode/noCluster`` if none is running.
-    init(to layout: Layout, limits: HTTPLimits, _ patience: Patience) throws(Failure) {
+    init(to layout: Layout, limits: HTTPLimits, _ waiter: DaemonWaiter) throws(Failure) {
         do {
-            socket = try Self.connect(to: layout, patience)
+            socket = try Self.connect(to: layout, waiter)
         } catch {
             buffer.deallocate()
             throw error
         }
         self.layout = layout
-        self.patience = patience
+        self.waiter = waiter
         daemonPID = try? socket.peerCredentials().pid
         parser = HTTPResponseParser(limits: limits)
     }
@@ -44,7 +44,7 @@ final class ControlConnection {
     private static let socketPause: Duration = .milliseconds(10)
 
     /// Connects, and retries while the daemon's queue of connections is full, or a running daemon has no socket.
-    private static func connect(to layout: Layout, _ patience: Patience) throws(Failure) -> FileDescriptor {
+    private static func connect(to layout: Layout, _ waiter: DaemonWaiter) throws(Failure) -> FileDescriptor {
         let problem: String?
         let folder: FileDescriptor
         do {
@@ -62,15 +62,15 @@ final class ControlConnection {
                 throw .noDaemon(layout)
             }
             do throws(SystemCallError) {
-                return try StreamSocket.connectBlocking(toPath: path, pausingAfter: Patience.pause)
+                return try StreamSocket.connectBlocking(toPath: path, pausingAfter: DaemonWaiter.pause)
             } catch let error where error.isNoSuchPath {
                 guard let daemon = layout.runningDaemon else { throw failure(error, layout) }
                 guard MonotonicClock.now() - start < socketTimeout else { throw .daemonWithoutSocket(layout, daemon) }
-                _ = try patience.which(of: [], until: MonotonicClock.now() + socketPause)
+                _ = try waiter.which(of: [], until: MonotonicClock.now() + socketPause)
             } catch {
                 guard error.wouldBlock else { throw failure(error, layout) }
             }
-            try patience.checkDeadline(waitingFor: layout.lockHolder, since: start)
+            try waiter.checkDeadline(waitingFor: layout.lockHolder, since: start)
         }
     }
 
@@ -106,7 +106,7 @@ final class ControlConnection {
     func next(lacking lack: String? = nil) throws(Failure) -> Incoming {
         while true {
             if let incoming = try parse() { return incoming }
-            try patience.wait(for: [socket.rawValue], of: daemonPID, lacking: lack)
+            try waiter.wait(for: [socket.rawValue], of: daemonPID, lacking: lack)
             if try !receive() { return try ended() }
         }
     }
@@ -115,7 +115,7 @@ final class ControlConnection {
     func next(until deadline: Instant) throws(Failure) -> Incoming? {
         while true {
             if let incoming = try parse() { return incoming }
-            if try patience.which(of: [socket.rawValue], until: deadline).isEmpty { return nil }
+            if try waiter.which(of: [socket.rawValue], until: deadline).isEmpty { return nil }
             if try !receive() { return try ended() }
         }
     }
@@ -128,7 +128,7 @@ final class ControlConnection {
             case .bytes(let count):
                 rest = rest.dropFirst(count)
                 start = MonotonicClock.now()
-            case .wouldBlock: try patience.checkDeadline(waitingFor: daemonPID, since: start)
+            case .wouldBlock: try waiter.checkDeadline(waitingFor: daemonPID, since: start)
             // The daemon may have refused the connection. Its reason can still be read.
             case .endOfFile, nil: return
             }
@@ -180,12 +180,12 @@ final class ControlConnection {
         // A daemon that has removed its socket is about to exit.
         guard layout.hasSocket, let process = try? daemon() else { return .noDaemon(layout) }
         // The connections of a killed process close a moment before it is gone.
-        let deadline = MonotonicClock.now() + Self.longestExit
+        let deadline = MonotonicClock.now() + Self.exitTimeout
         let hasExited = (try? Readable.wait(for: [process.descriptor.rawValue], until: deadline)) ?? true
         return hasExited ? .noDaemon(layout) : .disconnected(layout)
     }
 
-    private static let longestExit: Duration = .milliseconds(500)
+    private static let exitTimeout: Duration = .milliseconds(500)
 
     private static func failure(_ error: SystemCallError, _ layout: Layout) -> Failure {
         if let failure = Failure.takenByRoot(layout) { return failure }

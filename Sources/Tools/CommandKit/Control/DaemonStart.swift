@@ -19,13 +19,13 @@ package struct DaemonStart {
 
     private let layout: Layout
     private let console: Console
-    private let patience: Patience
+    private let waiter: DaemonWaiter
 
-    /// - Parameter patience: limits the search as well as the requests of the resulting client.
-    package init(_ layout: Layout, _ console: Console, _ patience: Patience) {
+    /// - Parameter waiter: limits the search as well as the requests of the resulting client.
+    package init(_ layout: Layout, _ console: Console, _ waiter: DaemonWaiter) {
         self.layout = layout
         self.console = console
-        self.patience = patience
+        self.waiter = waiter
     }
 
     /// Connects to the running daemon, or starts one. A daemon of another version is replaced.
@@ -87,12 +87,12 @@ package struct DaemonStart {
                 console.note([failure.message, failure.advice].compactMap(\.self).joined(separator: "\n"))
                 hasExplained = true
             }
-            try patience.checkDeadline(waitingFor: layout.lockHolder, since: start)
+            try waiter.checkDeadline(waitingFor: layout.lockHolder, since: start)
             // No event tells that a lock was released or that a socket is listening, so look again soon.
-            _ = try patience.which(of: [], until: MonotonicClock.now() + pause)
+            _ = try waiter.which(of: [], until: MonotonicClock.now() + pause)
             pause = min(pause * 2, Self.pauses.longest)
         }
-        return try ControlClient(layout, patience)
+        return try ControlClient(layout, waiter)
     }
 
     /// Refuses a machine on which nodes could be started, but not stopped.
@@ -120,7 +120,7 @@ package struct DaemonStart {
         )
         if answer.hasPrefix("ready") { return true }
         // The daemon exits right after any other answer. Wait for that, so that the command leaves no process behind.
-        _ = try patience.which(of: [process.descriptor.rawValue], until: MonotonicClock.now() + .seconds(1))
+        _ = try waiter.which(of: [process.descriptor.rawValue], until: MonotonicClock.now() + .seconds(1))
         let parts = answer.split(separator: " ", maxSplits: 2)
         guard parts.count == 3, parts[0] == "error" else { throw unexpectedEnd() }
         let error = APIError(APIError.Code(rawValue: String(parts[1])) ?? .internalError, String(parts[2]))
@@ -132,7 +132,7 @@ package struct DaemonStart {
     /// connections for a moment.
     package func answeringDaemon() throws(Failure) -> RunningDaemon? {
         do {
-            let client = try ControlClient(layout, patience)
+            let client = try ControlClient(layout, waiter)
             return (client, try client.status())
         } catch {
             guard error.exitCode == .noCluster else { throw error }
@@ -175,7 +175,7 @@ package struct DaemonStart {
         var answer: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 4 << 10)
         while !answer.starts(with: "ready\n".utf8) {
-            try patience.wait(for: [socket.rawValue, process.descriptor.rawValue], of: process.pid, lacking: lack)
+            try waiter.wait(for: [socket.rawValue, process.descriptor.rawValue], of: process.pid, lacking: lack)
             // After an exit the socket still holds the reason.
             let transfer = try? buffer.withUnsafeMutableBytes { try socket.read(into: $0) }
             guard case .bytes(let count) = transfer else { break }

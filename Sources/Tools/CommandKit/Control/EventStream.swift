@@ -35,7 +35,7 @@ package final class EventStream<Event: StreamedEvent> {
 
     private let layout: Layout
     private let follows: Bool
-    private let patience: Patience
+    private let waiter: DaemonWaiter
     private var connection: ControlConnection
     private var parser = ServerSentEventParser()
     private var waiting: ArraySlice<Event> = []
@@ -49,17 +49,18 @@ package final class EventStream<Event: StreamedEvent> {
     /// - Parameters:
     ///   - cursor: starts with the recorded events after this one; nil for new events only.
     ///   - follows: whether new events follow the recorded ones.
-    package init(_ layout: Layout, _ patience: Patience, after cursor: Int? = nil, follows: Bool = true) throws(Failure)
+    package init(_ layout: Layout, _ waiter: DaemonWaiter, after cursor: Int? = nil, follows: Bool = true)
+        throws(Failure)
     {
         self.layout = layout
         self.follows = follows
-        self.patience = patience
-        connection = try Self.connect(layout, patience)
+        self.waiter = waiter
+        connection = try Self.connect(layout, waiter)
         try begin(after: cursor)
     }
 
-    private static func connect(_ layout: Layout, _ patience: Patience) throws(Failure) -> ControlConnection {
-        try ControlConnection(to: layout, limits: HTTPLimits(bodyBytes: .max), patience)
+    private static func connect(_ layout: Layout, _ waiter: DaemonWaiter) throws(Failure) -> ControlConnection {
+        try ControlConnection(to: layout, limits: HTTPLimits(bodyBytes: .max), waiter)
     }
 
     private func begin(after cursor: Int?) throws(Failure) {
@@ -74,7 +75,7 @@ package final class EventStream<Event: StreamedEvent> {
         let isLost = failure.exitCode == .noCluster || failure == .disconnected(layout)
         guard isLost, follows, let cursor, cursor != resumption else { throw failure }
         resumption = cursor
-        connection = try Self.connect(layout, patience)
+        connection = try Self.connect(layout, waiter)
         parser = ServerSentEventParser()
         try begin(after: cursor)
     }
@@ -156,7 +157,7 @@ package struct ClusterWatch {
         self.client = client
         self.console = console
         self.needsPools = needsPools
-        events = try EventStream(client.layout, client.patience)
+        events = try EventStream(client.layout, client.waiter)
     }
 
     /// Looks at the status until `isDone` returns true or the deadline passes; returns which, and the last status.

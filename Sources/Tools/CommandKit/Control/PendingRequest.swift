@@ -8,10 +8,10 @@ package final class PendingRequest {
     private var body: [UInt8] = []
 
     /// Sends the request.
-    package init(_ method: String, _ target: String, body: [UInt8] = [], to layout: Layout, _ patience: Patience)
+    package init(_ method: String, _ target: String, body: [UInt8] = [], to layout: Layout, _ waiter: DaemonWaiter)
         throws(Failure)
     {
-        connection = try ControlConnection(to: layout, limits: ControlClient.limits, patience)
+        connection = try ControlConnection(to: layout, limits: ControlClient.limits, waiter)
         try connection.send(method, target, body: method == "GET" ? nil : body)
     }
 

@@ -10,7 +10,7 @@ package final class PortClaim {
     /// Below the ports that the system gives to clients.
     private static let ports = 20_000..<32_000
     private static let portsPerBlock = 16
-    private static let mostAttempts = 200
+    private static let maxAttempts = 200
 
     package private(set) var basePort = 0
     private var sockets: [Int32] = []
@@ -20,7 +20,7 @@ package final class PortClaim {
         let nodes = (1...plan.nodes).map(plan.node)
         let offsets = nodes.flatMap { [$0.port] + $0.namedPorts.map(\.port) }.map { $0 - plan.basePort }
         let room = max(NamedPort.distance, Self.ports.count - (offsets.max() ?? 0))
-        for _ in 0..<Self.mostAttempts {
+        for _ in 0..<Self.maxAttempts {
             basePort = Self.ports.lowerBound + Int.random(in: 0..<room)
             if try reporting(claim(offsets.map { basePort + $0 })) { return }
             release()

@@ -32,7 +32,7 @@ extension TemporaryMesh {
     package func refusedWrite(besidesLogs said: String) -> RefusedWrite? {
         guard let barrier = enclosure.barrier else { return nil }
         let ofNodes = (1...plan.nodes).map { node($0).name }.compactMap { name in
-            let log = LogFile(of: name, at: layout.logPath(of: name), patience: .zero)
+            let log = LogFile(of: name, at: layout.logPath(of: name), timeout: .zero)
             let lines = log.lines(from: 0, atMostBytes: Self.searchedLogBytes).map(\.text)
             return RefusedWrite(in: lines, of: name, workingIn: layout.nodePath(name), behind: barrier)
         }

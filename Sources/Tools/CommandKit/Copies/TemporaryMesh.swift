@@ -21,10 +21,10 @@ package struct TemporaryMesh {
 
     /// How many nodes `check` runs.
     package static let nodeCount = 3
-    private static let mostAttempts = 200
+    private static let maxAttempts = 200
     private static let pauseInMicroseconds: UInt32 = 5_000
     private static let knownPeersFile = "known-peers.json"
-    private static let largestFileInBytes = 1 << 20
+    private static let maxFileBytes = 1 << 20
 
     package static let copy = CommandOption(
         "copy",
@@ -195,7 +195,7 @@ package struct TemporaryMesh {
             }
             if names.contains(Self.knownPeersFile) {
                 let path = "\(source)/\(Self.knownPeersFile)"
-                let text = TextDecoder.decode(try reporting(File.read(path, limitInBytes: Self.largestFileInBytes)))
+                let text = TextDecoder.decode(try reporting(File.read(path, limitInBytes: Self.maxFileBytes)))
                 original.knownPeers = text
                 knownPeers = moved(text, from: plan.basePort)
             } else if !rendersPeers, names.contains("\(Self.knownPeersFile).template") {
@@ -208,9 +208,9 @@ package struct TemporaryMesh {
 
     /// Copies transactions.json at a moment when it is whole: a node-1 that is running may be rewriting it in place.
     private func copyWholePool(from source: String) throws(Failure) {
-        for _ in 0..<Self.mostAttempts {
+        for _ in 0..<Self.maxAttempts {
             // The first copy stays if the file is missing, large, or never JSON.
-            guard let pool = try? File.read("\(source)/transactions.json", limitInBytes: Self.largestFileInBytes) else {
+            guard let pool = try? File.read("\(source)/transactions.json", limitInBytes: Self.maxFileBytes) else {
                 return
             }
             if (try? JSONValue(parsing: TextDecoder.decode(pool))) != nil {

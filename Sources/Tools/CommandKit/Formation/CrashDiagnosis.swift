@@ -147,7 +147,7 @@ package struct CrashWatch {
     package init(_ client: ControlClient, _ console: Console) throws(Failure) {
         self.client = client
         self.console = console
-        events = try EventStream(client.layout, client.patience)
+        events = try EventStream(client.layout, client.waiter)
     }
 
     /// Readable when it is time to ``look()``; nil once the daemon has exited.

@@ -16,7 +16,7 @@ package struct Formation {
     package init(_ client: ControlClient, _ console: Console) throws(Failure) {
         self.client = client
         self.console = console
-        events = try EventStream(client.layout, client.patience)
+        events = try EventStream(client.layout, client.waiter)
     }
 
     /// Waits until every node is ready and linked.

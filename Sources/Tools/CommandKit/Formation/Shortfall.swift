@@ -4,7 +4,7 @@ import ControlAPI
 
 /// What keeps a mesh from being formed or converged: nodes that are not ready, missing links, differing pools.
 package struct Shortfall {
-    private static let mostLines = 10
+    private static let maxLines = 10
 
     private let status: ClusterStatus
 
@@ -44,7 +44,7 @@ package struct Shortfall {
         if let hook = status.mesh.hook { lines.append("the hook `\(hook)` is still running") }
         if includingPools, lines.isEmpty { lines += poolDifferences }
         lines = status.faultLines + lines
-        if lines.count > Self.mostLines { lines[Self.mostLines...] = ["and \(lines.count - Self.mostLines) more"] }
+        if lines.count > Self.maxLines { lines[Self.maxLines...] = ["and \(lines.count - Self.maxLines) more"] }
         return lines
     }
 
@@ -78,7 +78,7 @@ package struct Shortfall {
     package var failedNodes: Failure? {
         let failed = status.nodes.filter { $0.state == .failed }
         guard let first = failed.first else { return nil }
-        var lines = failed.prefix(Self.mostLines).map(\.failureText)
+        var lines = failed.prefix(Self.maxLines).map(\.failureText)
         if failed.count > lines.count { lines.append("and \(failed.count - lines.count) more") }
         return Failure(
             // Scripts know a mesh that does not form by this code, however soon the command can tell.

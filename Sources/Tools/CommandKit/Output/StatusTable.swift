@@ -102,14 +102,14 @@ package struct StatusTable {
     /// A line for each fault, except the partition, which is in the summary.
     private var faults: [String] {
         let lines = status.faultLines.dropFirst(status.mesh.faults.partition.isEmpty ? 0 : 1)
-        let shown = lines.prefix(lineLimit.map { min($0 / 4, Self.mostFaults) } ?? Self.mostFaults).map {
+        let shown = lines.prefix(lineLimit.map { min($0 / 4, Self.maxFaults) } ?? Self.maxFaults).map {
             "fault: " + style(.caution, $0)
         }
         return shown + (lines.count > shown.count ? ["and \(lines.count - shown.count) more faults"] : [])
     }
 
-    private static let mostFaults = 20
-    private static let mostExplanations = 3
+    private static let maxFaults = 20
+    private static let maxExplanations = 3
 
     /// Why programs have ended, those in trouble first. The column of remarks is too narrow for it.
     private var explanations: [String] {
@@ -117,7 +117,7 @@ package struct StatusTable {
             .sorted { ($0.state.urgency, $0.number) < ($1.state.urgency, $1.number) }
         var seen: Set<String> = []
         let distinct = nodes.compactMap(\.lastExit?.explanation).filter { seen.insert($0.summary).inserted }
-        return distinct.prefix(min((lineLimit ?? .max) / 8, Self.mostExplanations)).flatMap { explanation in
+        return distinct.prefix(min((lineLimit ?? .max) / 8, Self.maxExplanations)).flatMap { explanation in
             let names = nodes.filter { $0.lastExit?.explanation?.summary == explanation.summary }.map(\.name)
             return [style(.caution, "last exit of \(ReadableText.few(names)):")] + explanation.lines.map { "    \($0)" }
         }

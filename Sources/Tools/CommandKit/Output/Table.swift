@@ -13,7 +13,7 @@ package struct Table: Equatable, Sendable {
     }
 
     /// The least width to which the last column is cut.
-    private static let leastOfLastColumn = 24
+    private static let minLastColumnWidth = 24
     private static let gap = 2
 
     private let headings: [Cell]
@@ -44,7 +44,7 @@ package struct Table: Equatable, Sendable {
         }
         if let width, let last = widths.last, columns.count > 1 {
             let before = widths.dropLast().reduce(0) { $0 + $1 + Self.gap }
-            widths[widths.count - 1] = min(last, max(width - before, Self.leastOfLastColumn))
+            widths[widths.count - 1] = min(last, max(width - before, Self.minLastColumnWidth))
         }
         return ([headings] + rows).map { line($0, Array(zip(columns, widths)), style) }
     }
@@ -57,7 +57,7 @@ package struct Table: Equatable, Sendable {
     private func fits(_ widths: [Int], in width: Int?) -> Bool {
         guard let width, let last = widths.last else { return true }
         let before = widths.dropLast().reduce(0) { $0 + $1 + Self.gap }
-        return before + min(last, Self.leastOfLastColumn) <= width
+        return before + min(last, Self.minLastColumnWidth) <= width
     }
 
     private func line(_ row: [Cell], _ columns: [(column: Int, width: Int)], _ style: Style) -> String {

@@ -11,7 +11,7 @@ package struct StoryError: Error, Equatable, Sendable {
 /// The text of a story, as docs/reference/hunt.md describes it. Users commit such files, so the form is a promise.
 extension Story {
     package static let nodeCounts = 1...50
-    private static let mostSteps = 1_000
+    private static let maxSteps = 1_000
     fileprivate static let times = 0...600_000
 
     /// - Parameter comments: lines for people, which come first.
@@ -30,8 +30,8 @@ extension Story {
         self.init(nodes: try head.number(in: Self.nodeCounts))
         try head.end()
         for var line in lines {
-            guard requests.count + faults.count < Self.mostSteps else {
-                throw line.mistake("a story has at most \(Self.mostSteps) steps")
+            guard requests.count + faults.count < Self.maxSteps else {
+                throw line.mistake("a story has at most \(Self.maxSteps) steps")
             }
             line.nodes = nodes
             try read(&line)
@@ -44,7 +44,7 @@ extension Story {
         if let kind = Fault.Kind.allCases.first(where: { line.skip($0.rawValue) }) {
             return faults.append(try Fault(kind, at: at, &line))
         }
-        let value = line.skip("write") ? "v\(try line.number(in: 1...Self.highestValue, prefix: "v"))" : nil
+        let value = line.skip("write") ? "v\(try line.number(in: 1...Self.maxValue, prefix: "v"))" : nil
         guard value != nil || line.skip("read") else {
             throw line.expected(
                 "write, read or a fault (\(Fault.Kind.allCases.map(\.rawValue).joined(separator: ", ")))"
@@ -54,12 +54,12 @@ extension Story {
             throw line.mistake("\(value) is written twice")
         }
         guard line.skip("at"), let node = line.role(ofMessage: false) else { throw line.expected("\"at\" and a node") }
-        let key = line.skip("key") ? try line.number(in: 1...Self.highestValue, prefix: "k") : 1
+        let key = line.skip("key") ? try line.number(in: 1...Self.maxValue, prefix: "k") : 1
         requests.append(ClientRequest(at: at, value: value, key: ClientRequest.key(key), node: node))
     }
 
     /// Higher values are left to the writes with which a life finds out whether the cluster works.
-    package static let highestValue = 9_999
+    package static let maxValue = 9_999
 }
 
 extension ClientRequest {

@@ -6,9 +6,9 @@ package struct StoryGenerator: Sendable {
     private static let tempos: [Milliseconds] = [60, 150, 400, 1_000, 2_500]
     /// Most lives are short. Some last long enough to outlast the program's timeouts.
     private static let stretches = [1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 2, 2, 2, 2, 4, 4, 4, 10]
-    private static let longestStretch: Milliseconds = 8_000
+    private static let maxStretch: Milliseconds = 8_000
     private static let singleFaultLives = 16
-    private static let mostTypes = 200
+    private static let maxTypes = 200
 
     package let nodes: Int
     package var kinds = Fault.Kind.usual
@@ -21,7 +21,7 @@ package struct StoryGenerator: Sendable {
     package var tempo = Self.tempos[0]
     /// How far a clock may be ahead. The kernel's timers do not move with it, so a right program that sleeps until a date
     /// oversleeps by as much.
-    package var longestLead = Duration.seconds(30)
+    package var maxClockLead = Duration.seconds(30)
     private let seed: UInt64
     private var random = SeededGenerator(seed: 0)
     private var drawn = 0
@@ -40,14 +40,14 @@ package struct StoryGenerator: Sendable {
     }
 
     package mutating func saw(type: String) {
-        guard census[type] != nil || census.count < Self.mostTypes && Fault.Trigger.canName(type) else { return }
+        guard census[type] != nil || census.count < Self.maxTypes && Fault.Trigger.canName(type) else { return }
         census[type, default: 0] += 1
     }
 
     package mutating func next() -> Story {
         drawn += 1
         random = SeededGenerator(seed: "\(seed) \(drawn)".stableHash)
-        let span = max(tempo, min(tempo * pick(Self.stretches), Self.longestStretch))
+        let span = max(tempo, min(tempo * pick(Self.stretches), Self.maxStretch))
         let count = drawn <= Self.singleFaultLives ? 1 : number(in: 1...min(4, 2 + drawn / 100))
         let faults = (0..<count).map { _ in fault(within: span) }
         var times = (0..<number(in: reads ? 12...30 : 4...16)).map { _ in number(in: 0...span) }
@@ -87,7 +87,7 @@ package struct StoryGenerator: Sendable {
         case .kill, .pause, .cut, .silence, .oneway, .tear, .hold: 0
         case .delay, .disk: min(5 + span / pick([2, 5, 20]), 1_000)
         case .loss, .drop: pick([10, 30, 50])
-        case .clock: pick([-3_600, -30, -2, 1, 4, 30].filter { .seconds($0) <= longestLead })
+        case .clock: pick([-3_600, -30, -2, 1, 4, 30].filter { .seconds($0) <= maxClockLead })
         }
     }
 

@@ -31,15 +31,15 @@ final class ControlQueue {
     }
 
     private let layout: Layout
-    private let patience: Patience
+    private let waiter: DaemonWaiter
     private let loop: EventLoop
     private var waiting: [(method: String, target: String, body: [UInt8], done: Done)] = []
     private var current: Exchange?
     private var others: [Exchange] = []
 
-    init(_ layout: Layout, _ patience: Patience, _ loop: EventLoop) {
+    init(_ layout: Layout, _ waiter: DaemonWaiter, _ loop: EventLoop) {
         self.layout = layout
-        self.patience = patience
+        self.waiter = waiter
         self.loop = loop
     }
 
@@ -69,7 +69,7 @@ final class ControlQueue {
 
     private func begin(_ method: String, _ target: String, _ body: [UInt8], _ done: @escaping Done) -> Exchange? {
         do {
-            let exchange = Exchange(try PendingRequest(method, target, body: body, to: layout, patience), done)
+            let exchange = Exchange(try PendingRequest(method, target, body: body, to: layout, waiter), done)
             try reporting(loop.register(exchange.request.rawValue, source: exchange, interest: .readable))
             exchange.ended = { [unowned self, unowned exchange] in
                 loop.deregister(exchange)

@@ -41,7 +41,7 @@ struct Evidence {
 /// A story in the user's project, with the page and the history of a life.
 struct StoryFile {
     private static let suffix = ".story"
-    private static let largestBytes = 1 << 20
+    private static let maxBytes = 1 << 20
 
     let path: String
     /// The shortest name by which `hunt again` finds the story.
@@ -87,7 +87,7 @@ struct StoryFile {
         guard try reporting(FileInfo.ifExists(at: path)) != nil else {
             throw Failure(.usage, "there is no story \(path)", advice: "Run all stories with: supervisor hunt again")
         }
-        let bytes = TextDecoder.decode(try reporting(File.read(path, limitInBytes: Self.largestBytes)))
+        let bytes = TextDecoder.decode(try reporting(File.read(path, limitInBytes: Self.maxBytes)))
         do {
             return try Story(parsing: String(decoding: bytes, as: UTF8.self))
         } catch {

@@ -17,7 +17,7 @@ final class HuntedCluster {
     let loop: EventLoop
     let control: ControlQueue
     let client: WorkloadClient
-    private let patience: Patience
+    private let waiter: DaemonWaiter
     private let daemon: DaemonStart
     var nodes: ClosedRange<Int> { 1...mesh.plan.nodes }
 
@@ -37,12 +37,12 @@ final class HuntedCluster {
         plan = setup.plan
         loop = transport.loop
         let console = setup.invocation.console
-        patience = Patience(setup.invocation, mesh.layout, signals)
-        control = ControlQueue(mesh.layout, patience, loop)
+        waiter = DaemonWaiter(setup.invocation, mesh.layout, signals)
+        control = ControlQueue(mesh.layout, waiter, loop)
         let nodes = (1...mesh.plan.nodes).map(mesh.node)
         client = WorkloadClient(plan, nodes: nodes, in: mesh.layout, transport, enclosure: mesh.enclosure)
         // Neither Ctrl-C nor --timeout may separate us from a daemon that is just starting or stopping.
-        daemon = DaemonStart(mesh.layout, console, Patience(mesh.layout, console, until: nil))
+        daemon = DaemonStart(mesh.layout, console, DaemonWaiter(mesh.layout, console, until: nil))
     }
 
     func start() throws(Failure) {
@@ -94,14 +94,14 @@ final class HuntedCluster {
 
     func messages(after cursor: Int) throws(Failure) -> [NodeMessage] {
         var messages: [NodeMessage] = []
-        var tap = Tap(try EventStream<MessageEvent>(mesh.layout, patience, after: cursor, follows: false))
+        var tap = Tap(try EventStream<MessageEvent>(mesh.layout, waiter, after: cursor, follows: false))
         try tap.readAll { if case .message(let message) = $0 { messages.append(message) } }
         return messages
     }
 
     /// Returns why a node has last crashed, in the words of its program.
     func crash(of node: Int) throws(Failure) -> String? {
-        let nodes = try ControlClient(mesh.layout, patience).status().nodes
+        let nodes = try ControlClient(mesh.layout, waiter).status().nodes
         let summary = nodes.first { $0.number == node }?.lastExit?.explanation?.summary
         return summary?.replacing(mesh.layout.directory, with: ".")
     }
@@ -111,7 +111,7 @@ final class HuntedCluster {
         if kind.needsWire, mesh.plan.wire == .off { return "`wire: off` in cluster.yaml forbids it" }
         if kind.needsWire, kind != .disk, nodes.count == 1 { return "one node has no links" }
         do {
-            let client = try ControlClient(mesh.layout, patience)
+            let client = try ControlClient(mesh.layout, waiter)
             if kind == .clock || kind == .disk {
                 try client.begin(
                     kind == .clock ? .clock : .disk,

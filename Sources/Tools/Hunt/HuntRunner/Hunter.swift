@@ -11,7 +11,7 @@ final class Hunter {
     /// How long a new cluster may take to make its links. Programs that link only on demand are waited for only once.
     private static let formationTime: Duration = .seconds(3)
     /// A cluster that has started before may fail to once, as when another process has taken one of its ports.
-    private static let mostFailedStarts = 3
+    private static let maxFailedStarts = 3
     /// Messages are read in the first lives, and then in one of so many, to learn their types.
     private static let censusInterval = 16
 
@@ -53,7 +53,7 @@ final class Hunter {
         self.setup = setup
         generator = StoryGenerator(seed: setup.seed, nodes: setup.cluster.nodes)
         (generator.keys, generator.reads, generator.canTrigger) = (setup.plan.keys, setup.plan.keep == .register, false)
-        generator.longestLead = setup.plan.settle / 2
+        generator.maxClockLead = setup.plan.settle / 2
         unmatched = Set(setup.plan.oneSender.indices)
         transport = Transport(loop: try reporting(EventLoop()))
         signals = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
@@ -138,7 +138,7 @@ final class Hunter {
 
     private func deservesAnotherStart(_ life: Life) -> Bool {
         failedStarts = life.startDuration == nil ? failedStarts + 1 : 0
-        guard lives > 1, (1...Self.mostFailedStarts).contains(failedStarts), case .failure(let failure) = life.result
+        guard lives > 1, (1...Self.maxFailedStarts).contains(failedStarts), case .failure(let failure) = life.result
         else { return false }
         setup.invocation.console.note("starting a life again: \(ReadableText.onOneLine(failure.message))")
         return true

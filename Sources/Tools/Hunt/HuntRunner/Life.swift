@@ -22,7 +22,7 @@ final class Life {
     /// A write may be lost if it comes before the links. After this time, another one follows.
     private static let firstWriteTime: Duration = .milliseconds(500)
     /// Nodes whose answers keep changing get so many times the plan's `settle`.
-    private static let mostSettlings = 3
+    private static let maxSettlings = 3
 
     let story: Story
     let cluster: HuntedCluster
@@ -111,7 +111,7 @@ final class Life {
     private var isLate: Bool { loop.now - phaseStart > max(Self.startTime, plan.settle) }
 
     private func writeFirst() {
-        let value = "v\(history.earlier.isEmpty ? 0 : Story.highestValue + history.earlier.count)"
+        let value = "v\(history.earlier.isEmpty ? 0 : Story.maxValue + history.earlier.count)"
         // A node that neither accepts nor refuses must not hide the others.
         let order = [history.earlier.count % cluster.nodes.count + 1] + cluster.nodes
         cluster.write(value, key: ClientRequest.key(1), at: order) { [unowned self] node, answer in
@@ -224,8 +224,8 @@ final class Life {
     private func conclude(_ breach: Breach?, at asked: Instant) {
         // No wait takes back a wrong answer.
         guard var breach, breach.kind != .register else { return result = .success(breach) }
-        let patience = breach.kind == .answers ? max(Self.startTime, plan.settle) : waits.settling
-        guard asked - changedAt > patience || asked - phaseStart > max(patience, plan.settle) * Self.mostSettlings
+        let timeout = breach.kind == .answers ? max(Self.startTime, plan.settle) : waits.settling
+        guard asked - changedAt > timeout || asked - phaseStart > max(timeout, plan.settle) * Self.maxSettlings
         else {
             return again { $0.judge() }
         }

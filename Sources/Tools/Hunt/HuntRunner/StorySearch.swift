@@ -6,7 +6,7 @@ import Posix
 /// Looks for the shortest story that breaks a promise again and again.
 ///
 /// The first life to break a promise has often done so by luck, and nothing shorter repeats any better. Then stories
-/// like it, and new ones, get their chance: the same bug usually has a wider door.
+/// like it, and new ones, get their chance: another story usually hits the same bug more reliably.
 final class StorySearch: Laboratory {
     static let trialLives = 10
     private static let newStories = 16

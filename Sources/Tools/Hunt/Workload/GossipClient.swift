@@ -11,7 +11,7 @@ final class GossipClient {
     /// Tells the values from the transactions that a template contains.
     private static let mark = "hunt-"
     private static let firstPause: Duration = .milliseconds(4)
-    private static let longestPause: Duration = .milliseconds(100)
+    private static let maxPause: Duration = .milliseconds(100)
 
     /// How long a program gets to send SUCCESS, before its file counts for the first time.
     private static let firstAnswerTime: Duration = .milliseconds(500)
@@ -83,7 +83,7 @@ final class GossipClient {
                 }
                 exchange.remark = pool.outcome == .yes ? "transactions.json lacks the transaction" : pool.text
             }
-            look(for: value, at: node, after: min(pause * 3 / 2, Self.longestPause), exchange)
+            look(for: value, at: node, after: min(pause * 3 / 2, Self.maxPause), exchange)
         }
     }
 

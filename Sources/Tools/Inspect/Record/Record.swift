@@ -73,16 +73,16 @@ package enum Record {
         var run = SavedRun(since: start)
         let status: ClusterStatus
         do throws(Failure) {
-            let patience = Patience(invocation, layout)
-            if var messages = try run.listen(layout, patience, after: 0, follows: false) {
+            let waiter = DaemonWaiter(invocation, layout)
+            if var messages = try run.listen(layout, waiter, after: 0, follows: false) {
                 try messages.readAll { run.add($0) }
                 if run.messages.documents.isEmpty {
                     run.note("No messages, because nobody watched them; `supervisor record --follow` does")
                 }
             }
-            var events = Tap(try EventStream<ClusterEvent>(layout, patience, after: 0, follows: false))
+            var events = Tap(try EventStream<ClusterEvent>(layout, waiter, after: 0, follows: false))
             try events.readAll { run.add($0) }
-            status = try ControlClient(layout, patience).status()
+            status = try ControlClient(layout, waiter).status()
         } catch {
             guard error.exitCode == .noCluster, let left = try? StateFile.load(layout)?.status(in: layout) else {
                 throw error
@@ -104,12 +104,12 @@ extension SavedRun {
     /// Subscribes to messages. If the connections of the nodes are not observed, returns nil and notes why.
     mutating func listen(
         _ layout: Layout,
-        _ patience: Patience,
+        _ waiter: DaemonWaiter,
         after cursor: Int?,
         follows: Bool = true
     ) throws(Failure) -> Tap<MessageEvent>? {
         do throws(Failure) {
-            return Tap(try EventStream(layout, patience, after: cursor, follows: follows))
+            return Tap(try EventStream(layout, waiter, after: cursor, follows: follows))
         } catch let error where error.exitCode == .failed {
             note(error.message)
             return nil

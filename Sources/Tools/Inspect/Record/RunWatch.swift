@@ -30,10 +30,10 @@ final class RunWatch {
         self.layout = layout
         self.console = console
         run = SavedRun(since: start ?? .now())
-        let patience = Patience(layout, console, until: nil)
-        status = try ControlClient(layout, patience).status()
-        messages = try run.listen(layout, patience, after: start == nil ? nil : 0)
-        events = Tap(try EventStream(layout, patience, after: 0))
+        let waiter = DaemonWaiter(layout, console, until: nil)
+        status = try ControlClient(layout, waiter).status()
+        messages = try run.listen(layout, waiter, after: start == nil ? nil : 0)
+        events = Tap(try EventStream(layout, waiter, after: 0))
         logs = try reporting(LogFollower(layout, nodes: nil))
         try reporting(logs.follow())
         try run.addHistory(of: logs, last: start == nil ? 0 : Record.linesPerNode, since: start)
@@ -44,7 +44,7 @@ final class RunWatch {
     /// Watches until a signal arrives, the cluster is taken down, or time is up.
     func follow(until end: Instant, or signals: SignalWatch) throws(Failure) {
         do throws(Failure) {
-            let client = try ControlClient(layout, Patience(layout, console, until: nil, signals))
+            let client = try ControlClient(layout, DaemonWaiter(layout, console, until: nil, signals))
             while !isOver, MonotonicClock.now() < end, try waitForNews(until: end, or: signals) {
                 try readStreams()
                 for line in try reporting(logs.whatIsNew()) { run.add(line) }
@@ -89,8 +89,8 @@ final class RunWatch {
     private func finishStreams() throws(Failure) {
         try readStreams(until: MonotonicClock.now() + (isOver ? Self.goodbye : Self.gathering))
         if events.hasEnded { return }
-        let patience = Patience(layout, console, until: MonotonicClock.now() + Self.goodbye)
-        status = try ControlClient(layout, patience).status()
+        let waiter = DaemonWaiter(layout, console, until: MonotonicClock.now() + Self.goodbye)
+        status = try ControlClient(layout, waiter).status()
     }
 
     private func finishLogs() throws(Failure) {

@@ -51,9 +51,9 @@ package struct SimulatedRun {
 
     private mutating func add(_ message: SimulationRecord.Message) {
         cursor += 1
-        let isWhole = message.bytes.count <= MessageBatch.longestText
+        let isWhole = message.bytes.count <= MessageBatch.maxTextBytes
         // A cut between the bytes of a character leaves no half character behind.
-        let text = String(decoding: message.bytes.prefix(MessageBatch.longestText), as: UTF8.self)
+        let text = String(decoding: message.bytes.prefix(MessageBatch.maxTextBytes), as: UTF8.self)
         let type = message.bytes.withUnsafeBytes { bytes in
             JSONPeek.string("type", in: bytes).map { String(decoding: $0, as: UTF8.self) }
         }

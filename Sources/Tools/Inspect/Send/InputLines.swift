@@ -5,7 +5,7 @@ import Posix
 /// Reads text from a descriptor line by line, however it was saved.
 package struct InputLines: ~Copyable {
     /// Of a longer line only the start is kept, which is still longer than this.
-    static let longestInBytes = 1 << 20
+    static let maxLineBytes = 1 << 20
 
     private let input: FileDescriptor
     private var decoder = TextDecoder()
@@ -37,7 +37,7 @@ package struct InputLines: ~Copyable {
                 return start == buffer.count ? nil : Array(buffer[start...])
             }
             buffer.removeFirst(start)
-            buffer.removeLast(max(0, buffer.count - Self.longestInBytes - 1))
+            buffer.removeLast(max(0, buffer.count - Self.maxLineBytes - 1))
             start = 0
             searched = buffer.count
             try fill()

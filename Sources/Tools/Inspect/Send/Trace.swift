@@ -11,7 +11,7 @@ enum Trace {
     /// look waits twice as long.
     private static let firstLook: Duration = .milliseconds(250)
     /// How long a look waits for the pools of all nodes.
-    private static let longestLook: Duration = .seconds(1)
+    private static let maxPollInterval: Duration = .seconds(1)
     /// How long to wait for messages that were sent earlier and are reported later. Nodes report every 5 ms.
     private static let gathering: Duration = .milliseconds(20)
 
@@ -22,7 +22,7 @@ enum Trace {
         _ invocation: Invocation
     ) throws(Failure) {
         // Every node reports its messages once the stream has begun.
-        let stream = try EventStream<MessageEvent>(client.layout, client.patience)
+        let stream = try EventStream<MessageEvent>(client.layout, client.waiter)
         let receipt = try client.submit(transaction, to: node)
         let (id, origin) = (receipt.id, receipt.node)
         if !invocation.wantsJSON { try invocation.console.print(id) }
@@ -56,7 +56,7 @@ enum Trace {
             let now = MonotonicClock.now()
             if now >= deadline { break }
             if now >= nextLook {
-                let status = try client.status(syncingFor: longestLook)
+                let status = try client.status(syncingFor: maxPollInterval)
                 reach = Reach(status, from: spread.origin)
                 if reach.areAllEqual { break }
                 pause = pause * 2

@@ -6,7 +6,7 @@ import Posix
 
 /// Submits transactions and prints their ids, in order.
 struct TransactionSender {
-    private static let largestBatchInBytes = 256 << 10
+    private static let maxBatchBytes = 256 << 10
     /// Batches grow while they take less than this time, and shrink otherwise. A program that rewrites its file for each
     /// transaction would need seconds for a batch that the built-in node stores at once.
     private static let batchTime: Duration = .milliseconds(200)
@@ -55,9 +55,9 @@ struct TransactionSender {
 
     private mutating func add(_ line: [UInt8], _ number: Int) throws(Failure) {
         if line.allSatisfy({ $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }) { return }
-        if batch.count >= batchLines || batchBytes + line.count > Self.largestBatchInBytes { try sendBatch() }
-        guard line.count <= InputLines.longestInBytes else {
-            return refused(number, "the line is longer than \(InputLines.longestInBytes) bytes")
+        if batch.count >= batchLines || batchBytes + line.count > Self.maxBatchBytes { try sendBatch() }
+        guard line.count <= InputLines.maxLineBytes else {
+            return refused(number, "the line is longer than \(InputLines.maxLineBytes) bytes")
         }
         batch.append((number, line))
         batchBytes += line.count
@@ -73,7 +73,7 @@ struct TransactionSender {
         }
         if !usesBatches { try sendSingly() }
         let isQuick = MonotonicClock.now() - start < Self.batchTime
-        batchLines = isQuick ? min(max(batchLines, batch.count * 2), BatchReceipt.mostLines) : max(1, batch.count / 2)
+        batchLines = isQuick ? min(max(batchLines, batch.count * 2), BatchReceipt.maxLines) : max(1, batch.count / 2)
         (batch, batchBytes) = ([], 0)
     }
 

@@ -10,7 +10,7 @@ struct Activity {
     /// The heading of the column that shows the history.
     static let historyName = "LAST \(historyLength) s"
     /// The least time between two measurements of a processor's share; nodes use little, so shorter ones tell nothing.
-    private static let leastUptime = 0.5
+    private static let minUptime = 0.5
 
     struct Figures: Equatable {
         /// Messages a second.
@@ -101,7 +101,7 @@ struct Activity {
             guard let uptime = node.uptimeSeconds, let computed = node.cpuSeconds else { continue }
             var new = Measurement(pid: node.pid, uptime: uptime, computed: computed)
             if let old = measurements[node.name], old.pid == node.pid {
-                if uptime - old.uptime < Self.leastUptime {
+                if uptime - old.uptime < Self.minUptime {
                     new = old
                 } else {
                     new.share = max(0, computed - old.computed) / (uptime - old.uptime)

@@ -67,7 +67,7 @@ private final class TopSession {
     init(_ layout: Layout, _ invocation: Invocation) throws(Failure) {
         console = invocation.console
         deadline = invocation.deadline ?? .distantFuture
-        let status = try ControlClient(layout, Patience(invocation, layout)).status()
+        let status = try ControlClient(layout, DaemonWaiter(invocation, layout)).status()
         state = TopState(status, at: now)
         feed = try TopFeed(layout, console)
         log = ChosenLog(layout)
@@ -96,7 +96,7 @@ private final class TopSession {
             } else if now >= endOfKey, let key = reader.timeUp() {
                 if press([key]) == .quit { return .quit }
             }
-            endOfKey = reader.isWaiting ? min(endOfKey, now + KeyReader.patience) : .distantFuture
+            endOfKey = reader.isWaiting ? min(endOfKey, now + KeyReader.waiter) : .distantFuture
             if now >= nextSecond {
                 nextSecond = now + Activity.period
                 state.endPeriod(at: now)
@@ -188,7 +188,7 @@ private final class ChosenLog {
     private func begin(_ node: String, _ state: inout TopState) throws(SystemCallError) -> LogFollower {
         let follower = try LogFollower(layout, nodes: [node])
         try follower.follow()
-        var history = follower.history(last: TopState.mostLines, since: .min)
+        var history = follower.history(last: TopState.maxLines, since: .min)
         while let lines = history.next() {
             state.append(lines)
             if history.isUnsettled {

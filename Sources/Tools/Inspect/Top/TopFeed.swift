@@ -9,13 +9,13 @@ import Posix
 /// Nothing here waits for the daemon, except briefly when it connects.
 final class TopFeed {
     /// The longest wait for the daemon when connecting.
-    private static let patience: Duration = .milliseconds(500)
+    private static let waiter: Duration = .milliseconds(500)
     /// The least time between two requests of the status, which is large in a large mesh.
     private static let pause: Duration = .milliseconds(200)
     /// After this time without a status, the daemon counts as silent.
     private static let silence: Duration = .seconds(2)
     /// The most messages that are read before keys get their turn.
-    private static let mostAtOnce = 1_000
+    private static let maxAtOnce = 1_000
 
     private struct Subscriptions {
         let events: EventStream<ClusterEvent>
@@ -64,22 +64,22 @@ final class TopFeed {
         isStatusOld && status == nil && subscriptions != nil ? lastRequest + Self.pause : .distantFuture
     }
 
-    private var patience: Patience {
-        Patience(layout, console, until: MonotonicClock.now() + Self.patience)
+    private var waiter: DaemonWaiter {
+        DaemonWaiter(layout, console, until: MonotonicClock.now() + Self.waiter)
     }
 
     private func connect() throws(Failure) {
-        let patience = patience
-        subscriptions = Subscriptions(events: try EventStream(layout, patience), messages: try listen(patience))
+        let waiter = waiter
+        subscriptions = Subscriptions(events: try EventStream(layout, waiter), messages: try listen(waiter))
         lastStatus = MonotonicClock.now()
         isStatusOld = true
     }
 
     /// Subscribes to messages; returns nil if the connections of the nodes are not observed.
-    private func listen(_ patience: Patience) throws(Failure) -> EventStream<MessageEvent>? {
+    private func listen(_ waiter: DaemonWaiter) throws(Failure) -> EventStream<MessageEvent>? {
         silence = nil
         do throws(Failure) {
-            return try EventStream(layout, patience)
+            return try EventStream(layout, waiter)
         } catch let error where error.exitCode == .failed {
             silence = error.message
             return nil
@@ -89,7 +89,7 @@ final class TopFeed {
     /// Requests an operation on a node; the notice in `state` tells how it goes.
     func perform(_ operation: Route.Operation, on node: String, _ state: inout TopState) {
         do throws(Failure) {
-            let request = try PendingRequest("POST", "/v1/nodes/\(node)/\(operation.rawValue)", to: layout, patience)
+            let request = try PendingRequest("POST", "/v1/nodes/\(node)/\(operation.rawValue)", to: layout, waiter)
             operations.append(Operation(operation: operation, node: node, request: request))
             state.notice = TopState.Notice(text: "\(operation.rawValue) \(node) …")
         } catch {
@@ -126,7 +126,7 @@ final class TopFeed {
                 state.take(try ControlClient.read(ClusterStatus(parsing: bytes)))
             }
             if now >= nextRequest {
-                status = try PendingRequest("GET", "/v1/status", to: layout, patience)
+                status = try PendingRequest("GET", "/v1/status", to: layout, waiter)
                 isStatusOld = false
                 lastRequest = now
             }
@@ -141,7 +141,7 @@ final class TopFeed {
         if !events.isEmpty { isStatusOld = true }
         hasMore = false
         guard let messages = subscriptions.messages else { return }
-        for _ in 0..<Self.mostAtOnce {
+        for _ in 0..<Self.maxAtOnce {
             switch try messages.next(until: .origin) {
             case .event(let event): state.take(event)
             case .timeUp: return

@@ -17,7 +17,7 @@ import Supervision
 ///     ↑↓ choose  l log  m messages  r restart  x kill  p pause  / filter  s sort  ? help  q quit
 struct TopScreen {
     /// A smaller window has no room for messages and logs.
-    private static let leastRowsForPane = 10
+    private static let minRowsForPane = 10
     /// The most messages that are formatted, so that columns keep their widths while messages pass.
     private static let formattedMessages = 100
 
@@ -47,7 +47,7 @@ struct TopScreen {
     }
 
     private func body(_ room: Int) -> [String] {
-        guard size.rows >= Self.leastRowsForPane else { return table(room - 1).lines }
+        guard size.rows >= Self.minRowsForPane else { return table(room - 1).lines }
         // Headings and divider. The nodes get three fifths at most.
         let inner = room - 2
         let table = table(min(max(nodes.count, 1), inner * 3 / 5))

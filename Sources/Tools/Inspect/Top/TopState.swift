@@ -40,7 +40,7 @@ struct TopState {
     }
 
     /// The most messages and log lines in memory: more than any window has lines.
-    static let mostLines = 500
+    static let maxLines = 500
     /// How many nodes a page key passes.
     private static let page = 10
     /// The types that nodes exchange even when nobody sends anything.
@@ -128,7 +128,7 @@ struct TopState {
     private static func append(_ message: NodeMessage, to messages: inout [NodeMessage]) {
         messages.append(message)
         // Removing them one by one would move all others each time.
-        if messages.count >= 2 * Self.mostLines { messages.removeFirst(Self.mostLines) }
+        if messages.count >= 2 * Self.maxLines { messages.removeFirst(Self.maxLines) }
     }
 
     /// Called once each ``Activity/period``.
@@ -148,7 +148,7 @@ struct TopState {
     }
 
     mutating func append(_ lines: [LogLine]) {
-        if !lines.isEmpty { log = (log + lines).suffix(Self.mostLines) }
+        if !lines.isEmpty { log = (log + lines).suffix(Self.maxLines) }
     }
 
     mutating func clearLog() { log = [] }

@@ -23,7 +23,7 @@ import Testing
     }
 
     @Test func aUnixPathThatDoesNotFitIsAnError() {
-        let path = "/" + String(repeating: "x", count: SocketAddress.longestUnixPath)
+        let path = "/" + String(repeating: "x", count: SocketAddress.maxUnixPathLength)
         #expect(throws: SystemCallError("socket", path, code: ENAMETOOLONG)) {
             _ = try StreamSocket.listenPrivately(at: path)
         }

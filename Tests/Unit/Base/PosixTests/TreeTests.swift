@@ -68,13 +68,13 @@ import Testing
     @Test func tooDeepIsRefused() throws {
         try withTemporaryFolder { folder in
             var path = "\(folder)/tree"
-            for _ in 0...Tree.deepestLevel + 1 {
+            for _ in 0...Tree.maxDepth + 1 {
                 try Directory.create(path)
                 path += "/d"
             }
             #expect(throws: SystemCallError.self) { try Tree.delete("\(folder)/tree") }
             // The shorter half first, so that what is left is within the limit.
-            let half = String(repeating: "/d", count: Tree.deepestLevel / 2)
+            let half = String(repeating: "/d", count: Tree.maxDepth / 2)
             #expect(try Tree.delete("\(folder)/tree\(half)"))
         }
     }
@@ -83,7 +83,7 @@ import Testing
         try withTemporaryFolder { folder in
             // Too deep to be deleted.
             var path = "\(folder)/tree"
-            for _ in 0...Tree.deepestLevel + 1 {
+            for _ in 0...Tree.maxDepth + 1 {
                 try Directory.create(path)
                 path += "/d"
             }
@@ -93,7 +93,7 @@ import Testing
                 #expect(try Directory.list("\(folder)/tree") == ["d", name])
                 try File.remove("\(folder)/tree/\(name)")
             }
-            #expect(try Tree.delete("\(folder)/tree" + String(repeating: "/d", count: Tree.deepestLevel / 2)))
+            #expect(try Tree.delete("\(folder)/tree" + String(repeating: "/d", count: Tree.maxDepth / 2)))
         }
     }
 

@@ -35,7 +35,7 @@ import Testing
     private func numbered(_ range: Range<Int>) -> [UInt8] { Array(range.map { "line \($0)\n" }.joined().utf8) }
 
     private func history(of path: String) -> [String] {
-        let log = LogFile(of: "node-1", at: path, patience: .zero)
+        let log = LogFile(of: "node-1", at: path, timeout: .zero)
         log.begin(last: .max)
         var lines: [String] = []
         while let more = log.nextOfHistory() { lines += more.map(\.text) }

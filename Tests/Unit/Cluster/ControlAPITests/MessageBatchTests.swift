@@ -29,7 +29,7 @@ import Testing
         var counted = Copy(MessageBatch.Header(microseconds: .max, bytes: .max, count: 70_000))
         (counted.text, counted.type) = ("", "")
         var long = Copy(MessageBatch.Header(microseconds: -1, bytes: 5_000, delayMicroseconds: 60_000_000))
-        long.text = String(repeating: "x", count: MessageBatch.longestText)
+        long.text = String(repeating: "x", count: MessageBatch.maxTextBytes)
         var lost = Copy(MessageBatch.Header(microseconds: 1, bytes: 32, isLost: true))
         (lost.from, lost.type) = (String(repeating: "n", count: 255), "ä")
         return [counted, long, lost]
@@ -63,7 +63,7 @@ import Testing
 
     @Test func aTextIsCutBetweenTwoCharacters() throws {
         var sample = Copy(MessageBatch.Header(microseconds: 0, bytes: 1))
-        sample.text = String(repeating: "x", count: MessageBatch.longestText - 1) + "ä"
+        sample.text = String(repeating: "x", count: MessageBatch.maxTextBytes - 1) + "ä"
         #expect(try entries(batch([sample]).bytes).first?.text == String(sample.text.dropLast()))
     }
 

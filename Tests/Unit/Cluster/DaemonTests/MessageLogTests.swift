@@ -68,8 +68,8 @@ import WireModel
 
     @Test(arguments: [100, 4_000]) func theNewestStayWithinTheLimit(textBytes: Int) throws {
         repeat { try append(250, textBytes: textBytes) } while portion(after: 0).ids.first == 1
-        #expect(log.memoryBytes <= MessageLog.largestBytes)
-        #expect(log.memoryBytes > MessageLog.largestBytes / 2)
+        #expect(log.memoryBytes <= MessageLog.maxBytes)
+        #expect(log.memoryBytes > MessageLog.maxBytes / 2)
         let oldest = portion(after: 0)
         let first = try #require(oldest.ids.first)
         #expect(oldest.first == "event: message", "whoever asks for everything gets what there is")

@@ -156,9 +156,9 @@ import Testing
 
 @Suite struct PageDoorTests {
     @Test func otherPortsAreBelowThoseOfNodes() {
-        #expect(PageDoor.ports(8080, last: nil, nodes: 4001...5000).prefix(3) == [8080, 4000, 3999])
-        #expect(PageDoor.ports(4000, last: 3997, nodes: 4001...5000).prefix(4) == [4000, 3997, 4000, 3999])
-        #expect(PageDoor.ports(4000, last: 4500, nodes: 4001...5000).prefix(3) == [4000, 4000, 3999])
-        #expect(PageDoor.ports(1, last: nil, nodes: 2...1001) == [1, 1])
+        #expect(PageListener.ports(8080, last: nil, nodes: 4001...5000).prefix(3) == [8080, 4000, 3999])
+        #expect(PageListener.ports(4000, last: 3997, nodes: 4001...5000).prefix(4) == [4000, 3997, 4000, 3999])
+        #expect(PageListener.ports(4000, last: 4500, nodes: 4001...5000).prefix(3) == [4000, 4000, 3999])
+        #expect(PageListener.ports(1, last: nil, nodes: 2...1001) == [1, 1])
     }
 }

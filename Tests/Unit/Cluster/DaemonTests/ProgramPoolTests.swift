@@ -20,7 +20,7 @@ import Testing
             let path = "\(layout.directory)/transactions.json"
             if let text { try File.create(path, with: Array(text.utf8)) }
             let (loop, reports) = (try EventLoop(), Reports())
-            let pools = try ProgramPools(loop: loop, patience: .milliseconds(1))
+            let pools = try ProgramPools(loop: loop, timeout: .milliseconds(1))
             let pool = pools.follow(layout.directory, sync: 1) { reports.all.append($0) }
             defer { pool.cancel() }
             while reports.all.isEmpty { try loop.turn() }

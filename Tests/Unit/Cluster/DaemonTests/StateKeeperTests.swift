@@ -32,9 +32,9 @@ import Testing
             try Tree.delete(layout.stateFolder)
             #expect(throws: SystemCallError.self) { try keeper.saveNow() }
             try Directory.create(layout.stateFolder)
-            let patience = loop.now + .seconds(30)
-            loop.schedule(at: patience) { [loop] in loop.stop() }
-            while try StateFile.load(layout) == nil, loop.now < patience { try loop.run() }
+            let timeout = loop.now + .seconds(30)
+            loop.schedule(at: timeout) { [loop] in loop.stop() }
+            while try StateFile.load(layout) == nil, loop.now < timeout { try loop.run() }
             #expect(try StateFile.load(layout) == record("here"))
         }
     }

@@ -44,7 +44,7 @@ struct PolicyTests {
         var row = Backoff.Row(backoff)
         for _ in 0..<100 {
             let delay = row.advance(using: &random)
-            #expect(delay >= .zero && delay <= Limits.longestDuration)
+            #expect(delay >= .zero && delay <= Limits.maxDuration)
             #expect(delay <= backoff.max)
         }
     }

@@ -7,7 +7,7 @@ import Testing
 @Suite struct FlowControlTests {
     private let slow = LinkID(number: 1)
     private let other = LinkID(number: 2)
-    private let patience = FlowControl.patience
+    private let timeout = FlowControl.timeout
 
     @Test func clientsWaitUntilEveryPeerHasCaughtUp() {
         var flow = FlowControl()
@@ -25,27 +25,27 @@ import Testing
     @Test func aPeerThatTakesTooLongIsLeftBehindUntilItHasCaughtUp() {
         var flow = FlowControl()
         flow.fellBehind(slow, now: .origin)
-        flow.fellBehind(slow, now: .origin + patience / 2)
-        #expect(flow.deadline == .origin + patience, "more to read gives it no more time")
-        flow.leaveBehind(now: .origin + patience / 2)
+        flow.fellBehind(slow, now: .origin + timeout / 2)
+        #expect(flow.deadline == .origin + timeout, "more to read gives it no more time")
+        flow.leaveBehind(now: .origin + timeout / 2)
         #expect(flow.isAwaiting(slow))
         flow.wait(7)
-        flow.leaveBehind(now: .origin + patience)
+        flow.leaveBehind(now: .origin + timeout)
         #expect(flow.takeReleased() == [7])
 
-        flow.fellBehind(slow, now: .origin + patience)
+        flow.fellBehind(slow, now: .origin + timeout)
         #expect(!flow.isAwaiting(slow), "nobody waits for it again")
         flow.caughtUp(slow)
-        flow.fellBehind(slow, now: .origin + patience * 2)
+        flow.fellBehind(slow, now: .origin + timeout * 2)
         #expect(flow.isAwaiting(slow))
     }
 
     @Test func eachPeerHasItsOwnTime() {
         var flow = FlowControl()
         flow.fellBehind(slow, now: .origin)
-        flow.fellBehind(other, now: .origin + patience / 2)
-        flow.leaveBehind(now: .origin + patience)
+        flow.fellBehind(other, now: .origin + timeout / 2)
+        flow.leaveBehind(now: .origin + timeout)
         #expect(!flow.isAwaiting(slow) && flow.isAwaiting(other))
-        #expect(flow.deadline == .origin + patience * 3 / 2)
+        #expect(flow.deadline == .origin + timeout * 3 / 2)
     }
 }

@@ -146,7 +146,7 @@ import Testing
     }
 
     @Test func aRefusedMessageTakesNoTimeOfTheLink() throws {
-        let half = [UInt8](repeating: 0x20, count: DelayLine.largestBytes / 2)
+        let half = [UInt8](repeating: 0x20, count: DelayLine.maxBytes / 2)
         var slow = faults(rate: half.count)
         let link = try dialled()
         #expect(slow.send(half, on: link, now: at(0)) == .waits(until: at(1_000)))
@@ -166,7 +166,7 @@ import Testing
     @Test func tooMuchIsRefusedUntilThereIsRoom() throws {
         var faults = faults(delay: 50)
         let link = try dialled()
-        let half = [UInt8](repeating: 0x20, count: DelayLine.largestBytes / 2)
+        let half = [UInt8](repeating: 0x20, count: DelayLine.maxBytes / 2)
         #expect(faults.send(half, on: link, now: at(0)) == .waits(until: at(50)))
         #expect(faults.send(half, on: link, now: at(10)) == .waits(until: at(60)))
         #expect(faults.send([0x20], on: link, now: at(10)) == .isRefused)

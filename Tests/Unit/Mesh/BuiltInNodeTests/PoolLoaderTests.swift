@@ -245,7 +245,7 @@ import Testing
     func aFileTooLargeToRewriteIsRefusedWithItsPlace(_ start: String, _ expected: String) throws {
         try folder.write("transactions.json", start)
         let file = try File.open(folder.path + "/transactions.json", .updating)
-        try file.writeAll(Array("{}]".utf8), at: PoolRewrite.largestFileInBytes)
+        try file.writeAll(Array("{}]".utf8), at: PoolRewrite.maxFileBytes)
         let error = try #require(throws: WorkerFailure.self) { try load() }
         #expect(error.exitCode == 12 && error.description.contains(expected), "\(error)")
     }

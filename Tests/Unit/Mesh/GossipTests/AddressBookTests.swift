@@ -73,7 +73,7 @@ struct AddressBookTests {
         for _ in 0..<12 {
             let pause = try test.failOnce(&book, at: now)
             #expect(expected * 0.75 <= pause && pause <= expected * 1.25, "seed \(seed)")
-            expected = min(expected * 2, limits.longestRedialPause)
+            expected = min(expected * 2, limits.maxRedialPause)
             now = now + pause
         }
     }
@@ -134,7 +134,7 @@ struct AddressBookTests {
         book.failed(dial, now: now, using: &random)
         #expect(book.nextDialDeadline > now + .seconds(1))
         _ = learn("ws://localhost:4002", in: &book, at: now)
-        #expect(book.nextDialDeadline == now + limits.firstRedialPause * 256 * limits.shortestRedialShare)
+        #expect(book.nextDialDeadline == now + limits.firstRedialPause * 256 * limits.minRedialShare)
     }
 
     @Test mutating func attemptsAndContactsAreBounded() throws {

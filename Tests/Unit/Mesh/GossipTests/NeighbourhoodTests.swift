@@ -152,7 +152,7 @@ struct NeighbourhoodTests {
         let now = origin + limits.firstHealingPause * 2
         _ = mesh.node.tick(now: now)
         let pause = try #require(mesh.node.neighbourhood).healsAt - now
-        #expect(pause >= limits.longestHealingPause * 0.75, "one fewer than wanted is no harm")
+        #expect(pause >= limits.maxHealingPause * 0.75, "one fewer than wanted is no harm")
         _ = mesh.node.closed(links[0], now: now)
         #expect(try #require(mesh.node.neighbourhood).healsAt - now <= limits.firstHealingPause * 1.25)
     }
@@ -165,7 +165,7 @@ struct NeighbourhoodTests {
             for dial in mesh.node.tick(now: now).dials { _ = mesh.node.failed(dial, now: now) }
         }
         #expect(mesh.node.addresses.count == 2)
-        #expect(mesh.node.nextDeadline <= now + limits.longestHealingPause * 1.25)
+        #expect(mesh.node.nextDeadline <= now + limits.maxHealingPause * 1.25)
     }
 
     @Test func aKnownPeerThatCameBackTakesPartOfATornMesh() throws {

@@ -212,7 +212,7 @@ struct ReconciliationTests {
             node.store(now: now)
         }
         let limits = GossipLimits()
-        #expect(now - start == (isPushed ? limits.longestWithoutDigest : limits.longestWithSuspicion))
+        #expect(now - start == (isPushed ? limits.maxDigestInterval : limits.maxSuspectDigestInterval))
     }
 
     @Test func whatWasAskedForIsNotAskedForAgainAtOnce() {

@@ -118,7 +118,7 @@ import WebSocket
         try client.goOnReading()
         try bench.turn(until: client.hasEnded)
         #expect(!client.wasReset)
-        var decoder = FrameDecoder(role: .client, limits: limits.webSocket)
+        var decoder = FrameDecoder(side: .client, limits: limits.webSocket)
         var received = Array(client.received[before...])
         let (texts, close) = try received.withUnsafeMutableBytes { buffer in
             var input = buffer

@@ -82,7 +82,7 @@ struct FrameDecoderLimitTests {
     /// All values of the first byte with a valid second one, seen by the end that wants no mask.
     @Test func everyFirstByteIsAcceptedOrRefusedAsSpecified() {
         for first in UInt8.min ... .max {
-            let results = decode([first, 0x00], role: .client)
+            let results = decode([first, 0x00], side: .client)
             let expected: [Received]
             switch (first & 0x70, first & 0x0F, first & 0x80 != 0) {
             case (1..., _, _): expected = [.error(.reservedBits(first >> 4 & 7))]
@@ -101,8 +101,8 @@ struct FrameDecoderLimitTests {
     }
 
     @Test func masksAreEnforcedEitherWay() {
-        #expect(decode(Wire.text("a", from: .server), role: .server) == [.error(.unmasked)])
-        #expect(decode(Wire.text("a", from: .client), role: .client) == [.error(.masked)])
+        #expect(decode(Wire.text("a", from: .server), side: .server) == [.error(.unmasked)])
+        #expect(decode(Wire.text("a", from: .client), side: .client) == [.error(.masked)])
     }
 
     @Test func messagesDoNotInterleave() {

@@ -7,20 +7,20 @@ struct FrameDecoderTests {
     /// The examples of RFC 6455, section 5.7.
     @Test func publishedExamplesAreDecoded() {
         let hello: [UInt8] = [0x81, 0x05, 0x48, 0x65, 0x6C, 0x6C, 0x6F]
-        #expect(decode(hello, role: .client) == [.text("Hello")])
+        #expect(decode(hello, side: .client) == [.text("Hello")])
         let masked: [UInt8] = [0x81, 0x85, 0x37, 0xFA, 0x21, 0x3D, 0x7F, 0x9F, 0x4D, 0x51, 0x58]
         #expect(decode(masked) == [.text("Hello")])
         let fragments: [UInt8] = [0x01, 0x03, 0x48, 0x65, 0x6C, 0x80, 0x02, 0x6C, 0x6F]
-        #expect(decode(fragments, role: .client) == [.text("Hello")])
+        #expect(decode(fragments, side: .client) == [.text("Hello")])
         let ping: [UInt8] = [0x89, 0x05, 0x48, 0x65, 0x6C, 0x6C, 0x6F]
-        #expect(decode(ping, role: .client) == [.ping(Array("Hello".utf8))])
+        #expect(decode(ping, side: .client) == [.ping(Array("Hello".utf8))])
         let pong: [UInt8] = [0x8A, 0x85, 0x37, 0xFA, 0x21, 0x3D, 0x7F, 0x9F, 0x4D, 0x51, 0x58]
         #expect(decode(pong) == [.pong(Array("Hello".utf8))])
         let bytes256 = [UInt8](repeating: 7, count: 256)
-        #expect(decode([0x82, 0x7E, 0x01, 0x00] + bytes256, role: .client) == [.binary(bytes256)])
+        #expect(decode([0x82, 0x7E, 0x01, 0x00] + bytes256, side: .client) == [.binary(bytes256)])
         let bytes64K = [UInt8](repeating: 9, count: 65_536)
         let long: [UInt8] = [0x82, 0x7F, 0, 0, 0, 0, 0, 1, 0, 0]
-        #expect(decode(long + bytes64K, role: .client) == [.binary(bytes64K)])
+        #expect(decode(long + bytes64K, side: .client) == [.binary(bytes64K)])
     }
 
     @Test func controlFramesComeBetweenFragments() {
@@ -53,7 +53,7 @@ struct FrameDecoderTests {
     @Test func aWholeFrameIsGivenOutInPlace() throws {
         var bytes = Wire.text("in place") + Wire.text("too")
         try bytes.withUnsafeMutableBytes { buffer in
-            var decoder = FrameDecoder(role: .server)
+            var decoder = FrameDecoder(side: .server)
             var input = buffer
             guard case .message(.text, let payload) = try decoder.next(&input) else {
                 Issue.record("no message")
@@ -67,7 +67,7 @@ struct FrameDecoderTests {
     }
 
     @Test func memoryIsGivenBackAfterDelivery() {
-        var decoder = FrameDecoder(role: .server)
+        var decoder = FrameDecoder(side: .server)
         let stream = Wire.text("some text") + Wire.frame(.ping, [1, 2, 3])
         #expect(decoder.feed(Array(stream[..<10])) == [])
         #expect(decoder.allocatedBytes == 9)
@@ -78,7 +78,7 @@ struct FrameDecoderTests {
     }
 
     @Test func aClaimedLengthAllocatesAsLittleAsHasArrived() {
-        var decoder = FrameDecoder(role: .server)
+        var decoder = FrameDecoder(side: .server)
         #expect(decoder.feed(Wire.header(.binary, payloadBytes: 1 << 20) + [0, 0, 0]) == [])
         #expect(decoder.allocatedBytes == 4 * 3)
     }
@@ -116,13 +116,13 @@ struct FrameDecoderTests {
         }
     }
 
-    @Test(arguments: [Role.server, .client])
-    func noiseNeverTraps(role: Role) {
+    @Test(arguments: [WebSocketSide.server, .client])
+    func noiseNeverTraps(side: WebSocketSide) {
         var generator = SeededGenerator(seed: 42)
         for _ in 0..<20_000 {
             let noise = generator.bytes(upTo: 40)
             let middle = Int.random(in: 0...noise.count, using: &generator)
-            #expect(decode(noise, splits: [middle], role: role) == decode(noise, role: role), "\(noise)")
+            #expect(decode(noise, splits: [middle], side: side) == decode(noise, side: side), "\(noise)")
         }
     }
 }

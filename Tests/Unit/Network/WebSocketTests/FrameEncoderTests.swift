@@ -34,7 +34,7 @@ struct FrameEncoderTests {
         for count in [0, 1, 31, 32, 125, 126, 127, 65_535, 65_536, 70_001] {
             let payload = (0..<count).map { UInt8(truncatingIfNeeded: $0) }
             #expect(decode(Wire.frame(.binary, payload)) == [.binary(payload)])
-            #expect(decode(Wire.frame(.binary, payload, from: .server), role: .client) == [.binary(payload)])
+            #expect(decode(Wire.frame(.binary, payload, from: .server), side: .client) == [.binary(payload)])
         }
     }
 }

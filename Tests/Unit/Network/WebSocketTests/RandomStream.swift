@@ -4,7 +4,7 @@ import TestSupport
 
 /// Makes valid streams of frames together with what a decoder must give out for them.
 enum RandomStream {
-    static func make(from sender: Role, using generator: inout SeededGenerator) -> ([UInt8], [Received]) {
+    static func make(from sender: WebSocketSide, using generator: inout SeededGenerator) -> ([UInt8], [Received]) {
         var stream: [UInt8] = []
         var expected: [Received] = []
         for _ in 0..<Int.random(in: 1...8, using: &generator) {
@@ -16,7 +16,7 @@ enum RandomStream {
     private static func appendMessage(
         to stream: inout [UInt8],
         expected: inout [Received],
-        from sender: Role,
+        from sender: WebSocketSide,
         using generator: inout SeededGenerator
     ) {
         let isText = Bool.random(using: &generator)

@@ -42,10 +42,10 @@ extension FrameDecoder {
 func decode(
     _ bytes: [UInt8],
     splits: [Int] = [],
-    role: Role = .server,
+    side: WebSocketSide = .server,
     limits: WebSocketLimits = WebSocketLimits()
 ) -> [Received] {
-    var decoder = FrameDecoder(role: role, limits: limits)
+    var decoder = FrameDecoder(side: side, limits: limits)
     var results: [Received] = []
     var start = 0
     for end in splits + [bytes.count] {

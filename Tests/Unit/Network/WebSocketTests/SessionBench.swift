@@ -9,8 +9,8 @@ final class SessionBench {
     var now = Instant.origin
     private var generator = SeededGenerator(seed: 5)
 
-    init(_ role: Role, limits: WebSocketLimits = WebSocketLimits()) {
-        session = WebSocketSession(role: role, limits: limits, at: .origin)
+    init(_ side: WebSocketSide, limits: WebSocketLimits = WebSocketLimits()) {
+        session = WebSocketSession(side: side, limits: limits, at: .origin)
     }
 
     var canSend: Bool { session.canSend }
@@ -48,7 +48,7 @@ final class SessionBench {
     func sent() -> [Received] {
         var output: [UInt8] = []
         session.appendControlFrames(to: &output, using: &generator)
-        return decode(output, role: session.role == .server ? .client : .server)
+        return decode(output, side: session.side == .server ? .client : .server)
     }
 
     func tick(after duration: Duration) -> WebSocketSession.TickAction {

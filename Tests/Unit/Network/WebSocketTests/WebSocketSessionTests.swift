@@ -6,7 +6,7 @@ import Testing
 
 /// The table of ``WebSocketSession``, cell by cell, for both roles.
 struct WebSocketSessionTests {
-    private func peer(of role: Role) -> Role { role == .server ? .client : .server }
+    private func peer(of side: WebSocketSide) -> WebSocketSide { side == .server ? .client : .server }
 
     private func limits(_ change: (inout WebSocketLimits) -> Void) -> WebSocketLimits {
         var limits = WebSocketLimits()
@@ -14,10 +14,10 @@ struct WebSocketSessionTests {
         return limits
     }
 
-    @Test(arguments: [Role.server, .client])
-    func openDeliversAndAnswersPings(role: Role) {
-        let bench = SessionBench(role)
-        let peer = peer(of: role)
+    @Test(arguments: [WebSocketSide.server, .client])
+    func openDeliversAndAnswersPings(side: WebSocketSide) {
+        let bench = SessionBench(side)
+        let peer = peer(of: side)
         #expect(
             bench.receive(Wire.text("a", from: peer) + Wire.text("b", from: peer)) == [.deliver("a"), .deliver("b")]
         )
@@ -29,10 +29,10 @@ struct WebSocketSessionTests {
         #expect(bench.outcome == nil)
     }
 
-    @Test(arguments: [Role.server, .client])
-    func aCloseFrameIsEchoedOnce(role: Role) {
-        let bench = SessionBench(role)
-        let close = Wire.close(3_001, "bye", from: peer(of: role))
+    @Test(arguments: [WebSocketSide.server, .client])
+    func aCloseFrameIsEchoedOnce(side: WebSocketSide) {
+        let bench = SessionBench(side)
+        let close = Wire.close(3_001, "bye", from: peer(of: side))
         #expect(bench.receive(close + close) == [.end])
         #expect(!bench.canSend)
         #expect(bench.outcome == .closed(CloseCode(rawValue: 3_001), reason: "bye"))
@@ -49,10 +49,10 @@ struct WebSocketSessionTests {
         #expect(bench.outcome?.code.rawValue == 1005)
     }
 
-    @Test(arguments: [Role.server, .client])
-    func pongsThatAreOwedGoBeforeTheCloseFrame(role: Role) {
-        let bench = SessionBench(role)
-        let peer = peer(of: role)
+    @Test(arguments: [WebSocketSide.server, .client])
+    func pongsThatAreOwedGoBeforeTheCloseFrame(side: WebSocketSide) {
+        let bench = SessionBench(side)
+        let peer = peer(of: side)
         let stream = Wire.frame(.ping, [1], from: peer) + Wire.frame(.ping, [2], from: peer) + [0xF1, 0x00]
         #expect(bench.receive(stream) == [.sendControlFrames, .sendControlFrames, .end])
         let error = WebSocketError.reservedBits(7)
@@ -60,10 +60,10 @@ struct WebSocketSessionTests {
         #expect(bench.outcome == .failed(error))
     }
 
-    @Test(arguments: [Role.server, .client])
-    func closingDeliversUntilThePeerAnswers(role: Role) {
-        let bench = SessionBench(role)
-        let peer = peer(of: role)
+    @Test(arguments: [WebSocketSide.server, .client])
+    func closingDeliversUntilThePeerAnswers(side: WebSocketSide) {
+        let bench = SessionBench(side)
+        let peer = peer(of: side)
         bench.close(.goingAway, reason: "stopping")
         #expect(!bench.canSend)
         #expect(bench.owesControlFrames)
@@ -187,11 +187,11 @@ struct WebSocketSessionTests {
     @Test(arguments: 0..<50)
     func randomEventsNeverTrap(seed: UInt64) {
         var generator = SeededGenerator(seed: seed)
-        for role in [Role.server, .client] {
-            let bench = SessionBench(role)
+        for side in [WebSocketSide.server, .client] {
+            let bench = SessionBench(side)
             for _ in 0..<40 {
                 switch Int.random(in: 0..<5, using: &generator) {
-                case 0: _ = bench.receive(RandomStream.make(from: peer(of: role), using: &generator).0)
+                case 0: _ = bench.receive(RandomStream.make(from: peer(of: side), using: &generator).0)
                 case 1: _ = bench.receive(generator.bytes(upTo: 3))
                 case 2: _ = bench.tick(after: .seconds(Int.random(in: 0...4, using: &generator)))
                 case 3: if Int.random(in: 0..<8, using: &generator) == 0 { bench.close(.normal) }

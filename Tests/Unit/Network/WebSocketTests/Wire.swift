@@ -9,7 +9,7 @@ enum Wire {
         _ opcode: Opcode,
         _ payload: [UInt8] = [],
         isFinal: Bool = true,
-        from sender: Role = .client
+        from sender: WebSocketSide = .client
     ) -> [UInt8] {
         var output: [UInt8] = []
         payload.withUnsafeBytes {
@@ -24,11 +24,11 @@ enum Wire {
         return output
     }
 
-    static func text(_ text: String, isFinal: Bool = true, from sender: Role = .client) -> [UInt8] {
+    static func text(_ text: String, isFinal: Bool = true, from sender: WebSocketSide = .client) -> [UInt8] {
         frame(.text, Array(text.utf8), isFinal: isFinal, from: sender)
     }
 
-    static func close(_ code: UInt16, _ reason: String = "", from sender: Role = .client) -> [UInt8] {
+    static func close(_ code: UInt16, _ reason: String = "", from sender: WebSocketSide = .client) -> [UInt8] {
         frame(.close, [UInt8(code >> 8), UInt8(code & 0xFF)] + Array(reason.utf8), from: sender)
     }
 

@@ -33,7 +33,7 @@ import Testing
 
     @Test func anOverlongLineIsCutAndTheNextOneIsWhole() throws {
         let found = try lines(of: String(repeating: "x", count: 2 << 20) + "\nnext")
-        #expect((InputLines.longestInBytes + 1..<2 << 20).contains(found[0].utf8.count))
+        #expect((InputLines.maxLineBytes + 1..<2 << 20).contains(found[0].utf8.count))
         #expect(found.dropFirst() == ["next"])
     }
 

@@ -23,7 +23,7 @@ import Testing
     }
 
     @Test func beyondTheBudgetMessagesAreCountedByKind() throws {
-        let recorder = MessageRecorder(messagesPerSecond: 2, largestBatch: 1_000)
+        let recorder = MessageRecorder(messagesPerSecond: 2, maxBatchBytes: 1_000)
         #expect(recorder.isEmpty && recorder.nextReport == nil)
         record(5, in: recorder)
         record(1, isLost: true, in: recorder)
@@ -36,14 +36,14 @@ import Testing
     }
 
     @Test func everythingIsReportedOnRequest() throws {
-        let recorder = MessageRecorder(messagesPerSecond: 1, largestBatch: 1_000)
+        let recorder = MessageRecorder(messagesPerSecond: 1, maxBatchBytes: 1_000)
         record(3, in: recorder)
         #expect(try recorder.lines(now: Self.start, all: true) == ["1>2 A 10 A", "1>2 A 20  ×2"])
     }
 
     /// Even a node whose part is less than one message in a period gets all of it, and silence saves up one second.
     @Test(arguments: [3, 40]) func theBudgetGrowsWithTime(perSecond: Int) throws {
-        let recorder = MessageRecorder(messagesPerSecond: perSecond, largestBatch: 1 << 20)
+        let recorder = MessageRecorder(messagesPerSecond: perSecond, maxBatchBytes: 1 << 20)
         record(perSecond + 1, in: recorder)
         #expect(try recorder.lines(now: Self.start).count == perSecond)
         var reported = 0
@@ -58,7 +58,7 @@ import Testing
     }
 
     @Test func aFullBatchIsNotExceeded() throws {
-        let recorder = MessageRecorder(largestBatch: 100)
+        let recorder = MessageRecorder(maxBatchBytes: 100)
         record(1_000, in: recorder)
         let lines = try recorder.lines(now: Self.start, all: true)
         #expect(lines.count < 5)
@@ -67,7 +67,7 @@ import Testing
 
     /// A program may put a new type into every message.
     @Test func theNumberOfKindsIsLimited() throws {
-        let recorder = MessageRecorder(messagesPerSecond: 0, largestBatch: 100)
+        let recorder = MessageRecorder(messagesPerSecond: 0, maxBatchBytes: 100)
         for number in 0..<10_100 { record(1, "type \(number)", in: recorder) }
         let lines = try recorder.lines(now: Self.start, all: true)
         #expect(lines.count == 10_001)

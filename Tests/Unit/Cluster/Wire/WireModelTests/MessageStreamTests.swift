@@ -12,7 +12,7 @@ import WebSocket
 private struct Talk {
     var dialler = MessageStream(.dialler)
     var accepter = MessageStream(.accepter)
-    let recorder = MessageRecorder(largestBatch: 1 << 20)
+    let recorder = MessageRecorder(maxBatchBytes: 1 << 20)
     let forth = LinkDirection(from: "node-1", to: "node-2")
     let back = LinkDirection(from: "node-2", to: "node-1")
     /// What reached the dialler and the accepter, and when each piece is due.

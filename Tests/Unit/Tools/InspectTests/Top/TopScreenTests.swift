@@ -49,7 +49,7 @@ import Testing
         var state = state(nodes: 3)
         var digest = topMessage(3, 2)
         digest.type = "DIGEST"
-        for _ in 0..<3 * TopState.mostLines { state.take(.message(digest)) }
+        for _ in 0..<3 * TopState.maxLines { state.take(.message(digest)) }
         let lines = lines(state, 80, 24)
         #expect(lines.filter { $0.contains("node-1 → ") }.count == 2)
         #expect(lines.filter { $0.contains("DIGEST") }.count == 15)

@@ -125,7 +125,7 @@ func topMessage(_ from: Int, _ to: Int, count: Int = 1, isLost: Bool = false) ->
 
     @Test mutating func memoryIsBounded() {
         for _ in 0..<5_000 { state.take(.message(topMessage(1, 2))) }
-        #expect(state.messages.count < 2 * TopState.mostLines)
+        #expect(state.messages.count < 2 * TopState.maxLines)
     }
 }
 

@@ -7,21 +7,21 @@ import PageFiles
 import Posix
 import Transport
 
-/// The door for browsers: serves the page that shows the mesh, by default on the loopback only.
+/// The listener for browsers: serves the page that shows the mesh, by default on the loopback only.
 ///
 /// The page uses the same control API as the commands, by the rules of ``PageRules``. Whatever goes wrong here, the mesh
 /// works without the page.
-final class PageDoor {
+final class PageListener {
     /// A browser opens up to six connections.
-    private static let mostConnections = 64
+    private static let maxConnections = 64
     /// How many messages a second the nodes report one by one for a page. The page could not draw more, and each report
     /// costs the nodes time.
     static let messagesPerSecond = 5_000
     /// How many ports are tried from the base port downwards.
-    private static let mostPorts = 100
+    private static let maxPorts = 100
     private static let plainText = [("Content-Type", "text/plain; charset=utf-8")]
 
-    let door = Door(mostConnections: mostConnections)
+    let listener = Listener(maxConnections: maxConnections)
     /// Nil if there is no page.
     private(set) var address: PageRecord?
     /// Why there is no page, or why it has another port than the configured one.
@@ -66,7 +66,7 @@ final class PageDoor {
                 readPass()
                 return
             } catch {
-                transport.stopListening(at: door)
+                transport.stopListening(at: listener)
                 note = note ?? (error.code == EADDRINUSE ? "port \(port) is taken" : "\(error)")
             }
         }
@@ -76,12 +76,12 @@ final class PageDoor {
     private func borrow(_ port: UInt16, _ plan: ClusterPlan, _ transport: Transport) {
         DaemonLog.noting { () throws(SystemCallError) in
             borrowed = try BorrowedPort(port, loop: transport.loop) { [unowned self, unowned transport] in
-                transport.stopListening(at: door)
+                transport.stopListening(at: listener)
                 let reason = "a node of another cluster needs port \(port)"
                 (address, note) = (nil, reason)
                 // The ports below are that cluster's, too, so the system picks one. An open page sends its key to
                 // whoever has the old port next, so the key changes.
-                open(onOneOf: Array(repeating: 0, count: Self.mostPorts), key: Self.makeKey(), plan, transport)
+                open(onOneOf: Array(repeating: 0, count: Self.maxPorts), key: Self.makeKey(), plan, transport)
                 moved(address, reason)
             }
         }
@@ -90,7 +90,7 @@ final class PageDoor {
     /// Returns the ports to try, in this order: the configured one, the last one, then from the base port downwards,
     /// where no node can be.
     static func ports(_ wanted: Int, last: Int?, nodes: ClosedRange<Int>) -> [UInt16] {
-        let below = (max(1, nodes.lowerBound - mostPorts)..<nodes.lowerBound).reversed()
+        let below = (max(1, nodes.lowerBound - maxPorts)..<nodes.lowerBound).reversed()
         return ([wanted, last].compactMap(\.self) + below).filter { !nodes.contains($0) }.map { UInt16($0) }
     }
 
@@ -105,11 +105,11 @@ final class PageDoor {
         var count = 0
         for host in addresses.hosts {
             do throws(SystemCallError) {
-                let address = try transport.listen(on: host(port), at: door)
+                let address = try transport.listen(on: host(port), at: listener)
                 port = address.port ?? port
                 // Some sandboxes hide whose a socket is. There the key alone protects the page.
                 let user = try? FileDescriptor.user(listeningOn: address)
-                if user == CurrentProcess.uid { door.refusal = { [unowned self] in refusal(of: $0) } }
+                if user == CurrentProcess.uid { listener.refusal = { [unowned self] in refusal(of: $0) } }
                 count += 1
             } catch let error where [EADDRNOTAVAIL, EAFNOSUPPORT].contains(error.code) {
                 // The machine lacks IPv4 or IPv6.

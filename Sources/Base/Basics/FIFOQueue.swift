@@ -2,7 +2,7 @@
 ///
 /// Removed elements are released at once. Their space is reclaimed once it is half of the storage, so a queue that
 /// never becomes empty does not grow.
-package struct WaitingLine<Element> {
+package struct FIFOQueue<Element> {
     private var places: [Element?] = []
     /// Number of removed elements at the front.
     private var leftCount = 0

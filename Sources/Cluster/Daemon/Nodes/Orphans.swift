@@ -3,7 +3,7 @@ import EventLoop
 import Posix
 
 /// Kills processes that outlived their node's main process, and waits through pidfds until they have exited.
-final class Remains {
+final class Orphans {
     private let find: () throws(SystemCallError) -> [ProcessStat]
     private let loop: EventLoop
     private let emptied: () -> Void

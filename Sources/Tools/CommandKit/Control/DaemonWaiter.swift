@@ -6,7 +6,7 @@ import Posix
 ///
 /// `--timeout` sets one deadline for the whole command. Without it, the command waits as long as the daemon runs. When the
 /// daemon exits, its connections close, which ends every wait.
-package final class Patience {
+package final class DaemonWaiter {
     /// When to tell the user that the command is waiting.
     private static let silence: Duration = .seconds(2)
     /// The least duration of a wait, even after the deadline, so that a last look can find out what is missing.
@@ -31,8 +31,8 @@ package final class Patience {
     }
 
     /// Returns the same with an earlier deadline.
-    package func until(_ deadline: Instant) -> Patience {
-        Patience(layout, console, until: min(deadline, self.deadline), interruption)
+    package func until(_ deadline: Instant) -> DaemonWaiter {
+        DaemonWaiter(layout, console, until: min(deadline, self.deadline), interruption)
     }
 
     /// Returns the readable descriptors; none after the deadline.
@@ -92,7 +92,7 @@ package final class Patience {
     }
 }
 
-extension Patience {
+extension DaemonWaiter {
     /// Uses the deadline of the command line.
     package convenience init(_ invocation: Invocation, _ layout: Layout, _ interruption: SignalWatch? = nil) {
         self.init(layout, invocation.console, until: invocation.deadline, interruption)

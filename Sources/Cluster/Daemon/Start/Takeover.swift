@@ -7,7 +7,7 @@ import Posix
 ///
 /// SIGKILL is the handover that all releases understand: SIGTERM stops the nodes, and each daemon keeps its files so that
 /// it may be killed at any moment.
-struct Succession {
+struct Takeover {
     /// Longer than a daemon gathers changes before it saves them.
     private static let timeToSave: Duration = .milliseconds(100)
     /// After this time the lock decides whether the old daemon is gone.

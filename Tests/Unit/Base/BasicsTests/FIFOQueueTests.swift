@@ -1,16 +1,16 @@
 import Basics
 import Testing
 
-@Suite struct WaitingLineTests {
+@Suite struct FIFOQueueTests {
     /// Takes all who wait.
-    private func drain<Element>(_ line: inout WaitingLine<Element>) -> [Element] {
+    private func drain<Element>(_ line: inout FIFOQueue<Element>) -> [Element] {
         var taken: [Element] = []
         while let next = line.takeFirst() { taken.append(next) }
         return taken
     }
 
     @Test func elementsLeaveInTheOrderOfTheirArrival() {
-        var line = WaitingLine<Int>()
+        var line = FIFOQueue<Int>()
         #expect(line.isEmpty && line.first == nil && line.last == nil && line.takeFirst() == nil)
         for number in 1...3 { line.append(number) }
         #expect(!line.isEmpty && line.first == 1 && line.last == 3)
@@ -20,7 +20,7 @@ import Testing
     }
 
     @Test func changesReachOnlyTheWaitingElements() {
-        var line = WaitingLine<Int>()
+        var line = FIFOQueue<Int>()
         line.changeLast { $0 = 0 }
         for number in 1...4 { line.append(number) }
         _ = line.takeFirst()
@@ -33,7 +33,7 @@ import Testing
 
     /// A line under steady load is never empty.
     @Test func aLineThatNeverBecomesEmptyDoesNotGrow() throws {
-        var line = WaitingLine<Int>()
+        var line = FIFOQueue<Int>()
         for number in 0..<10 { line.append(number) }
         var most = 0
         for number in 10..<10_000 {
@@ -49,7 +49,7 @@ import Testing
     private final class Guest {}
 
     @Test func aRemovedElementIsReleasedAtOnce() {
-        var line = WaitingLine<Guest>()
+        var line = FIFOQueue<Guest>()
         weak var first: Guest?
         do {
             let guest = Guest()

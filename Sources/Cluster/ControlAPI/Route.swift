@@ -1,3 +1,5 @@
+import Basics
+
 /// One operation of the control API.
 package struct Route: Equatable, Sendable {
     package enum Operation: String, CaseIterable, Sendable {
@@ -105,6 +107,15 @@ package struct Route: Equatable, Sendable {
             return .operation(route.operation, name: name.isEmpty ? nil : name)
         }
         return candidates.isEmpty ? .unknown : .wrongMethod(allowed: candidates.map(\.0.method).sorted())
+    }
+
+    /// Returns the path with a name in the place of `{name}`.
+    func path(naming name: String?) -> String {
+        precondition(
+            segments.contains("{name}") == (name != nil),
+            "only the operations on a node or a trap take a name"
+        )
+        return segments.map { $0 == "{name}" ? name?.percentEncoded ?? "" : String($0) }.joined(separator: "/")
     }
 
     /// Returns the segment that matches `{name}`, empty if the pattern has none, or nil if the path does not match.

@@ -43,7 +43,7 @@ final class SupervisorLink {
 
     func connect() {
         guard !worker.isStopping else { return }
-        connection = worker.transport.dial(unixPath: path, target: "/v1/link")
+        connection = worker.transport.dial(unixPath: path, target: APICall(.link).target)
     }
 
     /// Redials at once after SIGCONT. The signal means that a supervisor has started or that this process was

@@ -21,8 +21,7 @@ struct NodeAction: Sendable {
     private static let batchSize = 64
 
     let operation: Route.Operation
-    /// The parameters of the request, with a leading `?` if there are any.
-    var query = ""
+    var parameters: APICall.Parameters = [:]
     /// The past participle for reports, such as `stopped`.
     let deed: String
     /// Compares a node's status before the operation with the present one.
@@ -38,7 +37,7 @@ struct NodeAction: Sendable {
 
     /// Returns the same start or restart, after which the nodes have the template's changes if `updates` is set.
     func updating(_ updates: Bool) -> NodeAction {
-        NodeAction(operation: operation, query: "?update=\(updates)", deed: deed, outcome: outcome)
+        NodeAction(operation: operation, parameters: ["update": updates], deed: deed, outcome: outcome)
     }
 
     func perform(
@@ -80,7 +79,7 @@ struct NodeAction: Sendable {
     ) throws(Failure) {
         let requests = try names.map { name throws(Failure) in
             let client = try ControlClient(layout, waiter)
-            try client.begin(operation, on: name, query: query)
+            try client.send(APICall(operation, on: name, parameters))
             return (name, client)
         }
         for (name, client) in requests {

@@ -106,7 +106,7 @@ enum Kill {
         if time > longest { throw .usage("--for takes a time up to 24h", of: invocation.verb) }
         try ControlClient(invocation).requireLaterRelease()
         // A node that had no process has none now either.
-        try NodeAction(operation: .kill, query: "?for=\(time.seconds)", deed: "killed") { before, now in
+        try NodeAction(operation: .kill, parameters: ["for": time.seconds], deed: "killed") { before, now in
             .when(now.pid == nil || now.pid != before?.pid)
         }.run(invocation)
     }

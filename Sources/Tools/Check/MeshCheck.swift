@@ -64,8 +64,7 @@ struct MeshCheck {
             arguments: mesh.plan.worker.command,
             restart: { () throws(CheckError) in
                 try controlling { () throws(Failure) in
-                    try client.begin(.restart, on: names[0])
-                    try client.answer(lacking: "\(names[0]) has not restarted")
+                    _ = try client.request(APICall(.restart, on: names[0]), lacking: "\(names[0]) has not restarted")
                 }
             },
             condition: { () throws(CheckError) in

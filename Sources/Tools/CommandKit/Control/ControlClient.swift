@@ -41,9 +41,8 @@ package final class ControlClient {
 
     /// Returns the status as the daemon sent it, without the final newline.
     package func statusDocument(syncingFor timeout: Duration? = nil) throws(Failure) -> [UInt8] {
-        let target = "/v1/status" + (timeout.map { "?sync=\($0.seconds)" } ?? "")
         let lack = timeout.map { _ in "some nodes have not reported their transactions" }
-        var bytes = try request("GET", target, lacking: lack)
+        var bytes = try request(APICall(.status, ["sync": timeout?.seconds]), lacking: lack)
         while bytes.last == UInt8(ascii: "\n") { bytes.removeLast() }
         return bytes
     }
@@ -53,8 +52,8 @@ package final class ControlClient {
     /// - Parameter updates: whether existing nodes get the files that have changed in the template.
     package func addNodes(_ request: AddNodes, updates: Bool = false) throws(Failure) -> NodeNames {
         do {
-            let target = "/v1/nodes?update=\(updates)"
-            let bytes = try self.request("POST", target, request.json, lacking: "the nodes are not created")
+            let call = APICall(.addNodes, ["update": updates], body: request.json.bytes())
+            let bytes = try self.request(call, lacking: "the nodes are not created")
             return try Self.read(NodeNames(parsing: bytes))
         } catch let error where error.exitCode == .usage {
             // The command line was right, but the cluster has no more numbers for nodes.
@@ -62,19 +61,9 @@ package final class ControlClient {
         }
     }
 
-    /// Requests an operation on a node; ``answer(lacking:)`` then waits until it is done.
-    ///
-    /// - Parameter query: the operation's parameters, with a leading `?` if there are any.
-    package func begin(_ operation: Route.Operation, on node: String, query: String = "") throws(Failure) {
-        try send("POST", "/v1/nodes/\(node)/\(operation.rawValue)\(query)", body: [])
-    }
-
     package func remove(_ node: String, keepsFolder: Bool, isForced: Bool) throws(Failure) {
-        _ = try request(
-            "DELETE",
-            "/v1/nodes/\(node)?keep=\(keepsFolder)&force=\(isForced)",
-            lacking: "\(node) has not exited"
-        )
+        let call = APICall(.removeNode, on: node, ["keep": keepsFolder, "force": isForced])
+        try request(call, lacking: "\(node) has not exited")
     }
 
     /// Submits a transaction, and waits until it is stored.
@@ -83,7 +72,7 @@ package final class ControlClient {
     ///   - transaction: JSON, which is sent unchanged so that no number loses a digit.
     ///   - node: nil lets the daemon choose one.
     package func submit(_ transaction: [UInt8], to node: String?) throws(Failure) -> Receipt {
-        let bytes = try submit(transaction, at: "/v1/transactions", to: node)
+        let bytes = try submit(transaction, with: .submit, to: node)
         return try Self.read(Receipt(FieldReader(parsing: bytes)))
     }
 
@@ -92,17 +81,17 @@ package final class ControlClient {
     /// - Throws: ``Failure/oldDaemon`` if the daemon takes no batches.
     package func submit(batch: [[UInt8]], to node: String?) throws(Failure) -> [Result<Receipt, APIError>] {
         let lines = Array(batch.joined(separator: [UInt8(ascii: "\n")]))
-        let bytes = try submit(lines, at: "/v1/transactions/batch", to: node)
+        let bytes = try submit(lines, with: .submitBatch, to: node)
         return try Self.read(BatchReceipt(parsing: bytes)).results
     }
 
-    private func submit(_ body: [UInt8], at path: String, to node: String?) throws(Failure) -> [UInt8] {
-        try send("POST", path + (node.map { "?node=\($0)" } ?? ""), body: body)
-        return try answer(lacking: "\(node ?? "the node") has not confirmed the transaction")
+    private func submit(_ body: [UInt8], with operation: Route.Operation, to node: String?) throws(Failure) -> [UInt8] {
+        let call = APICall(operation, ["node": node], body: body)
+        return try request(call, lacking: "\(node ?? "the node") has not confirmed the transaction")
     }
 
-    /// Throws if the daemon is of b6388ec, which would ignore later options without a word. It has the same version as
-    /// its successor, but no page.
+    /// Throws if the daemon is of the first release, which would silently ignore later options. That release has the same
+    /// version as its successor, but no page.
     package func requireLaterRelease() throws(Failure) {
         _ = try pageAddress()
     }
@@ -111,26 +100,27 @@ package final class ControlClient {
     /// faults since they were read.
     package func setFaults(_ faults: Faults) throws(Failure) -> Faults {
         if !faults.areBasic { try requireLaterRelease() }
-        let bytes = try request("PUT", "/v1/faults", faults.json)
+        let bytes = try request(APICall(.setFaults, body: faults.json.bytes()))
         return try Self.read(Faults(parsing: bytes))
     }
 
     /// Returns the folder and the variables of a node's program.
     package func surroundings(of node: String) throws(Failure) -> NodeSurroundings {
-        let bytes = try request("GET", "/v1/nodes/\(node)/environment")
+        let bytes = try request(APICall(.environment, on: node))
         return try Self.read(NodeSurroundings(parsing: bytes))
     }
 
     /// Returns the address of the page that shows the mesh.
     package func pageAddress() throws(Failure) -> PageAddress {
-        let bytes = try request("GET", "/v1/ui")
+        let bytes = try request(APICall(.page))
         return try Self.read(PageAddress(parsing: bytes))
     }
 
     /// Stops every node, then the daemon; returns when the daemon has exited.
     package func shutDown(keep: Bool) throws(Failure) -> DownResult {
         let daemon = try daemon()
-        let bytes = try request("POST", "/v1/down", DownRequest(keep: keep).json, lacking: "some nodes have not exited")
+        let call = APICall(.down, body: DownRequest(keep: keep).json.bytes())
+        let bytes = try request(call, lacking: "some nodes have not exited")
         let result = try Self.read(DownResult(parsing: bytes))
         if let daemon { try waiter.wait(for: [daemon.descriptor.rawValue], of: daemon.pid) }
         // NFS and FUSE keep deleted files under other names while they are open, so the daemon could not do this.
@@ -144,22 +134,20 @@ package final class ControlClient {
         return try reporting(connection.daemon())
     }
 
-    private func request(
-        _ method: String,
-        _ target: String,
-        _ document: JSONValue? = nil,
-        lacking lack: String? = nil
-    ) throws(Failure) -> [UInt8] {
-        try send(method, target, body: document?.bytes())
+    /// Sends a request, and returns the body of its response. The parameters are those of ``answer(lacking:)``.
+    @discardableResult
+    package func request(_ call: APICall, lacking lack: String? = nil) throws(Failure) -> [UInt8] {
+        try send(call)
         return try answer(lacking: lack)
     }
 
-    private func send(_ method: String, _ target: String, body: [UInt8]?) throws(Failure) {
+    /// Sends a request; ``answer(lacking:)`` then waits until it is carried out.
+    package func send(_ call: APICall) throws(Failure) {
         if unanswered == 0, connection?.isClosed != false {
             connection = try ControlConnection(to: layout, limits: Self.limits, waiter)
         }
         guard let connection else { throw .disconnected(layout) }
-        try connection.send(method, target, body: body)
+        try connection.send(call)
         unanswered += 1
     }
 

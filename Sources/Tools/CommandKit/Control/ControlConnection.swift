@@ -84,18 +84,17 @@ final class ControlConnection {
     /// The descriptor, readable when more of the response has arrived.
     var rawValue: Int32 { socket.rawValue }
 
-    func send(_ method: String, _ target: String, _ fields: [(String, String)] = [], body: [UInt8]? = nil)
-        throws(Failure)
-    {
-        var head = HTTPRequestHead(method: method, target: target, fields: HTTPFields([("Host", "localhost")] + fields))
-        if let body {
+    func send(_ call: APICall, fields: [(String, String)] = []) throws(Failure) {
+        let fields = HTTPFields([("Host", "localhost")] + fields)
+        var head = HTTPRequestHead(method: call.method, target: call.target, fields: fields)
+        if let body = call.body {
             head.fields.add("Content-Type", "application/json")
             head.fields.add("Content-Length", String(body.count))
         }
         var bytes: [UInt8] = []
         head.serialize(into: &bytes)
-        bytes += body ?? []
-        parser.requestSent(method: method)
+        bytes += call.body ?? []
+        parser.requestSent(method: call.method)
         try write(bytes)
     }
 

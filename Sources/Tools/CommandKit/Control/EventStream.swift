@@ -6,19 +6,19 @@ import Posix
 
 /// An event that the daemon streams.
 package protocol StreamedEvent: Sendable {
-    /// The path of the stream.
-    static var path: String { get }
+    /// The operation that subscribes to such events.
+    static var operation: Route.Operation { get }
     /// The number of the event, after which a stream can resume.
     var cursor: Int { get }
     init(parsing bytes: some Sequence<UInt8>) throws(DocumentError)
 }
 
 extension ClusterEvent: StreamedEvent {
-    package static var path: String { "/v1/events" }
+    package static var operation: Route.Operation { .events }
 }
 
 extension MessageEvent: StreamedEvent {
-    package static var path: String { "/v1/messages" }
+    package static var operation: Route.Operation { .messages }
 }
 
 /// A subscription to the events of a cluster, or to the messages between its nodes.
@@ -64,9 +64,9 @@ package final class EventStream<Event: StreamedEvent> {
     }
 
     private func begin(after cursor: Int?) throws(Failure) {
-        let target = Event.path + (follows ? "" : "?follow=false")
+        let call = APICall(Event.operation, follows ? [:] : ["follow": false])
         let fields = cursor.map { [("Last-Event-ID", String($0))] } ?? []
-        try connection.send("GET", target, [("Accept", "text/event-stream")] + fields)
+        try connection.send(call, fields: [("Accept", "text/event-stream")] + fields)
         try readHead()
     }
 

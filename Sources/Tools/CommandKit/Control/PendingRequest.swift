@@ -1,4 +1,5 @@
 import ClusterFiles
+import ControlAPI
 import HTTP1
 
 /// A request to the daemon whose response is collected while the command does other things.
@@ -8,11 +9,9 @@ package final class PendingRequest {
     private var body: [UInt8] = []
 
     /// Sends the request.
-    package init(_ method: String, _ target: String, body: [UInt8] = [], to layout: Layout, _ waiter: DaemonWaiter)
-        throws(Failure)
-    {
+    package init(_ call: APICall, to layout: Layout, _ waiter: DaemonWaiter) throws(Failure) {
         connection = try ControlConnection(to: layout, limits: ControlClient.limits, waiter)
-        try connection.send(method, target, body: method == "GET" ? nil : body)
+        try connection.send(call)
     }
 
     /// Readable when more of the response has arrived.

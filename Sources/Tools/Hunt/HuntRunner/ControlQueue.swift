@@ -1,5 +1,6 @@
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import EventLoop
 import Posix
 
@@ -33,7 +34,7 @@ final class ControlQueue {
     private let layout: Layout
     private let waiter: DaemonWaiter
     private let loop: EventLoop
-    private var waiting: [(method: String, target: String, body: [UInt8], done: Done)] = []
+    private var waiting: [(call: APICall, done: Done)] = []
     private var current: Exchange?
     private var others: [Exchange] = []
 
@@ -44,14 +45,14 @@ final class ControlQueue {
     }
 
     /// Sends a request once all earlier ones are answered.
-    func send(_ method: String, _ target: String, body: [UInt8] = [], done: @escaping Done) {
-        waiting.append((method, target, body, done))
+    func send(_ call: APICall, done: @escaping Done) {
+        waiting.append((call, done))
         sendNext()
     }
 
     /// Sends a request whose answer may never come, and which holds up no other.
-    func postAside(_ target: String, done: @escaping Done) {
-        if let exchange = begin("POST", target, [], done) { others.append(exchange) }
+    func sendAside(_ call: APICall, done: @escaping Done) {
+        if let exchange = begin(call, done) { others.append(exchange) }
     }
 
     /// Forgets all requests. The one that the daemon is carrying out still comes before the next.
@@ -63,13 +64,13 @@ final class ControlQueue {
 
     private func sendNext() {
         guard current == nil, !waiting.isEmpty else { return }
-        let (method, target, body, done) = waiting.removeFirst()
-        if let exchange = begin(method, target, body, done) { current = exchange }
+        let (call, done) = waiting.removeFirst()
+        if let exchange = begin(call, done) { current = exchange }
     }
 
-    private func begin(_ method: String, _ target: String, _ body: [UInt8], _ done: @escaping Done) -> Exchange? {
+    private func begin(_ call: APICall, _ done: @escaping Done) -> Exchange? {
         do {
-            let exchange = Exchange(try PendingRequest(method, target, body: body, to: layout, waiter), done)
+            let exchange = Exchange(try PendingRequest(call, to: layout, waiter), done)
             try reporting(loop.register(exchange.request.rawValue, source: exchange, interest: .readable))
             exchange.ended = { [unowned self, unowned exchange] in
                 loop.deregister(exchange)

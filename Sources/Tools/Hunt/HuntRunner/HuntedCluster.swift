@@ -112,13 +112,10 @@ final class HuntedCluster {
         if kind.needsWire, kind != .disk, nodes.count == 1 { return "one node has no links" }
         do {
             let client = try ControlClient(mesh.layout, waiter)
-            if kind == .clock || kind == .disk {
-                try client.begin(
-                    kind == .clock ? .clock : .disk,
-                    on: "node-1",
-                    query: kind == .clock ? "?seconds=1" : "?delay=0.001"
-                )
-                try client.answer()
+            if kind == .clock {
+                try client.request(APICall(.clock, on: "node-1", ["seconds": 1]))
+            } else if kind == .disk {
+                try client.request(APICall(.disk, on: "node-1", ["delay": 0.001]))
             } else if kind.needsWire {
                 _ = try client.setFaults(ActiveFault.network(under: [.slightDelay], nodes: nodes.count))
             }

@@ -58,7 +58,7 @@ final class Life {
         self.cluster = cluster
         self.waits = waits
         phaseStart = MonotonicClock.now()
-        cluster.control.send("POST", "/v1/reset?formed=\(waits.formation.seconds)") { [unowned self] in wasReset($0) }
+        cluster.control.send(APICall(.reset, ["formed": waits.formation.seconds])) { [unowned self] in wasReset($0) }
     }
 
     /// Leaves the cluster to the next life.

@@ -14,6 +14,8 @@ import Workload
 final class StoryPlayer {
     /// How long after the story's end a fault still waits for its message.
     private static let lastChance: Milliseconds = 50
+    /// Longer than any fault, so that the story starts a killed node again, and not the restart policy.
+    private static let secondsDead = 3_600
 
     /// Faults are named by their place in the story.
     private enum Step {
@@ -93,11 +95,14 @@ final class StoryPlayer {
     // MARK: Messages
 
     private func arm(_ index: Int, _ trigger: Fault.Trigger) {
-        var query = "nth=\(trigger.nth)&half=\(story.faults[index].kind == .tear)"
-        if let type = trigger.type { query += "&type=" + type.percentEncoded }
-        if let from = trigger.from { query += "&from=" + NodeName.name(of: from.number(leader: leader)) }
+        let sender = trigger.from.map { NodeName.name(of: $0.number(leader: leader)) }
+        let call = APICall(
+            .setTrap,
+            on: trap(of: index),
+            ["nth": trigger.nth, "half": story.faults[index].kind == .tear, "type": trigger.type, "from": sender]
+        )
         plan(.disarm(index), at: story.end + Self.lastChance)
-        cluster.control.postAside("/v1/traps/fault-\(index)?\(query)") { [unowned self] in sprang(index, $0) }
+        cluster.control.sendAside(call) { [unowned self] in sprang(index, $0) }
     }
 
     private func sprang(_ index: Int, _ answer: Result<[UInt8], Failure>) {
@@ -116,7 +121,9 @@ final class StoryPlayer {
         }
     }
 
-    private func release(_ index: Int) { order("DELETE", "/v1/traps/fault-\(index)") }
+    private func release(_ index: Int) { order(APICall(.releaseTrap, on: trap(of: index))) }
+
+    private func trap(of index: Int) -> String { "fault-\(index)" }
 
     // MARK: Faults
 
@@ -136,28 +143,28 @@ final class StoryPlayer {
 
     private func apply(_ fault: ActiveFault, _ index: Int, isOn: Bool) {
         let amount = isOn ? fault.fault.amount : 0
-        let act = { [unowned self] (operation: String) in
+        func act(_ operation: Route.Operation, _ parameters: APICall.Parameters = [:]) {
             // The daemon refuses if another fault has hit the node already. Then this one has not happened.
-            order("POST", "/v1/nodes/\(NodeName.name(of: fault.nodes[0]))/\(operation)") { [unowned self] in
+            order(APICall(operation, on: NodeName.name(of: fault.nodes[0]), parameters)) { [unowned self] in
                 active[index] = nil
             }
         }
         switch fault.fault.kind {
-        case .kill: act(isOn ? "kill?for=3600" : "start")
-        case .pause: act(isOn ? "pause" : "resume")
-        case .clock: act("clock?seconds=\(amount)")
-        case .disk: act("disk?delay=\(Double(amount) / 1_000)")
+        case .kill: if isOn { act(.kill, ["for": Self.secondsDead]) } else { act(.start) }
+        case .pause: act(isOn ? .pause : .resume)
+        case .clock: act(.clock, ["seconds": amount])
+        case .disk: act(.disk, ["delay": Double(amount) / 1_000])
         case .hold: if !isOn { release(index) }
         case .cut, .silence, .oneway, .tear, .delay, .loss, .drop:
             let faults = active.sorted { $0.key < $1.key }.map(\.value.fault)
-            order("PUT", "/v1/faults", body: ActiveFault.network(under: faults, nodes: story.nodes).json.bytes())
+            order(APICall(.setFaults, body: ActiveFault.network(under: faults, nodes: story.nodes).json.bytes()))
         }
     }
 
     /// - Parameter refused: nil if the life cannot go on after a refusal.
-    private func order(_ method: String, _ target: String, body: [UInt8] = [], refused: (() -> Void)? = nil) {
+    private func order(_ call: APICall, refused: (() -> Void)? = nil) {
         unconfirmed += 1
-        cluster.control.send(method, target, body: body) { [unowned self] result in
+        cluster.control.send(call) { [unowned self] result in
             if case .failure(let failure) = result {
                 guard failure.exitCode == .failed, let refused else { return done.take()?(.failure(failure)) ?? () }
                 refused()

@@ -89,7 +89,7 @@ final class TopFeed {
     /// Requests an operation on a node; the notice in `state` tells how it goes.
     func perform(_ operation: Route.Operation, on node: String, _ state: inout TopState) {
         do throws(Failure) {
-            let request = try PendingRequest("POST", "/v1/nodes/\(node)/\(operation.rawValue)", to: layout, waiter)
+            let request = try PendingRequest(APICall(operation, on: node), to: layout, waiter)
             operations.append(Operation(operation: operation, node: node, request: request))
             state.notice = TopState.Notice(text: "\(operation.rawValue) \(node) …")
         } catch {
@@ -126,7 +126,7 @@ final class TopFeed {
                 state.take(try ControlClient.read(ClusterStatus(parsing: bytes)))
             }
             if now >= nextRequest {
-                status = try PendingRequest("GET", "/v1/status", to: layout, waiter)
+                status = try PendingRequest(APICall(.status), to: layout, waiter)
                 isStatusOld = false
                 lastRequest = now
             }

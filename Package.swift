@@ -18,8 +18,8 @@ let executables: [Target] = [
 
 /// What a person does with a cluster.
 let tools: [Target] = [
-    .library("Tools/Hunt/HuntRunner", on: ["HuntModel", "Inspect", "Workload"], .unoptimised),
-    .library("Tools/Hunt/Workload", on: ["ClusterFiles", "Transport"]),
+    .library("Tools/Hunt/HuntRunner", on: ["Inspect", "Workload"], .unoptimised),
+    .library("Tools/Hunt/Workload", on: ["ClusterFiles", "HuntModel", "Transport"]),
     .library("Tools/Hunt/HuntModel", on: ["ClusterConfig", "ControlAPI"], .unoptimised),
     // `check` sends the transactions of `bench`.
     .library("Tools/Check", on: ["Bench"], .unoptimised),

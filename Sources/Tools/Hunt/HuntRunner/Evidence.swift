@@ -1,10 +1,8 @@
 import Basics
-import ClusterFiles
 import CommandKit
 import ControlAPI
 import HuntModel
 import Inspect
-import JSON
 import Posix
 
 /// What is kept of a life that has broken a promise.
@@ -21,9 +19,8 @@ struct Evidence {
         self.breach = breach
         history = life.history
         let steps = history.sentences(namingKeys: Set(life.story.requests.map(\.key)).count > 1)
-        let hasWaited = [.acknowledged, .equal, .command].contains(breach.kind)
         let wait = "\(ReadableText.trimmed(setup.plan.settle.seconds)) s after all is healed, "
-        let ending = ReadableText.onOneLine((hasWaited ? wait : "") + breach.text)
+        let ending = ReadableText.onOneLine((breach.property == .convergence ? wait : "") + breach.text)
         sentences = steps.map { ReadableText.onOneLine($0.text) } + [ending]
         let now = Timestamp.now()
         var (run, status) = try Record.recorded(since: life.storyStart, life.cluster.mesh.layout, setup.invocation)
@@ -35,74 +32,5 @@ struct Evidence {
         }
         run.add(step: ending, at: now, isBreach: true)
         self.run = run.document(status, configuration: PublicConfiguration.text(in: setup.layout), savedAt: .now())
-    }
-}
-
-/// A story in the user's project, with the page and the history of a life.
-struct StoryFile {
-    private static let suffix = ".story"
-    private static let maxBytes = 1 << 20
-
-    let path: String
-    /// The shortest name by which `hunt again` finds the story.
-    let argument: String
-    /// These are in the folder hunt wherever the story is, because they replace what has their name.
-    let pagePath: String
-    let historyPath: String
-
-    /// - Parameter name: `1` for hunt/1.story, or the path of a story.
-    init(_ name: String, in layout: Layout) {
-        let folder = Self.folder(in: layout)
-        path = name.hasSuffix(Self.suffix) || name.contains("/") ? name : "\(folder)/\(name)\(Self.suffix)"
-        let stem = File.split(path).name.replacing(Self.suffix, with: "")
-        argument = path == "\(folder)/\(stem)\(Self.suffix)" ? stem : path
-        (pagePath, historyPath) = ("\(folder)/\(stem).html", "\(folder)/\(stem).json")
-    }
-
-    /// Relative, if the user stands in the cluster's directory.
-    static func folder(in layout: Layout) -> String {
-        (try? Directory.canonicalPath(".")) == layout.directory ? "hunt" : "\(layout.directory)/hunt"
-    }
-
-    static func all(in layout: Layout) throws(Failure) -> [StoryFile] {
-        try names(in: layout).filter { $0.hasSuffix(suffix) && !$0.hasPrefix(".") }.sorted(by: NodePair.isBefore)
-            .map { StoryFile("\(folder(in: layout))/\($0)", in: layout) }
-    }
-
-    /// Saves a story under a number that no file has.
-    static func create(_ story: Story, in layout: Layout) throws(Failure) -> StoryFile {
-        let highest = try names(in: layout).compactMap { UInt32($0.prefix { $0 != "." }) }.max() ?? 0
-        let file = StoryFile("\(Int(highest) + 1)", in: layout)
-        try reporting(Directory.createParents(of: file.path))
-        try reporting(File.create(file.path, with: Array(story.text(comments: []).utf8)))
-        return file
-    }
-
-    private static func names(in layout: Layout) throws(Failure) -> [String] {
-        let folder = folder(in: layout)
-        return try reporting(FileInfo.ifExists(at: folder)) == nil ? [] : try reporting(Directory.list(folder))
-    }
-
-    func load() throws(Failure) -> Story {
-        guard try reporting(FileInfo.ifExists(at: path)) != nil else {
-            throw Failure(.usage, "there is no story \(path)", advice: "Run all stories with: supervisor hunt again")
-        }
-        let bytes = TextDecoder.decode(try reporting(File.read(path, limitInBytes: Self.maxBytes)))
-        do {
-            return try Story(parsing: String(decoding: bytes, as: UTF8.self))
-        } catch {
-            throw Failure(.configuration, "\(path):\(error.line): \(error.message)")
-        }
-    }
-
-    func save(_ story: Story, _ evidence: Evidence) throws(Failure) {
-        try reporting(File.replace(path, with: Array(story.text(comments: evidence.sentences).utf8)))
-        try save(evidence)
-    }
-
-    func save(_ evidence: Evidence) throws(Failure) {
-        try reporting(Directory.createParents(of: historyPath))
-        try reporting(File.replace(historyPath, with: evidence.history.json.bytes(.pretty)))
-        try RunFile.replace(pagePath, with: evidence.run)
     }
 }

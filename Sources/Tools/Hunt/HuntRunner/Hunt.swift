@@ -4,6 +4,16 @@ import HuntModel
 import Inspect
 import Posix
 
+// The hunt runs schedules of requests and faults (stories) in copies of the user's cluster, until one run (a life) violates
+// an invariant (a promise). HuntModel decides, Workload has the clients, and this target drives them.
+//
+//     Hunt            the verb: searches, or runs saved stories again
+//     Hunter          runs lives in several HuntedClusters side by side; takes its stories from a StoryGenerator
+//     Life            one run: a reset, then WarmUp, StoryPlayer, and reads until the Judge has decided
+//     Judge           asks the Checkers what is wrong, and Waits whether it has been wrong for long enough
+//     StorySearch     finds a short story that repeats the breach, with a Shrinker
+//     Evidence        the steps in words and the page, which a StoryFile saves and a HuntReport prints
+
 extension Verb {
     package static let hunt = Verb(
         name: "hunt",
@@ -91,14 +101,8 @@ final class Hunt {
         try Hunter.with(setup) { hunter throws(Failure) in
             try noteObstacles(hunter)
             let found = try firstBreach(hunter, within: .seconds(seconds))
-            noteUnmatched(hunter)
+            report.notes += hunter.notesOnUnchecked
             if let (story, evidence) = found { try shrink(story, evidence, hunter) }
-        }
-    }
-
-    private func noteUnmatched(_ hunter: Hunter) {
-        for (type, member) in hunter.unmatched.sorted().map({ setup.plan.oneSender[$0] }) {
-            report.notes.append("one_sender was not checked: no message of type \(type) had the member \(member)")
         }
     }
 
@@ -115,7 +119,7 @@ final class Hunt {
         let start = MonotonicClock.now()
         var found: (Story, Evidence)?
         let stories = AnyIterator { MonotonicClock.now() - start < time ? hunter.generator.next() : nil }
-        try hunter.run(stories, settling: setup.plan.settle) { life, breach throws(Failure) in
+        try hunter.run(stories, waiting: hunter.fullWaits) { life, breach throws(Failure) in
             report.duration = MonotonicClock.now() - start
             if let breach {
                 found = (life.story, try Evidence(of: breach, in: life, setup))
@@ -136,7 +140,7 @@ final class Hunt {
         let file = try save(story, evidence)
         report.stories = [(file, first)]
         try print("  the whole story is in \(file.path); looking for the shortest way there …")
-        let best = try StorySearch(hunter, for: evidence.breach.kind).shortest(from: first, evidence.breach) {
+        let best = try StorySearch(hunter, for: evidence.breach.promise).shortest(from: first, evidence.breach) {
             line.draw("  " + HuntReport.change(from: story, to: $0))
         }
         try print("  " + HuntReport.change(from: story, to: best.story))
@@ -144,10 +148,8 @@ final class Hunt {
         try print("  breaks it \(best.breaches) of \(best.lives) times")
         try file.save(best.story, best.evidence ?? evidence)
         report.stories = [(file, best)]
-        if best.story.faults.isEmpty, evidence.breach.kind == .acknowledged, setup.plan.writePlace != nil {
-            report.notes.append(
-                "this needs no fault. If a write is meant to replace the one before, say `keep: register` in hunt.yaml"
-            )
+        if best.story.faults.isEmpty, setup.plan.writePlace != nil, let advice = evidence.breach.advice {
+            report.notes.append("this needs no fault. \(advice)")
         }
     }
 
@@ -201,7 +203,7 @@ final class Hunt {
                     "\(file.path): the fault \(fault.kind.rawValue) is not possible: \(reason)"
                 )
             }
-            defer { noteUnmatched(hunter) }
+            defer { report.notes += hunter.notesOnUnchecked }
             let earlier = report.stories
             return try hunter.trial(of: story, lives: lives) { trial in
                 report.stories = earlier + [(file, trial)]

@@ -73,7 +73,7 @@ struct HuntReport {
         return [
             "file": .string(file.path), "lives": .integer(trial.lives), "breaches": .integer(trial.breaches),
             "faults": .integer(trial.story.faults.count), "writes": .integer(trial.story.writeCount),
-            "promise": .optional(evidence?.breach.kind.rawValue, JSONValue.string),
+            "promise": .optional(evidence?.breach.promise, JSONValue.string),
             "steps": .array(evidence?.sentences.map(JSONValue.string) ?? []),
             "page": evidence == nil ? .null : .string(file.pagePath),
             "history": evidence == nil ? .null : .string(file.historyPath),

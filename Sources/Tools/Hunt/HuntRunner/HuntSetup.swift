@@ -37,19 +37,20 @@ struct HuntSetup {
             throw Failure(.configuration, message, advice: "Few nodes show most bugs: supervisor hunt --nodes 5")
         }
         for note in ClusterSearch(from: layout).misnamed("hunt.yaml") { invocation.console.note(note) }
-        let names = Fault.Kind.allCases.map(\.rawValue)
         do {
-            plan = try HuntPlan.load("\(layout.directory)/hunt.yaml", for: cluster, faultNames: names) ?? .gossip
+            plan = try HuntPlan.load("\(layout.directory)/hunt.yaml", for: cluster) ?? .gossip
         } catch {
             throw Failure(error)
         }
-        let wanted =
-            arguments[Hunt.faults]?.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
-            ?? plan.faults
-        if let unknown = wanted?.first(where: { !names.contains($0) }) {
-            throw .usage("--faults takes some of \(names.joined(separator: ",")), not \"\(unknown)\"", of: verb)
+        kinds = try Self.kinds(named: arguments[Hunt.faults], of: verb) ?? plan.faults ?? Fault.Kind.usual
+    }
+
+    private static func kinds(named list: String?, of verb: Verb) throws(Failure) -> [Fault.Kind]? {
+        try list?.split(separator: ",", omittingEmptySubsequences: false).map { name throws(Failure) in
+            if let kind = Fault.Kind(rawValue: String(name)) { return kind }
+            let names = Fault.Kind.allCases.map(\.rawValue).joined(separator: ",")
+            throw .usage("--faults takes some of \(names), not \"\(name)\"", of: verb)
         }
-        kinds = wanted?.compactMap(Fault.Kind.init) ?? Fault.Kind.usual
     }
 
     /// Says what runs, and what it has to keep.
@@ -57,14 +58,7 @@ struct HuntSetup {
         let program = cluster.node(1).program
         let command = ReadableText.onOneLine(program.command.joined(separator: " "))
         let subject = program.isBuiltIn ? "the built-in node" : command.count > 50 ? cluster.name : command
-        let promise =
-            switch plan.keep {
-            case .acknowledged: "every acknowledged write reaches every node"
-            case .equal: "all nodes come to hold the same"
-            case .register: "every read returns the latest write"
-            case .command: "the command of hunt.yaml succeeds"
-            }
-        return
-            "hunting in \(ReadableText.count(cluster.nodes, "node")) of \(subject), with seed \(seed)\nthe promise: \(promise)"
+        return "hunting in \(ReadableText.count(cluster.nodes, "node")) of \(subject), with seed \(seed)\n"
+            + "the promise: \(plan.keep.promise)"
     }
 }

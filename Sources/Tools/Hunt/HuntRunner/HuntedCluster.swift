@@ -62,34 +62,6 @@ final class HuntedCluster {
         client.cancelAll()
     }
 
-    /// Reads keys at every node, and returns the answers by node, then by key.
-    func readEverywhere(_ keys: [String], done: @escaping ([[NodeAnswer]]) -> Void) {
-        var answers = nodes.map { _ in [NodeAnswer?](repeating: nil, count: keys.count) }
-        var missing = nodes.count * keys.count
-        for node in nodes {
-            for (index, key) in keys.enumerated() {
-                client.read(key: key, at: node) { answer in
-                    answers[node - 1][index] = answer
-                    missing -= 1
-                    if missing == 0 { done(answers.map { $0.compactMap(\.self) }) }
-                }
-            }
-        }
-    }
-
-    /// Offers a write to one node after the other while they refuse it, as a client does that looks for the leader.
-    func write(_ value: String, key: String, at order: [Int], done: @escaping (_ node: Int, NodeAnswer) -> Void) {
-        let node = order[0]
-        client.write(value, key: key, at: node) { [unowned self] answer in
-            let rest = order.filter { $0 != node }
-            if answer.outcome == .no, !rest.isEmpty {
-                write(value, key: key, at: rest, done: done)
-            } else {
-                done(node, answer)
-            }
-        }
-    }
-
     // MARK: Questions that the daemon answers at once
 
     func messages(after cursor: Int) throws(Failure) -> [NodeMessage] {

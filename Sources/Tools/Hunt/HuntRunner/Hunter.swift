@@ -23,10 +23,10 @@ final class Hunter {
 
     let setup: HuntSetup
     var generator: StoryGenerator
-    /// Why kinds of faults are not to be had.
+    /// Why kinds of fault are not possible.
     private(set) var obstacles: [Fault.Kind: String] = [:]
-    /// The promises over messages that no message has matched, by their place in the plan.
-    private(set) var unmatched: Set<Int>
+    /// Why no life so far could have broken a promise, by the place of its checker in the plan.
+    private var unchecked: [Int: String] = [:]
     private let transport: Transport
     private let signals: SignalWatch
     private let interruption = Interruption()
@@ -41,7 +41,7 @@ final class Hunter {
     static func with<Value>(_ setup: HuntSetup, _ body: (Hunter) throws(Failure) -> Value) throws(Failure) -> Value {
         let hunter = try Hunter(setup)
         let result = Result { () throws(Failure) in
-            try hunter.getAcquainted()
+            try hunter.calibrate()
             return try body(hunter)
         }
         let endings = hunter.clusters.map { Result(catching: $0.end) }
@@ -52,24 +52,22 @@ final class Hunter {
     private init(_ setup: HuntSetup) throws(Failure) {
         self.setup = setup
         generator = StoryGenerator(seed: setup.seed, nodes: setup.cluster.nodes)
-        (generator.keys, generator.reads, generator.canTrigger) = (setup.plan.keys, setup.plan.keep == .register, false)
+        (generator.keys, generator.reads) = (setup.plan.keys, setup.plan.keep.needs.readsDuringFaults)
+        generator.canTrigger = false
         generator.maxClockLead = setup.plan.settle / 2
-        unmatched = Set(setup.plan.oneSender.indices)
         transport = Transport(loop: try reporting(EventLoop()))
         signals = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
         try reporting(transport.loop.register(signals.rawValue, source: interruption, interest: .readable))
     }
 
     /// Finds out in one cluster, without faults, which faults are possible, how fast the program is, and whether a node leads.
-    private func getAcquainted() throws(Failure) {
+    private func calibrate() throws(Failure) {
         try addCluster()
         let nodes = generator.nodes
         let writes = (1...nodes).map { ClientRequest(at: 0, value: "v\($0)", node: .node($0)) }
         // The next life notices if this write survives the reset.
-        try run([Story(nodes: nodes, requests: [writes[0]])], settling: setup.plan.settle) {
-            life,
-            breach throws(Failure) in
-            if let breach, breach.kind == .command {
+        try run([Story(nodes: nodes, requests: [writes[0]])], waiting: fullWaits) { life, breach throws(Failure) in
+            if let breach, breach.isUsersVerdict {
                 throw Failure(.configuration, "\(setup.plan.keepPlace ?? "keep"): even without faults, \(breach.text)")
             }
             if !life.wasFormed { formation = .zero }
@@ -78,7 +76,7 @@ final class Hunter {
         }
         generator.kinds = setup.kinds.filter { obstacles[$0] == nil }
         generator.canTrigger = obstacles[.hold] == nil
-        try run([Story(nodes: nodes, requests: writes)], settling: shortSettling) { life, _ in
+        try run([Story(nodes: nodes, requests: writes)], waiting: shortWaits) { life, _ in
             generator.hasLeader =
                 nodes > 1 && Set(life.history.calls.filter { $0.outcome == .acknowledged }.map(\.node)).count == 1
             generator.tempo =
@@ -96,9 +94,12 @@ final class Hunter {
         try cluster.start()
     }
 
-    /// A wait that the program has never needed so far. It is good enough to choose among stories, but not to accuse.
-    var shortSettling: Duration {
-        min(setup.plan.settle, max(.milliseconds(300 + generator.tempo), longestLull * 1.5))
+    var fullWaits: Waits { Waits(settle: setup.plan.settle) }
+    var shortWaits: Waits { fullWaits.shortened(tempo: generator.tempo, longestLull: longestLull) }
+
+    /// A note for each promise that no life so far could have broken.
+    var notesOnUnchecked: [String] {
+        unchecked.sorted { $0.key < $1.key }.map { "\(setup.plan.checkers[$0].name) was not checked: \($1)" }
     }
 
     /// Gives each story a life.
@@ -107,12 +108,12 @@ final class Hunter {
     ///   otherwise unfinished lives are given up.
     func run(
         _ stories: some Sequence<Story>,
-        settling: Duration,
+        waiting waits: Waits,
         judged: (Life, Breach?) throws(Failure) -> Bool
     ) throws(Failure) {
         var stories = stories.makeIterator()
-        let waits = Life.Waits(formation: formation, settling: settling)
-        var running = clusters.compactMap { cluster in stories.next().map { Life($0, in: cluster, waits) } }
+        let begin = { [formation] in Life($0, in: $1, waits, formation: formation) }
+        var running = clusters.compactMap { cluster in stories.next().map { begin($0, cluster) } }
         defer { for life in running { life.end() } }
         while !running.isEmpty {
             guard let index = running.firstIndex(where: { $0.result != nil }) else {
@@ -122,9 +123,14 @@ final class Hunter {
             let life = running.remove(at: index)
             life.end()
             let isRepeated = deservesAnotherStart(life)
-            if !isRepeated, try !judged(life, verdict(on: life)) { return }
+            if !isRepeated {
+                try checkForRefusedWrite(in: life)
+                let breach = try life.result?.get()
+                try learn(from: life, isBroken: breach != nil)
+                guard try judged(life, breach) else { return }
+            }
             if let story = isRepeated ? life.story : stories.next() {
-                running.append(Life(story, in: life.cluster, waits))
+                running.append(begin(story, life.cluster))
             }
         }
     }
@@ -144,25 +150,21 @@ final class Hunter {
         return true
     }
 
-    private func verdict(on life: Life) throws(Failure) -> Breach? {
-        try checkForRefusedWrite(in: life)
-        var breach = try life.result?.get()
-        lives += 1
-        if breach == nil { longestLull = max(longestLull, life.longestLull) }
-        let isCounted =
-            generator.canTrigger && (lives < Self.censusInterval || lives.isMultiple(of: Self.censusInterval))
-        guard isCounted || !setup.plan.oneSender.isEmpty else { return breach }
-        let messages = try life.cluster.messages(after: life.messageCursor)
-        for type in messages.compactMap(\.type) { generator.saw(type: type) }
-        for (index, (type, member)) in setup.plan.oneSender.enumerated() {
-            if messages.contains(where: { $0.type == type && $0.value(of: member) != nil }) { unmatched.remove(index) }
-            breach = Breach.ofOneSender(of: type, per: member, in: messages) ?? breach
+    /// Notes how slowly the program may converge, which promises were put to the test, and the types of its messages.
+    private func learn(from life: Life, isBroken: Bool) throws(Failure) {
+        if !isBroken { longestLull = max(longestLull, life.judge.longestLull) }
+        for (index, checker) in setup.plan.checkers.enumerated() where lives == 0 || unchecked[index] != nil {
+            unchecked[index] = checker.reasonNotChecked(in: life.observation)
         }
-        return breach
+        lives += 1
+        let isCensus =
+            generator.canTrigger && (lives < Self.censusInterval || lives.isMultiple(of: Self.censusInterval))
+        guard isCensus || setup.plan.needsMessages else { return }
+        for type in try life.messages().compactMap(\.type) { generator.saw(type: type) }
     }
 
-    /// Searches the first life, and each that has gone wrong. A program that could not write its files would be accused of
-    /// losing them.
+    /// Looks for a refused write in the first life, and in each that has gone wrong. Otherwise a program that could not
+    /// write its files would be accused of losing them.
     private func checkForRefusedWrite(in life: Life) throws(Failure) {
         let problem: String? =
             switch life.result {
@@ -187,7 +189,7 @@ final class Hunter {
     @discardableResult
     func trial(of story: Story, lives: Int, while goesOn: (Trial) -> Bool = { _ in true }) throws(Failure) -> Trial {
         var trial = Trial(story: story, lives: 0)
-        try run(repeatElement(story, count: lives), settling: setup.plan.settle) { life, breach throws(Failure) in
+        try run(repeatElement(story, count: lives), waiting: fullWaits) { life, breach throws(Failure) in
             trial.lives += 1
             if life.history.faults.count == story.faults.count { trial.wasComplete = true }
             if let breach {

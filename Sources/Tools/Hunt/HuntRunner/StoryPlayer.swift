@@ -81,15 +81,15 @@ final class StoryPlayer {
         let (node, began) = (request.node.number(leader: leader), elapsed)
         unanswered += 1
         let answered = { [unowned self] (node: Int, answer: NodeAnswer) in
-            history.calls.append(History.Call(request, node, began...elapsed, answer))
-            if request.value != nil, answer.outcome == .yes { leader = node }
+            history.calls.append(History.Call(request, node: node, time: began...elapsed, answer))
+            if request.value != nil, answer.isAcknowledged { leader = node }
             unanswered -= 1
             advance()
         }
         guard let value = request.value else {
             return cluster.client.read(key: request.key, at: node) { answered(node, $0) }
         }
-        cluster.write(value, key: request.key, at: [node, leader] + cluster.nodes, done: answered)
+        cluster.client.write(value, key: request.key, trying: [node, leader] + cluster.nodes, done: answered)
     }
 
     // MARK: Messages
@@ -183,18 +183,5 @@ extension HeldMessage {
             let to = NodeName.number(in: try fields.string("to"))
         else { throw fields.bad("from", "two nodes") }
         self.init(from: from, to: to, type: try fields.optional("type", fields.string))
-    }
-}
-
-extension History.Call {
-    init(_ request: ClientRequest, _ node: Int, _ time: ClosedRange<Duration>, _ answer: NodeAnswer) {
-        let outcome: Outcome =
-            switch answer.outcome {
-            case .yes: .acknowledged
-            case .no: .refused
-            case .unknown: .unknown
-            }
-        let found = request.value != nil || answer.values.isEmpty ? nil : answer.values.joined(separator: " ")
-        self.init(request, node: node, time: time, outcome, found: found)
     }
 }

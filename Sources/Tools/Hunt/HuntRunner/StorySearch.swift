@@ -12,13 +12,13 @@ final class StorySearch: Laboratory {
     private static let newStories = 16
 
     private let hunter: Hunter
-    private let kind: Breach.Kind
+    private let promise: String
     private let budget: Duration
     private var deadline = Instant.origin
 
-    init(_ hunter: Hunter, for kind: Breach.Kind) {
+    init(_ hunter: Hunter, for promise: String) {
         self.hunter = hunter
-        self.kind = kind
+        self.promise = promise
         budget = .seconds(45) + .milliseconds(hunter.generator.tempo * 60)
     }
 
@@ -59,9 +59,9 @@ final class StorySearch: Laboratory {
 
     func firstBreaking(of stories: inout [Story]) throws(Failure) -> (story: Story, breach: Breach)? {
         var found: (Story, Breach)?
-        try hunter.run(stories, settling: hunter.shortSettling) { life, breach in
+        try hunter.run(stories, waiting: hunter.shortWaits) { life, breach in
             stories.removeAll { $0 == life.story }
-            if let breach, breach.kind == kind { found = (life.story, breach) }
+            if let breach, breach.promise == promise { found = (life.story, breach) }
             return found == nil && hasTime
         }
         return found
@@ -69,8 +69,8 @@ final class StorySearch: Laboratory {
 
     func breaks(_ story: Story, atLeast needed: Int, of lives: Int) throws(Failure) -> Bool {
         var (broken, kept) = (0, 0)
-        try hunter.run(repeatElement(story, count: lives), settling: hunter.shortSettling) { _, breach in
-            if breach?.kind == kind { broken += 1 } else { kept += 1 }
+        try hunter.run(repeatElement(story, count: lives), waiting: hunter.shortWaits) { _, breach in
+            if breach?.promise == promise { broken += 1 } else { kept += 1 }
             return broken < needed && kept <= lives - needed
         }
         return broken >= needed

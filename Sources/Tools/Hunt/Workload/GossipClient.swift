@@ -1,3 +1,4 @@
+import HuntModel
 import Basics
 import ClusterConfig
 import ClusterFiles
@@ -40,7 +41,7 @@ final class GossipClient {
         } else {
             exchange.request("POST", "/broadcast", body: message(value), port: port) { response in
                 let answer = AnswerRules().answer(toStatus: response.status, body: response.body)
-                guard answer.outcome == .yes else { return exchange.finish(answer) }
+                guard answer.outcome == .acknowledged else { return exchange.finish(answer) }
                 self.received(response.body, from: node, for: exchange)
             }
         }
@@ -65,7 +66,7 @@ final class GossipClient {
         switch (try? JSONValue(parsing: text))?["type"]?.string {
         case "SUCCESS":
             answering.insert(node.program.command)
-            exchange.finish(NodeAnswer(.yes, text))
+            exchange.finish(NodeAnswer(.acknowledged, text))
         // The node may have forwarded a transaction that it could not store.
         case "ERROR": exchange.finish(NodeAnswer(.unknown, text))
         default: break
@@ -79,9 +80,9 @@ final class GossipClient {
                 let pool = read(at: node)
                 if pool.values.contains(value) {
                     silent.insert(node.program.command)
-                    return exchange.finish(NodeAnswer(.yes, "stored in transactions.json"))
+                    return exchange.finish(NodeAnswer(.acknowledged, "stored in transactions.json"))
                 }
-                exchange.remark = pool.outcome == .yes ? "transactions.json lacks the transaction" : pool.text
+                exchange.remark = pool.outcome == .acknowledged ? "transactions.json lacks the transaction" : pool.text
             }
             look(for: value, at: node, after: min(pause * 3 / 2, Self.maxPause), exchange)
         }
@@ -101,7 +102,7 @@ final class GossipClient {
                 return NodeAnswer(.unknown, "\(file) is not a JSON array")
             }
             let summary = "\(file) has \(ReadableText.count(pool.count, "transaction"))"
-            return NodeAnswer(.yes, summary, values: pool.compactMap(Self.value))
+            return NodeAnswer(.acknowledged, summary, values: pool.compactMap(Self.value))
         } catch {
             return NodeAnswer(.unknown, text.isEmpty ? "\(file) is empty" : "\(file) is not JSON: \(error)")
         }

@@ -1,9 +1,18 @@
+import HuntModel
 import Basics
 import ClusterConfig
 import ClusterFiles
 import EventLoop
 import Posix
 import Transport
+
+// The workload is what clients do during a hunt.
+//
+//     HuntPlan         hunt.yaml: the requests, and the checkers of its promises
+//     WorkloadClient   sends a request as HTTP, as a line, over WebSocket, or through a command
+//     GossipClient     stands in for hunt.yaml where the nodes speak HANDSHAKE and TRANSACTION
+//     Exchange         one request, with its deadline
+//     AnswerRules      decides whether an answer is an acknowledgement, a refusal, or neither
 
 /// Writes to the nodes of one cluster and reads from them, as hunt.yaml describes.
 ///
@@ -33,14 +42,14 @@ package final class WorkloadClient {
         gossip = GossipClient(layout, transport)
     }
 
-    package func write(_ value: String, key: String, at node: Int, done: @escaping (NodeAnswer) -> Void) {
+    func write(_ value: String, key: String, at node: Int, done: @escaping (NodeAnswer) -> Void) {
         begin(done) { [self] exchange in
             guard let request = plan.write else { return gossip.write(value, at: settings(node), for: exchange) }
             send(request, value: value, key: key, to: settings(node), exchange)
         }
     }
 
-    /// Reads the values of a key. A missing key is `yes` without values.
+    /// Reads the values of a key. A missing key is acknowledged without values.
     package func read(key: String, at node: Int, done: @escaping (NodeAnswer) -> Void) {
         begin(done) { [self] exchange in
             guard let request = plan.read else { return exchange.finish(gossip.read(at: settings(node))) }
@@ -48,8 +57,37 @@ package final class WorkloadClient {
         }
     }
 
-    /// Runs the command of `keep`. The answer is `yes` for exit code 0, `no` for any other, and `unknown` without one.
-    package func judge(_ command: [String], history: [UInt8], done: @escaping (NodeAnswer) -> Void) {
+    /// Offers a write to one node after the other while they refuse it, as a client does that looks for the leader.
+    package func write(
+        _ value: String,
+        key: String,
+        trying order: [Int],
+        done: @escaping (_ node: Int, NodeAnswer) -> Void
+    ) {
+        let (node, rest) = (order[0], order.filter { $0 != order[0] })
+        write(value, key: key, at: node) { [unowned self] answer in
+            guard answer.outcome == .refused, !rest.isEmpty else { return done(node, answer) }
+            write(value, key: key, trying: rest, done: done)
+        }
+    }
+
+    /// Reads keys at every node, and returns the answers by node, then by key.
+    package func readEverywhere(_ keys: [String], done: @escaping ([[NodeAnswer]]) -> Void) {
+        var answers = nodes.map { _ in [NodeAnswer?](repeating: nil, count: keys.count) }
+        var missing = nodes.count * keys.count
+        for (row, node) in nodes.enumerated() {
+            for (column, key) in keys.enumerated() {
+                read(key: key, at: node.number) { answer in
+                    answers[row][column] = answer
+                    missing -= 1
+                    if missing == 0 { done(answers.map { $0.compactMap(\.self) }) }
+                }
+            }
+        }
+    }
+
+    /// Runs the command of `keep`. The outcome is acknowledged for exit code 0, refused for any other, and unknown without one.
+    package func check(with command: [String], history: [UInt8], done: @escaping (NodeAnswer) -> Void) {
         begin(done) { [self] exchange in
             let path = "\(layout.stateFolder)/hunt-history"
             do throws(SystemCallError) {
@@ -64,7 +102,7 @@ package final class WorkloadClient {
                 guard case .code(let code) = result.status, code != 126, code != 127 else {
                     return NodeAnswer(.unknown, result.complaint ?? "")
                 }
-                return NodeAnswer(code == 0 ? .yes : .no, result.lines.last ?? "exit code \(code)")
+                return NodeAnswer(code == 0 ? .acknowledged : .refused, result.lines.last ?? "exit code \(code)")
             }
         }
     }
@@ -132,7 +170,7 @@ package final class WorkloadClient {
             if result.isTruncated { return NodeAnswer(.unknown, "the output of \(command[0]) is too long") }
             let output = AnswerRules.text(result.lines.joined(separator: "\n").utf8)
             let quote = result.complaint ?? (output.isEmpty ? "exit code 0 and no output" : output)
-            return request.rules.answer(output, presuming: code == 0 ? .yes : .unknown, quote: quote)
+            return request.rules.answer(output, presuming: code == 0 ? .acknowledged : .unknown, quote: quote)
         }
     }
 

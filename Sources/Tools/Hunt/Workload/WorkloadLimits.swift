@@ -2,8 +2,6 @@ enum WorkloadLimits {
     static let planBytes = 1 << 20
     static let answerBytes = 4 << 20
     static let poolBytes = 16 << 20
-    /// The longest text of a ``NodeAnswer``.
-    static let quoteCharacters = 200
     static let keys = 1...100
     /// The default of `timeout`.
     static let requestTime: Duration = .seconds(2)

@@ -1,3 +1,4 @@
+import HuntModel
 import HTTP1
 
 /// A whole response.
@@ -19,7 +20,7 @@ extension Exchange {
             received += piece
             guard !piece.isEmpty else { return }
             let problem = received.last == lineFeed ? "neither yes nor no matches" : "no line feed follows"
-            self.remark = "\(problem): \(AnswerRules.text(received.prefix(WorkloadLimits.quoteCharacters)))"
+            self.remark = "\(problem): \(AnswerRules.text(received.prefix(NodeAnswer.maxTextLength)))"
             guard let end = received.lastIndex(of: lineFeed),
                 let answer = rules.answer(toMessage: AnswerRules.text(received[..<end]))
             else { return }

@@ -1,3 +1,4 @@
+import HuntModel
 import Basics
 import EventLoop
 
@@ -40,7 +41,7 @@ final class Exchange {
 
     /// Finishes without an answer from the node.
     func fail(_ reason: String) {
-        finish(NodeAnswer(isSent ? .unknown : .no, reason + (remark.map { "; \($0)" } ?? "")))
+        finish(NodeAnswer(isSent ? .unknown : .refused, reason + (remark.map { "; \($0)" } ?? "")))
     }
 
     func cancel() {

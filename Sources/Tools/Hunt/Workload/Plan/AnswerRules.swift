@@ -1,3 +1,4 @@
+import HuntModel
 import Hashing
 import Posix
 
@@ -20,33 +21,33 @@ struct AnswerRules {
     /// Returns the meaning of lines or of a message; nil if the answer is still to come.
     func answer(toMessage text: String) -> NodeAnswer? {
         guard yes?.matches(text) == true || no?.matches(text) == true else { return nil }
-        return answer(text, presuming: .yes, quote: text)
+        return answer(text, presuming: .acknowledged, quote: text)
     }
 
     func answer(toStatus status: Int, body: String) -> NodeAnswer {
         let quote = "HTTP \(status) \(body)"
         return switch status {
-        case 200..<300: answer(body, presuming: .yes, quote: quote)
-        case 404 where isRead && no?.matches(body) != true: NodeAnswer(.yes, quote)
+        case 200..<300: answer(body, presuming: .acknowledged, quote: quote)
+        case 404 where isRead && no?.matches(body) != true: NodeAnswer(.acknowledged, quote)
         // Servers send these after they have given up waiting for a write.
         case 408, 499: answer(body, presuming: .unknown, quote: quote)
-        case 400..<500: NodeAnswer(.no, quote)
+        case 400..<500: NodeAnswer(.refused, quote)
         default: answer(body, presuming: .unknown, quote: quote)
         }
     }
 
     /// - Parameter outcome: the meaning of the status or the exit code alone.
-    func answer(_ text: String, presuming outcome: NodeAnswer.Outcome, quote: String) -> NodeAnswer {
+    func answer(_ text: String, presuming outcome: Outcome, quote: String) -> NodeAnswer {
         let saysYes = yes?.matches(text)
         if no?.matches(text) == true {
-            let isAmbiguous = saysYes == true && outcome == .yes
-            return isAmbiguous ? NodeAnswer(.unknown, "both yes and no match: \(quote)") : NodeAnswer(.no, quote)
+            let isAmbiguous = saysYes == true && outcome == .acknowledged
+            return isAmbiguous ? NodeAnswer(.unknown, "both yes and no match: \(quote)") : NodeAnswer(.refused, quote)
         }
-        guard outcome == .yes else { return NodeAnswer(outcome, quote) }
+        guard outcome == .acknowledged else { return NodeAnswer(outcome, quote) }
         guard saysYes != false else { return NodeAnswer(.unknown, "yes does not match: \(quote)") }
-        guard isRead else { return NodeAnswer(.yes, quote) }
+        guard isRead else { return NodeAnswer(.acknowledged, quote) }
         guard let values = values(in: text) else { return NodeAnswer(.unknown, "a value is not base64: \(quote)") }
-        return NodeAnswer(.yes, quote, values: values)
+        return NodeAnswer(.acknowledged, quote, values: values)
     }
 
     private func values(in text: String) -> [String]? {

@@ -1,3 +1,4 @@
+import HuntModel
 import ClusterConfig
 import ControlAPI
 import Posix
@@ -5,15 +6,12 @@ import YAML
 
 extension HuntPlan {
     private static let fileKeys = ["write", "read", "keep", "keys", "settle", "life", "faults", "one_sender"]
-    private static let promises: [String: Promise] = [
-        "acknowledged": .acknowledged, "equal": .equal, "register": .register,
-    ]
     private static let defaultKeys = 3
 
     /// Loads hunt.yaml; returns nil if there is no such file.
     ///
     /// - Throws: ``ControlAPI/APIError/Code/configuration`` with file, line and column of every error.
-    package static func load(_ path: String, for cluster: ClusterPlan, faultNames: [String]) throws(APIError)
+    package static func load(_ path: String, for cluster: ClusterPlan) throws(APIError)
         -> HuntPlan?
     {
         let bytes: [UInt8]
@@ -24,13 +22,13 @@ extension HuntPlan {
             throw APIError(.configuration, "cannot read the configuration: \(error)")
         }
         do {
-            return try parse(bytes, file: File.split(path).name, for: cluster, faultNames: faultNames)
+            return try parse(bytes, file: File.split(path).name, for: cluster)
         } catch {
             throw APIError(.configuration, "\(error.explained(by: bytes))")
         }
     }
 
-    static func parse(_ bytes: [UInt8], file: String, for cluster: ClusterPlan, faultNames: [String])
+    static func parse(_ bytes: [UInt8], file: String, for cluster: ClusterPlan)
         throws(ConfigErrors) -> HuntPlan
     {
         let problems = ConfigProblems(file: file)
@@ -40,7 +38,7 @@ extension HuntPlan {
             let section = ConfigSection(root, keys: fileKeys, problems: problems)
             plan.readRequests(section)
             plan.readPromises(section)
-            plan.readFaults(section, names: faultNames)
+            plan.readFaults(section)
             func place(_ key: String) -> String? {
                 root.entries?.first { $0.key == key }.map { "\(file):\($0.keyPosition.line)" }
             }
@@ -74,33 +72,35 @@ extension HuntPlan {
     private mutating func readPromises(_ file: ConfigSection) {
         let example = "[python3, judge.py]"
         if file.node("keep")?.items != nil {
-            keep = file.command("keep", example: example).map(Promise.command) ?? keep
+            keep = file.command("keep", example: example).map(CommandChecker.init) ?? keep
         } else {
-            let expected = "acknowledged, equal, register, or a command such as \(example)"
-            keep =
-                file.text("keep", as: .string(expected) { Self.promises[$0] != nil }).flatMap { Self.promises[$0] }
-                ?? keep
+            let names = Checkers.named.map(\.name)
+            let expected = "\(names.joined(separator: ", ")), or a command such as \(example)"
+            let name = file.text("keep", as: .string(expected) { names.contains($0) })
+            keep = Checkers.named.first { $0.name == name } ?? keep
         }
-        if keep == .register, !file.has("write") { file.report("keep", "is register, which needs write and read") }
-        if keep == .register, keys > 1, read?.uses("key") == false {
-            file.report("read", "lacks {key}, which write contains")
+        // The requests of the gossip protocol only add values, and a read of all keys would mix their values.
+        if keep.needs.replacingWrites {
+            if !file.has("write") { file.report("keep", "is \(keep.name), which needs write and read") }
+            if keys > 1, read?.uses("key") == false { file.report("read", "lacks {key}, which write contains") }
         }
         settle = file.value("settle", as: .duration(ConfigLimits.period), default: settle)
         for item in file.node("one_sender").map({ $0.items ?? [$0] }) ?? [] {
             let rule = ConfigSection(item, path: "one_sender", keys: ["type", "per"], problems: file.problems)
             if let type = rule.text("type"), let member = rule.text("per") {
-                oneSender.append((type, member))
+                furtherCheckers.append(OneSenderChecker(of: type, per: member))
             } else {
                 file.problems.report("one_sender needs both keys, as in [{type: APPEND, per: term}]", at: item.position)
             }
         }
     }
 
-    private mutating func readFaults(_ file: ConfigSection, names: [String]) {
+    private mutating func readFaults(_ file: ConfigSection) {
         if file.has("life") { life = file.value("life", as: .duration(ConfigLimits.period), default: .zero) }
         guard file.has("faults") else { return }
+        let names = Fault.Kind.allCases.map(\.rawValue)
         let name = ConfigValueKind.string("one of \(names.joined(separator: ", "))") { names.contains($0) }
-        faults = file.list("faults", of: name, example: "[kill, cut]", default: [])
+        faults = file.list("faults", of: name, example: "[kill, cut]", default: []).compactMap(Fault.Kind.init)
     }
 }
 

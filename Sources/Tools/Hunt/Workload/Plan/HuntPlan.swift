@@ -1,16 +1,13 @@
+import HuntModel
 import ClusterConfig
 
 /// The contents of hunt.yaml: how clients use a node, and what the nodes promise them.
 package struct HuntPlan {
-    package enum Promise: Equatable, Sendable {
-        case acknowledged, equal, register
-        case command([String])
-    }
-
     /// The plan for nodes that take TRANSACTION messages and keep transactions.json.
     package static var gossip: HuntPlan { HuntPlan() }
 
-    package var keep = Promise.acknowledged
+    /// The checker of the promise that `keep` names.
+    package var keep = Checkers.named[0]
     /// The number of keys; 1 unless the requests contain `{key}`.
     package var keys = 1
     /// How long the nodes may take to agree after healing.
@@ -18,9 +15,9 @@ package struct HuntPlan {
     /// How long faults go on; nil if that is to be measured.
     package var life: Duration?
     /// The kinds of fault to use; nil for the default ones.
-    package var faults: [String]?
-    /// The types of message that only one node may send for each value of a member.
-    package var oneSender: [(type: String, per: String)] = []
+    package var faults: [Fault.Kind]?
+    /// The checkers of further promises, such as those of `one_sender`.
+    var furtherCheckers: [any Checker] = []
     /// Places in the file, such as `hunt.yaml:3`; nil for defaults.
     package var writePlace: String?
     package var readPlace: String?
@@ -31,6 +28,9 @@ package struct HuntPlan {
     var read: RequestPlan?
     /// Has the lists to which the variables of a command may refer.
     var cluster = ClusterPlan()
+
+    package var checkers: [any Checker] { [keep] + furtherCheckers }
+    package var needsMessages: Bool { checkers.contains(where: \.needs.messages) }
 }
 
 /// The section `write` or `read`.

@@ -10,7 +10,7 @@ import Testing
 
         func firstBreaking(of stories: inout [Story]) -> (story: Story, breach: Breach)? {
             stories = Array(stories.drop { breaches($0) == 0 })
-            return stories.isEmpty ? nil : (stories.removeFirst(), Breach(.equal, ""))
+            return stories.isEmpty ? nil : (stories.removeFirst(), Breach(of: "equal", .convergence, ""))
         }
 
         func breaks(_ story: Story, atLeast needed: Int, of lives: Int) -> Bool { breaches(story) >= needed }
@@ -24,7 +24,7 @@ import Testing
 
     private func shrunk(by program: Program, isStrict: Bool = true) -> Story {
         var shrinker = Shrinker(program, isStrict: isStrict)
-        return shrinker.shrink((story, Breach(.equal, ""))) { _ in }
+        return shrinker.shrink((story, Breach(of: "equal", .convergence, ""))) { _ in }
     }
 
     @Test func onlyWhatTheBreachNeedsRemains() {

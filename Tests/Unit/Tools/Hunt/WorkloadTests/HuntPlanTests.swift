@@ -1,3 +1,4 @@
+import HuntModel
 import ClusterConfig
 import Posix
 import Testing
@@ -5,7 +6,7 @@ import Testing
 @testable import Workload
 
 func huntPlan(_ text: String) throws(ConfigErrors) -> HuntPlan {
-    try HuntPlan.parse(Array(text.utf8), file: "hunt.yaml", for: ClusterPlan(), faultNames: ["kill", "cut"])
+    try HuntPlan.parse(Array(text.utf8), file: "hunt.yaml", for: ClusterPlan())
 }
 
 struct HuntPlanTests {
@@ -21,17 +22,17 @@ struct HuntPlanTests {
             one_sender: [{type: APPEND, per: term}]
             """#
         )
-        #expect(plan.keep == .command(["./judge", "x"]))
-        #expect(plan.keys == 3 && plan.faults == ["cut"])
+        #expect(plan.keep.needs.command == ["./judge", "x"])
+        #expect(plan.keys == 3 && plan.faults == [.cut])
         #expect([plan.settle, plan.life] == [.seconds(1), .seconds(2)])
-        #expect(plan.oneSender.map(\.per) == ["term"])
+        #expect(plan.furtherCheckers.map(\.promise) == ["only one node sends APPEND for each term"])
         #expect(plan.readPlace == "hunt.yaml:2")
         #expect(plan.read?.rules.answer(toStatus: 200, body: #"{"v1":"a","v2":"b"}"#).values == ["v1", "v2"])
     }
 
     @Test func yesAndNoMayBeSpeltAsBooleans() throws {
         let plan = try huntPlan("write: {line: 'SET {value}', true: ^OK, false: ^ERR}\nread: {http: GET /}")
-        #expect(["OK", "ERR"].map { plan.write?.rules.answer(toMessage: $0)?.outcome } == [.yes, .no])
+        #expect(["OK", "ERR"].map { plan.write?.rules.answer(toMessage: $0)?.outcome } == [.acknowledged, .refused])
     }
 
     @Test(arguments: [
@@ -39,7 +40,7 @@ struct HuntPlanTests {
         ("keep: all", "hunt.yaml:1:7: keep is 'all'"),
         ("keep: register", "needs write and read"),
         ("keys: 2", "needs {key}"),
-        ("faults: [flood]", "one of kill, cut"),
+        ("faults: [flood]", "one of kill, pause, cut"),
         ("write: {http: PUT /{value}}", "needs 'read' too"),
         ("write: {http: PUT /}", "lacks {value}"),
         ("write: {http: PUT /{vaule}}", "did you mean value?"),

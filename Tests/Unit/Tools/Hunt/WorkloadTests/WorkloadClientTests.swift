@@ -1,3 +1,4 @@
+import HuntModel
 import Basics
 import ClusterConfig
 import ClusterFiles
@@ -63,8 +64,8 @@ private final class ScriptedNode {
 }
 
 struct WorkloadClientTests {
-    @Test(arguments: [(200, NodeAnswer.Outcome.yes), (303, .unknown), (404, .no), (408, .unknown), (503, .unknown)])
-    func statusDecidesAWrite(status: Int, outcome: NodeAnswer.Outcome) throws {
+    @Test(arguments: [(200, Outcome.acknowledged), (303, .unknown), (404, .refused), (408, .unknown), (503, .unknown)])
+    func statusDecidesAWrite(status: Int, outcome: Outcome) throws {
         let node = try ScriptedNode(read: "{http: GET /}", replies: ["HTTP/1.0 \(status) X\r\n\r\n"])
         #expect(try node.write().outcome == outcome)
     }
@@ -72,7 +73,7 @@ struct WorkloadClientTests {
     @Test func refusedConnectionHasNoEffect() throws {
         let node = try ScriptedNode(read: "{http: GET /}")
         node.listener = nil
-        #expect(try node.write().outcome == .no)
+        #expect(try node.write().outcome == .refused)
     }
 
     @Test(arguments: [
@@ -107,14 +108,16 @@ struct WorkloadClientTests {
         #expect(try node.read().outcome == .unknown)
         try File.replace(path, with: pool)
         #expect(try node.read().values == ["v1"])
-        #expect(try node.write().outcome == .yes)
+        #expect(try node.write().outcome == .acknowledged)
     }
 
-    @Test(arguments: [("0", NodeAnswer.Outcome.yes), ("1", .no), ("127", .unknown)])
-    func judgeReadsTheHistory(code: String, outcome: NodeAnswer.Outcome) throws {
+    @Test(arguments: [("0", Outcome.acknowledged), ("1", .refused), ("127", .unknown)])
+    func judgeReadsTheHistory(code: String, outcome: Outcome) throws {
         let node = try ScriptedNode(.gossip)
         let command = ["sh", "-c", "exit $(cat $HUNT_HISTORY)"]
-        #expect(try node.answer { node.client.judge(command, history: Array(code.utf8), done: $0) }.outcome == outcome)
+        #expect(
+            try node.answer { node.client.check(with: command, history: Array(code.utf8), done: $0) }.outcome == outcome
+        )
     }
 
     @Test func cancelledRequestIsNotAnswered() throws {

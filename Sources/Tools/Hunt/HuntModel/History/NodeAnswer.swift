@@ -1,14 +1,17 @@
 import Basics
 
+/// How a request has ended, as far as its client can know.
+package enum Outcome: String, Sendable {
+    case acknowledged
+    /// The request certainly had no effect.
+    case refused
+    /// The request may have had an effect, or may still have one at any later time.
+    case unknown
+}
+
 /// The result of a write or a read.
 package struct NodeAnswer: Equatable, Sendable {
-    package enum Outcome: Sendable {
-        case yes
-        /// The request certainly had no effect.
-        case no
-        /// The request may have had an effect, or may still have one.
-        case unknown
-    }
+    package static let maxTextLength = 200
 
     package var outcome: Outcome
     /// The values that a read has returned, in the node's order.
@@ -19,8 +22,10 @@ package struct NodeAnswer: Equatable, Sendable {
     package init(_ outcome: Outcome, _ text: String, values: [String] = []) {
         self.outcome = outcome
         self.values = values
-        let start = text.prefix(WorkloadLimits.quoteCharacters)
+        let start = text.prefix(Self.maxTextLength)
         let line = start.split(whereSeparator: \.isWhitespace).joined(separator: " ")
         self.text = ReadableText.onOneLine(line) + (start.endIndex < text.endIndex ? "…" : "")
     }
+
+    package var isAcknowledged: Bool { outcome == .acknowledged }
 }

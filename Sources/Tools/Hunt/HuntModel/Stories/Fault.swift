@@ -98,17 +98,18 @@ package struct ActiveFault: Equatable, Sendable {
         network.revision = nil
         // The first cut becomes the partition, so that the page draws it. `divide` refuses a cut of all nodes.
         if let cut = active.first(where: { [.cut, .silence].contains($0.fault.kind) }) {
-            let groups = [true, false].map { side in (1...nodes).filter { cut.nodes.contains($0) == side }.map(name) }
+            let groups = [true, false].map { side in (1...nodes).filter { cut.nodes.contains($0) == side }.map(nodeName)
+            }
             try? network.divide(into: groups, silently: cut.fault.kind == .silence)
         }
         for from in 1...nodes {
-            for to in 1...nodes where from != to && !network.isCut(name(from), name(to)) {
+            for to in 1...nodes where from != to && !network.isCut(nodeName(from), nodeName(to)) {
                 let faults = active.filter { $0.concerns(from: from, to: to) }.map(\.fault)
                 // Only a link from a node to itself would be refused.
                 if let cut = faults.first(where: { [.cut, .silence, .tear].contains($0.kind) }) {
-                    try? network.takeDown(name(from), name(to), silently: cut.kind == .silence)
+                    try? network.takeDown(nodeName(from), nodeName(to), silently: cut.kind == .silence)
                 } else if !faults.isEmpty {
-                    try? network.impair(from: name(from), to: name(to), impairment(under: faults))
+                    try? network.impair(from: nodeName(from), to: nodeName(to), impairment(under: faults))
                 }
             }
         }
@@ -125,4 +126,4 @@ package struct ActiveFault: Equatable, Sendable {
     }
 }
 
-func name(_ node: Int) -> String { "node-\(node)" }
+func nodeName(_ node: Int) -> String { "node-\(node)" }

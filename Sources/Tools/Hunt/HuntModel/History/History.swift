@@ -5,30 +5,19 @@ import JSON
 package struct History: Sendable {
     /// A request, as its client saw it.
     package struct Call: Equatable, Sendable {
-        package enum Outcome: String, Sendable {
-            case acknowledged
-            /// Certainly without effect.
-            case refused
-            /// May take effect at any later time, or never.
-            case unknown
-        }
-
         package let request: ClientRequest
         package let node: Int
         package let time: ClosedRange<Duration>
-        package let outcome: Outcome
+        package let answer: NodeAnswer
         /// The value that a read has returned.
         package let found: String?
 
-        package init(
-            _ request: ClientRequest,
-            node: Int,
-            time: ClosedRange<Duration>,
-            _ outcome: Outcome,
-            found: String? = nil
-        ) {
-            (self.request, self.node, self.time, self.outcome, self.found) = (request, node, time, outcome, found)
+        package init(_ request: ClientRequest, node: Int, time: ClosedRange<Duration>, _ answer: NodeAnswer) {
+            (self.request, self.node, self.time, self.answer) = (request, node, time, answer)
+            found = request.value != nil || answer.values.isEmpty ? nil : answer.values.joined(separator: " ")
         }
+
+        package var outcome: Outcome { answer.outcome }
     }
 
     package var calls: [Call] = []
@@ -46,13 +35,14 @@ package struct History: Sendable {
             [
                 "kind": call.request.value == nil ? "read" : "write", "key": .string(call.request.key),
                 "value": .optional(call.request.value ?? call.found, JSONValue.string),
-                "node": .string(name(call.node)), "outcome": .string(call.outcome.rawValue),
+                "node": .string(nodeName(call.node)), "outcome": .string(call.outcome.rawValue),
                 "began": Self.json(call.time.lowerBound), "ended": Self.json(call.time.upperBound),
             ]
         }
         let faults = faults.map { active, time -> JSONValue in
             [
-                "kind": .string(active.fault.kind.rawValue), "nodes": .array(active.nodes.map { .string(name($0)) }),
+                "kind": .string(active.fault.kind.rawValue),
+                "nodes": .array(active.nodes.map { .string(nodeName($0)) }),
                 "began": Self.json(time.lowerBound), "ended": Self.json(time.upperBound),
             ]
         }

@@ -26,7 +26,7 @@ extension History {
     }
 
     private func sentence(_ call: Call, _ values: [String]) -> String {
-        let (node, isAnswered) = (name(call.node), call.outcome == .acknowledged)
+        let (node, isAnswered) = (nodeName(call.node), call.outcome == .acknowledged)
         if values.isEmpty {
             return "a client reads \(isAnswered ? call.finding(earlier: earlier) : "in vain") at \(node)"
         }
@@ -37,6 +37,11 @@ extension History {
 }
 
 extension History.Call {
+    /// Returns what a read has found, in words.
+    func finding(earlier: Set<String>) -> String {
+        found.map { earlier.contains($0) ? "the initial value" : $0 } ?? "an empty value"
+    }
+
     fileprivate func isLike(_ other: Self) -> Bool {
         request.value != nil && other.request.value != nil
             && (node, outcome, request.key) == (other.node, other.outcome, other.request.key)
@@ -45,14 +50,16 @@ extension History.Call {
 
 extension ActiveFault {
     private var who: String {
-        ReadableText.list(zip(nodes, fault.roles).map { $1 == .leader ? "the leader \(name($0))" : name($0) })
+        ReadableText.list(zip(nodes, fault.roles).map { $1 == .leader ? "the leader \(nodeName($0))" : nodeName($0) })
     }
 
-    private var way: String { nodes.isEmpty ? "between all nodes" : "from \(name(nodes[0])) to \(name(nodes[1]))" }
+    private var way: String {
+        nodes.isEmpty ? "between all nodes" : "from \(nodeName(nodes[0])) to \(nodeName(nodes[1]))"
+    }
     private var are: String { nodes.count == 1 ? "is" : "are" }
 
     private var subject: String? {
-        message.map { "\(name($0.from))'s \($0.type ?? "message") to \(name($0.to))" }
+        message.map { "\(nodeName($0.from))'s \($0.type ?? "message") to \(nodeName($0.to))" }
     }
 
     fileprivate var beginning: String {
@@ -78,7 +85,7 @@ extension ActiveFault {
     }
 
     fileprivate var ending: String {
-        let who = ReadableText.list(nodes.map(name))
+        let who = ReadableText.list(nodes.map(nodeName))
         return switch fault.kind {
         case .kill: "\(who) starts again"
         case .pause: "\(who) goes on"

@@ -121,7 +121,7 @@ extension Fault.Trigger {
 extension Role {
     fileprivate var word: String {
         switch self {
-        case .node(let number): name(number)
+        case .node(let number): nodeName(number)
         case .leader: "leader"
         case .follower(let place): "follower-\(place)"
         case .sender: "sender"

@@ -1,0 +1,47 @@
+import ControlAPI
+import JSON
+
+/// Checks that only one node sends a type of message with each value of a member, as only one leader may for each term.
+package struct OneSenderChecker: Checker {
+    package let name = "one_sender"
+    package let needs = CheckerNeeds(messages: true)
+    private let type: String
+    private let member: String
+
+    /// - Parameter member: names from the outermost object on, joined by dots.
+    package init(of type: String, per member: String) {
+        (self.type, self.member) = (type, member)
+    }
+
+    package var promise: String { "only one node sends \(type) for each \(member)" }
+
+    package func breach(in observation: Observation) -> Breach? {
+        var senders: [String: String] = [:]
+        for message in observation.messages {
+            guard let value = value(in: message) else { continue }
+            if let first = senders[value], first != message.from {
+                return Breach(
+                    of: name,
+                    .safety,
+                    "\(first) and \(message.from) both send \(type) with \(member) \(value)"
+                )
+            }
+            senders[value] = message.from
+        }
+        return nil
+    }
+
+    package func reasonNotChecked(in observation: Observation) -> String? {
+        let isMatched = observation.messages.contains { value(in: $0) != nil }
+        return isMatched ? nil : "no message of type \(type) had the member \(member)"
+    }
+
+    /// Returns the member as JSON; nil for another type of message, and for one that was too long to be recorded whole.
+    private func value(in message: NodeMessage) -> String? {
+        guard message.type == type else { return nil }
+        // The text of an HTTP message begins with its method and path.
+        let document = try? JSONValue(parsing: Array((message.text ?? "").drop { $0 != "{" }.utf8))
+        let value = member.split(separator: ".").reduce(document) { $0?[String($1)] }
+        return value.map { String(decoding: $0.bytes(), as: UTF8.self) }
+    }
+}

@@ -1,0 +1,65 @@
+/// The rules for how long a life waits, and for when a wait has been long enough to accuse a program.
+package struct Waits: Equatable, Sendable {
+    /// The least time that a program gets to start, or to recover from its faults.
+    private static let minRecovery: Duration = .seconds(5)
+    /// A first write may be lost if it comes before the links. Another one follows no sooner than this.
+    private static let minFirstWriteTime: Duration = .milliseconds(500)
+    /// Nodes whose answers keep changing get so many times their usual wait.
+    private static let maxSettlings = 3
+
+    /// The `settle` of hunt.yaml.
+    private let settle: Duration
+    /// How long wrong answers have to stay unchanged.
+    private var quiet: Duration
+
+    package init(settle: Duration) {
+        self.settle = settle
+        quiet = settle
+    }
+
+    /// Returns the waits with a quiet time that the program has never needed so far. They are good enough to choose
+    /// among stories, but not to accuse.
+    ///
+    /// - Parameters:
+    ///   - tempo: the usual length of a story.
+    ///   - longestLull: the longest ``Judge/longestLull`` of the lives that kept the promise.
+    package func shortened(tempo: Milliseconds, longestLull: Duration) -> Waits {
+        var waits = self
+        waits.quiet = min(settle, max(.milliseconds(300 + tempo), longestLull * 1.5))
+        return waits
+    }
+
+    private var recovery: Duration { max(Self.minRecovery, settle) }
+
+    /// Returns the pause before the next poll. Programs announce neither their leader nor their convergence, so the hunt
+    /// polls, less often the longer it has waited.
+    package static func pause(afterWaiting time: Duration) -> Duration {
+        min(.milliseconds(5) + time / 5, .milliseconds(250))
+    }
+
+    /// Returns whether a cluster without faults should have spread a write by now.
+    package func isStartOverdue(after time: Duration) -> Bool { time > recovery }
+
+    /// Returns whether to give up a first write that has not reached all nodes, and to make another.
+    ///
+    /// - Parameters:
+    ///   - age: the time since the write was acknowledged.
+    ///   - delay: the time from the start to the write. A slow program also gets more time to spread it.
+    package func isFirstWriteLost(age: Duration, delay: Duration) -> Bool {
+        age > max(Self.minFirstWriteTime, delay * 2)
+    }
+
+    /// Returns whether a breach has lasted long enough to accuse the program.
+    ///
+    /// Both times count to when the reads were sent. With `settle: 2s`, a read sent at 1.9 s may return at 2.5 s, and says
+    /// nothing about the state at 2 s.
+    func suffice(for property: Breach.Property, sinceChange: Duration, sinceHealing: Duration) -> Bool {
+        let needed: Duration
+        switch property {
+        case .safety: return true
+        case .convergence: needed = quiet
+        case .availability: needed = recovery
+        }
+        return sinceChange > needed || sinceHealing > max(needed, settle) * Self.maxSettlings
+    }
+}

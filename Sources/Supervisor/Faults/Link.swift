@@ -11,12 +11,15 @@ extension Verb {
         operands: "NODE NODE",
         operandCount: 2...2,
         options: [
-            Link.like, Link.delay, Link.rate, Link.loss, Link.drop, Link.first, Link.oneWay, Link.down, Link.silent,
-            Link.seed,
+            Link.like, Link.delay, Link.rate, Link.loss, Link.resend, Link.drop, Link.first, Link.oneWay, Link.down,
+            Link.silent, Link.seed,
         ],
         details: """
             Replaces the faults of the link, in both directions unless --one-way is given. Without options it shows them.
             Lists such as 1,3 or 2-5, and `all`, select several links. `heal A B` clears the faults.
+
+            --loss loses whole messages, which a story of the hunt calls drop. A story's loss is --loss with --resend: TCP
+            sends the lost packets again, so every message arrives, but late.
 
             \(Link.networks) Other options replace a part of that.
             """,
@@ -42,6 +45,7 @@ enum Link {
     static let delay = CommandOption("delay", value: "TIME", "delay each message, such as 50ms; up to 1m")
     static let rate = CommandOption("rate", value: "SIZE", "let this many bytes pass in a second, such as 100KB/s")
     static let loss = CommandOption("loss", value: "SHARE", "lose this share of the messages, such as 10%")
+    static let resend = CommandOption("resend", "with --loss: lose packets instead, which TCP sends again")
     static let drop = CommandOption("drop", value: "TYPE", "lose messages of this type, such as TRANSACTION")
     static let first = CommandOption("first", value: "COUNT", "with --drop: only the first ones in each direction")
     static let down = CommandOption("down", "cut the link, and refuse new ones")
@@ -60,6 +64,8 @@ enum Link {
         let order = try LinkOrder(invocation.arguments, of: invocation.verb)
         if order == .show { return try show(ends, invocation) }
         let change = try FaultChange(invocation)
+        // An earlier daemon would ignore the option, and lose the messages.
+        if invocation.arguments.has(resend) { try change.requireDaemon(since: "0.3.1") }
         func carryOut(_ order: LinkOrder) throws(Failure) -> (before: ClusterStatus, faults: Faults) {
             try change.make(between: ends) { faults, status throws(FaultError) in
                 for (one, other) in ends.pairs(in: status) { try order.apply(to: &faults, one, other) }
@@ -97,6 +103,7 @@ enum LinkOrder: Equatable {
         let impairing = [Link.like, Link.delay, Link.rate, Link.loss, Link.drop].filter(arguments.has)
         for (option, needed, example) in [
             (Link.silent, Link.down, "--down --silent"), (Link.first, Link.drop, "--drop TRANSACTION --first 2"),
+            (Link.resend, Link.loss, "--loss 30% --resend"),
         ] where arguments.has(option) && !arguments.has(needed) {
             throw .usage("--\(option.name) needs --\(needed.name), as in \(example)", of: verb)
         }
@@ -149,12 +156,14 @@ extension LinkOrder {
     private static func impairment(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) -> LinkImpairment {
         let network: TypicalNetwork? = try arguments.choice(Link.like, of: verb)
         let typical = network?.impairment ?? .none
-        return LinkImpairment(
+        var impairment = LinkImpairment(
             delayMilliseconds: try milliseconds(arguments, of: verb) ?? typical.delayMilliseconds,
             loss: arguments.has(Link.loss) ? try arguments.share(Link.loss, mayBeAll: true, of: verb) : typical.loss,
             bytesPerSecond: try rate(arguments, of: verb) ?? typical.bytesPerSecond,
             drops: try drops(arguments, of: verb)
         )
+        impairment.retransmits = arguments.has(Link.resend) && impairment.loss > 0
+        return impairment
     }
 
     private static func milliseconds(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) -> Int? {

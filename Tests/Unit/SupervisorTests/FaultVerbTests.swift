@@ -164,7 +164,7 @@ import Testing
     @Test(arguments: [
         ["link", "1"], ["link", "1", "2", "--delay", "50"], ["link", "1", "2", "--delay", "2m"],
         ["link", "1", "2", "--delay", "500us"], ["link", "1", "2", "--loss", "0.1"],
-        ["link", "1", "2", "--loss", "101%"],
+        ["link", "1", "2", "--loss", "101%"], ["link", "1", "2", "--resend"],
         ["link", "1", "2", "--down", "--loss", "1%"], ["link", "1", "2", "--down", "--one-way"],
         ["link", "1", "2", "--one-way"], ["heal", "1"], ["partition"],
         ["link", "1", "2", "--loss", "1%", "--seed", "-1"],

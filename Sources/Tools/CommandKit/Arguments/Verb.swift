@@ -86,6 +86,8 @@ package struct Verb: Sendable {
         "repair": "heal", "run": "up", "scale": "up", "show": "status", "shutdown": "down", "split": "partition",
         "sh": "exec", "shell": "exec", "ssh": "exec", "submit": "send", "suspend": "pause", "tail": "logs",
         "unpause": "resume", "watch": "top",
+        // Faults of the hunt.
+        "drop": "link", "loss": "link", "oneway": "link", "silence": "partition",
     ]
 }
 

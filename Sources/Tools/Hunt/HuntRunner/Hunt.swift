@@ -28,6 +28,8 @@ extension Verb {
 
             Programs that speak HANDSHAKE and TRANSACTION need no file. For others, hunt.yaml has three lines, such as
             `write: {http: "PUT /kv/{value}"}`, `read: {http: GET /kv}` and `keep: acknowledged`.
+
+            The fault loss delays messages, like `link --loss --resend`. The fault drop loses them, like `link --loss`.
             """,
         examples: [
             ("hunt", "search for two minutes"),

@@ -16,7 +16,9 @@ extension Story {
 
     /// - Parameter comments: lines for people, which come first.
     package func text(comments: [String]) -> String {
-        let steps = (faults.map { ($0.at, $0.words) } + requests.map { ($0.at, $0.words) }).sorted { $0.0 < $1.0 }
+        let steps = (faults.map { ($0.at, $0.words + $0.remark) } + requests.map { ($0.at, $0.words) }).sorted {
+            $0.0 < $1.0
+        }
         let lines = steps.map { "\($0)ms \($1.joined(separator: " "))" }
         let head = comments.map { "# " + ReadableText.onOneLine($0) } + ["nodes \(nodes)"]
         return (head + lines).map { $0 + "\n" }.joined()
@@ -75,6 +77,15 @@ extension Fault {
         words += ["for", "\(length)ms"]
         guard let trigger else { return words }
         return words + ["on", "\(trigger.nth)", trigger.type ?? "*"] + (trigger.from.map { ["from", $0.word] } ?? [])
+    }
+
+    /// A comment for the two kinds whose names would lead to the wrong option of `supervisor link`.
+    fileprivate var remark: [String] {
+        guard kind == .loss || kind == .drop else { return [] }
+        return [
+            " # by hand: link --loss \(amount)%" + (kind == .loss ? " --resend" : "")
+                + (roles.isEmpty ? "" : " --one-way")
+        ]
     }
 
     fileprivate init(_ kind: Kind, at: Milliseconds, _ line: inout StoryLine) throws(StoryError) {

@@ -3,6 +3,17 @@ import Testing
 @testable import HuntModel
 
 @Suite struct StoryTests {
+    @Test func lossAndDropNameTheOptionsOfLink() throws {
+        let story = try Story(parsing: "nodes 2\n0ms loss node-1 node-2 by 30% for 5ms\n1ms drop by 10% for 5ms")
+        let text = """
+            nodes 2
+            0ms loss node-1 node-2 by 30% for 5ms  # by hand: link --loss 30% --resend --one-way
+            1ms drop by 10% for 5ms  # by hand: link --loss 10%
+
+            """
+        #expect(story.text(comments: []) == text)
+    }
+
     private func stories(seed: UInt64 = 1, nodes: Int = 5, _ change: (inout StoryGenerator) -> Void = { _ in })
         -> [Story]
     {

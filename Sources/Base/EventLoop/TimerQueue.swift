@@ -6,28 +6,28 @@ package struct TimerID: Hashable, Sendable {
     let generation: UInt32
 }
 
+private struct TimerKey: Comparable {
+    let deadline: Instant
+    let sequence: UInt64
+    let slot: UInt32
+
+    static func < (left: TimerKey, right: TimerKey) -> Bool {
+        left.deadline == right.deadline ? left.sequence < right.sequence : left.deadline < right.deadline
+    }
+}
+
 /// Timers ordered by deadline, and by the time of scheduling where deadlines are equal.
 ///
-/// A binary heap that knows the position of each timer, so that cancelling one removes it at once. Scheduling,
+/// The queue tracks the position of each timer in its heap, so that cancelling one removes it at once. Scheduling,
 /// cancelling and taking are O(log n), the next deadline O(1).
 package struct TimerQueue<Payload> {
-    private struct Entry {
-        var deadline: Instant
-        var sequence: UInt64
-        var slot: UInt32
-
-        func precedes(_ other: Entry) -> Bool {
-            deadline == other.deadline ? sequence < other.sequence : deadline < other.deadline
-        }
-    }
-
     private struct Slot {
         var generation: UInt32 = 0
         var position = 0
         var payload: Payload?
     }
 
-    private var heap: [Entry] = []
+    private var heap = Heap<TimerKey>()
     private var slots: [Slot] = []
     private var free: [UInt32] = []
     /// The number of timers scheduled so far. It separates them from those to come; see ``takeDue(at:before:)``.
@@ -43,10 +43,8 @@ package struct TimerQueue<Payload> {
     package mutating func schedule(at deadline: Instant, _ payload: Payload) -> TimerID {
         let slot = free.popLast() ?? appendSlot()
         slots[Int(slot)].payload = payload
-        heap.append(Entry(deadline: deadline, sequence: mark, slot: slot))
+        heap.insert(TimerKey(deadline: deadline, sequence: mark, slot: slot)) { slots[Int($0.slot)].position = $1 }
         mark += 1
-        slots[Int(slot)].position = heap.count - 1
-        siftUp(heap.count - 1)
         return TimerID(slot: slot, generation: slots[Int(slot)].generation)
     }
 
@@ -64,13 +62,7 @@ package struct TimerQueue<Payload> {
     }
 
     private mutating func remove(at position: Int) -> Payload? {
-        let slot = heap[position].slot
-        let last = heap.removeLast()
-        if position < heap.count {
-            place(last, at: position)
-            siftDown(position)
-            siftUp(position)
-        }
+        let slot = heap.remove(at: position) { slots[Int($0.slot)].position = $1 }.slot
         let payload = slots[Int(slot)].payload
         slots[Int(slot)] = Slot(generation: slots[Int(slot)].generation &+ 1)
         free.append(slot)
@@ -80,39 +72,5 @@ package struct TimerQueue<Payload> {
     private mutating func appendSlot() -> UInt32 {
         slots.append(Slot())
         return UInt32(slots.count - 1)
-    }
-
-    private mutating func place(_ entry: Entry, at position: Int) {
-        heap[position] = entry
-        slots[Int(entry.slot)].position = position
-    }
-
-    private mutating func siftUp(_ start: Int) {
-        let entry = heap[start]
-        var position = start
-        while position > 0 {
-            let parent = (position - 1) / 2
-            guard entry.precedes(heap[parent]) else { break }
-            place(heap[parent], at: position)
-            position = parent
-        }
-        place(entry, at: position)
-    }
-
-    private mutating func siftDown(_ start: Int) {
-        let entry = heap[start]
-        var position = start
-        while let child = earlierChild(of: position), heap[child].precedes(entry) {
-            place(heap[child], at: position)
-            position = child
-        }
-        place(entry, at: position)
-    }
-
-    private func earlierChild(of position: Int) -> Int? {
-        let left = 2 * position + 1
-        guard left < heap.count else { return nil }
-        let right = left + 1
-        return right < heap.count && heap[right].precedes(heap[left]) ? right : left
     }
 }

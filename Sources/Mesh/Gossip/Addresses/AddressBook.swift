@@ -27,7 +27,7 @@ package struct AddressBook: Sendable {
     var attempts: [DialID: NodeAddress.Key] = [:]
     private var nextSequence = 0
     private var nextDial: UInt64 = 1
-    private var dialQueue = DialQueue()
+    private var dialQueue = Heap<ScheduledDial>()
     var untested: UntestedAddresses
 
     package init(limits: GossipLimits) {
@@ -210,7 +210,7 @@ package struct AddressBook: Sendable {
 
     private mutating func queue(_ key: NodeAddress.Key, sequence: Int, at instant: Instant) {
         guard instant != .distantFuture else { return }
-        dialQueue.add(DialQueue.Entry(instant: instant, sequence: sequence, key: key))
+        dialQueue.insert(ScheduledDial(instant: instant, sequence: sequence, key: key))
         if dialQueue.count > 2 * limits.maximumContacts {
             var queue = dialQueue
             queue.removeAll { !isCurrent($0) }
@@ -218,7 +218,7 @@ package struct AddressBook: Sendable {
         }
     }
 
-    private func isCurrent(_ entry: DialQueue.Entry) -> Bool { contacts[entry.key]?.isWaiting(for: entry) ?? false }
+    private func isCurrent(_ entry: ScheduledDial) -> Bool { contacts[entry.key]?.isWaiting(for: entry) ?? false }
 
     // MARK: Dialling
 
@@ -226,7 +226,7 @@ package struct AddressBook: Sendable {
     package mutating func beginDueDials(now: Instant) -> [(DialID, NodeAddress)] {
         var dials: [(DialID, NodeAddress)] = []
         while attempts.count < limits.maximumConcurrentDials, let entry = dialQueue.first, entry.instant <= now {
-            dialQueue.removeFirst()
+            dialQueue.popFirst()
             guard let contact = contacts[entry.key], contact.isWaiting(for: entry) else { continue }
             if contact.retryPolicy == .exhausted {
                 forget(entry.key, now: now)

@@ -113,7 +113,7 @@ struct Contact: Sendable {
     }
 
     /// Whether this entry of the dial queue is still valid.
-    func isWaiting(for entry: DialQueue.Entry) -> Bool {
+    func isWaiting(for entry: ScheduledDial) -> Bool {
         guard case .waiting(until: entry.instant) = state else { return false }
         return sequence == entry.sequence
     }
@@ -122,56 +122,16 @@ struct Contact: Sendable {
     mutating func update<Result>(_ body: (inout Contact) -> Result) -> Result { body(&self) }
 }
 
-/// The scheduled dials: a binary heap, ordered by instant and then by the order of discovery.
+/// An entry of the dial queue, ordered by instant and then by the order of discovery.
 ///
 /// Entries stay in the queue when their contact changes. The address book skips an entry if the contact is no longer
 /// waiting for its instant.
-struct DialQueue: Sendable {
-    struct Entry: Sendable {
-        let instant: Instant
-        let sequence: Int
-        let key: NodeAddress.Key
+struct ScheduledDial: Comparable, Sendable {
+    let instant: Instant
+    let sequence: Int
+    let key: NodeAddress.Key
 
-        func precedes(_ other: Entry) -> Bool {
-            (instant, sequence) < (other.instant, other.sequence)
-        }
-    }
-
-    /// The entry at index i precedes its children at 2i + 1 and 2i + 2.
-    private var heap: [Entry] = []
-
-    var first: Entry? { heap.first }
-
-    var count: Int { heap.count }
-
-    mutating func add(_ entry: Entry) {
-        heap.append(entry)
-        var child = heap.count - 1
-        while child > 0, heap[child].precedes(heap[(child - 1) / 2]) {
-            heap.swapAt(child, (child - 1) / 2)
-            child = (child - 1) / 2
-        }
-    }
-
-    mutating func removeFirst() {
-        guard let last = heap.popLast(), !heap.isEmpty else { return }
-        heap[0] = last
-        var parent = 0
-        while true {
-            var least = parent
-            for child in [2 * parent + 1, 2 * parent + 2] where child < heap.count && heap[child].precedes(heap[least])
-            {
-                least = child
-            }
-            guard least != parent else { return }
-            heap.swapAt(parent, least)
-            parent = least
-        }
-    }
-
-    mutating func removeAll(where isStale: (Entry) -> Bool) {
-        let live = heap.filter { !isStale($0) }
-        heap = []
-        for entry in live { add(entry) }
+    static func < (left: ScheduledDial, right: ScheduledDial) -> Bool {
+        (left.instant, left.sequence) < (right.instant, right.sequence)
     }
 }

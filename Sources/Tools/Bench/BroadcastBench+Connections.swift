@@ -111,14 +111,13 @@ extension Slice<UnsafeRawBufferPointer> {
 
 /// Queries the nodes over HTTP before and after the run.
 extension BroadcastBench {
-    private static let answerTime: Duration = .seconds(2)
-    private static let poolTime: Duration = .seconds(60)
+    private static let metricsTimeout: Duration = .seconds(2)
+    private static let poolTimeout: Duration = .seconds(60)
 
     /// Returns how many TRANSACTION messages each target has sent since its start; nil if it does not say.
     package func copiesSent() -> [Int?] {
         targets.map { target in
-            let deadline = MonotonicClock.now() + Self.answerTime
-            guard let page = NodeHTTP.get("/metrics", port: target.port, until: deadline) else { return nil }
+            guard let page = Self.get("/metrics", from: target, timeout: Self.metricsTimeout) else { return nil }
             let lines = String(decoding: page, as: UTF8.self).split(separator: "\n")
             let line = lines.first { $0.hasPrefix("node_copies_sent_total ") }
             return line.flatMap { Int($0.dropFirst("node_copies_sent_total ".count)) }
@@ -130,74 +129,42 @@ extension BroadcastBench {
     package func findUnseen() {
         let missing = ledger.missing
         for (index, place) in places where missing[place] > 0 {
-            let deadline = MonotonicClock.now() + Self.poolTime
-            guard let pool = NodeHTTP.get("/transactions", port: targets[index].port, until: deadline) else { continue }
+            guard let pool = Self.get("/transactions", from: targets[index], timeout: Self.poolTimeout) else { continue }
             for number in transactions.numbers(in: pool) { ledger.found(number, on: place) }
         }
     }
-}
 
-/// A minimal blocking HTTP client for a node's port.
-enum NodeHTTP {
-    private static let limits = HTTPLimits(bodyBytes: .max)
-
-    /// Returns the body of the response to a GET request.
+    /// Sends a GET request and waits for its body. The request has its own event loop, so that the bench counts no
+    /// further messages meanwhile.
     ///
     /// - Returns: nil if there is no response with status 200 in time: not every program speaks HTTP.
-    static func get(_ path: String, port: Int, until deadline: Instant) -> [UInt8]? {
-        guard let port = UInt16(exactly: port) else { return nil }
-        for address in SocketAddress.loopbacks(port: port) {
-            guard let socket = try? StreamSocket.connectBlocking(to: address) else { continue }
-            return answer(to: path, at: port, over: socket, until: deadline)
-        }
-        return nil
+    private static func get(_ path: String, from target: Target, timeout: Duration) -> [UInt8]? {
+        let host = "localhost:\(target.port)"
+        guard let url = try? WebSocketURL("http://\(host)"), let loop = try? EventLoop() else { return nil }
+        var limits = TransportLimits()
+        (limits.dialTimeout, limits.responseTimeout) = (timeout, timeout)
+        limits.http = HTTPLimits(bodyBytes: .max)
+        let connection = Transport(loop: loop, limits: limits).dial(requestsTo: url)
+        defer { connection.drop() }
+        let receiver = ResponseReceiver()
+        connection.owner = receiver
+        connection.request("GET", path, fields: HTTPFields([("Host", host), ("Connection", "close")]), body: [])
+        while !receiver.hasEnded, (try? loop.turn()) != nil {}
+        return receiver.response?.head.status == 200 ? receiver.response?.body : nil
+    }
+}
+
+/// Keeps the response to the only request of a connection.
+private final class ResponseReceiver: ConnectionOwner {
+    private(set) var response: IncomingResponse?
+    private(set) var hasEnded = false
+
+    func received(_ response: IncomingResponse, on connection: Connection) {
+        self.response = response
+        connection.drop()
     }
 
-    /// Returns nil if the response is invalid or incomplete.
-    private static func answer(
-        to path: String,
-        at port: UInt16,
-        over socket: borrowing FileDescriptor,
-        until deadline: Instant
-    ) -> [UInt8]? {
-        let fields = HTTPFields([("Host", "localhost:\(port)"), ("Connection", "close")])
-        var request: [UInt8] = []
-        HTTPRequestHead(method: "GET", target: path, fields: fields).serialize(into: &request)
-        guard (try? request.withUnsafeBytes { try socket.send($0) }) == .bytes(request.count) else { return nil }
-        var parser = HTTPResponseParser(limits: limits)
-        var body: [UInt8] = []
-        var chunk = [UInt8](repeating: 0, count: 64 << 10)
-        while (try? Readable.wait(for: [socket.rawValue], until: deadline)) == true {
-            let transfer = try? chunk.withUnsafeMutableBytes { try socket.receive(into: $0) }
-            guard case .bytes(let count) = transfer else {
-                guard transfer == .endOfFile, let end = try? parser.inputEnded(), case .end = end else { return nil }
-                return body
-            }
-            let isWhole = chunk.withUnsafeBytes { bytes in
-                take(UnsafeRawBufferPointer(rebasing: bytes[..<count]), &parser, &body)
-            }
-            guard let isWhole else { return nil }
-            if isWhole { return body }
-        }
-        return nil
-    }
+    func received(_ payload: UnsafeRawBufferPointer, _ kind: MessageKind, on connection: Connection) {}
 
-    /// Parses received bytes.
-    ///
-    /// - Returns: whether the response is complete; nil if it is an error.
-    private static func take(
-        _ bytes: UnsafeRawBufferPointer,
-        _ parser: inout HTTPResponseParser,
-        _ body: inout [UInt8]
-    ) -> Bool? {
-        var input = bytes
-        while true {
-            guard let event = try? parser.next(&input) else { return input.isEmpty ? false : nil }
-            switch event {
-            case .head(let head): if head.status != 200 { return nil }
-            case .body(let bytes): body += bytes
-            case .end: return true
-            }
-        }
-    }
+    func ended(_ connection: Connection, _ end: ConnectionEnd) { hasEnded = true }
 }

@@ -96,7 +96,7 @@ private struct RunningDaemon {
             if setup.canStart { server.page.open(setup.plan, last: record?.page, on: transport) }
             cluster.page = server.page.address ?? record?.page
             // Before any node is started or adopted: their connections may have to be intercepted.
-            cluster.wiring.begin(after: record)
+            cluster.wire.takeOverOrStart(after: record)
             if let record { try Restoration(cluster, record).perform() }
             self.cluster = cluster
             self.server = server

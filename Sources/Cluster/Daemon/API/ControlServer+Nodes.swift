@@ -7,15 +7,15 @@ import Supervision
 extension ControlServer {
     /// Adds or starts nodes. If that fails before any node has run under this daemon, the daemon exits: it was started
     /// for this request, and a failed start leaves nothing behind except the data of earlier nodes.
-    func add(_ request: AddNodes, updates: Bool, _ reply: Reply) {
+    func answerAddNodes(_ request: AddNodes, updates: Bool, _ reply: Reply) {
         let folders = cluster.folderWatch
         DaemonLog.noting { try folders.removeNodesWithoutFolder(among: cluster.nodes) }
         guard !folders.isRemoving else {
-            return cluster.once({ !folders.isRemoving }) { self.add(request, updates: updates, reply) }
+            return cluster.once({ !folders.isRemoving }) { self.answerAddNodes(request, updates: updates, reply) }
         }
         let names: NodeNames
         do {
-            names = try cluster.add(request, updates: updates)
+            names = try cluster.addNodes(request, updates: updates)
         } catch {
             if cluster.hasRunNodes || cluster.ending != nil { return reply(.failure(error)) }
             return goDown(keepingData: !cluster.nodes.isEmpty) { _ in reply(.failure(error)) }

@@ -74,7 +74,7 @@ final class ControlServer: ConnectionDelegate {
         eventStreams.ended(connection)
         clients.remove(connection.id)
         logStreams.ended(connection)
-        cluster.wiring.traps.clientLeft(connection.id)
+        cluster.interception.traps.clientLeft(connection.id)
     }
 
     /// Refuses other users, web pages that reach the socket through a proxy, and processes with too many connections.
@@ -149,7 +149,7 @@ final class ControlServer: ConnectionDelegate {
             reply(.success(node.status(now: cluster.loop.now).json))
         case .nodes: reply(.success(["nodes": .array(cluster.status().nodes.map(\.json))]))
         case .environment: reply(.success(try findNode(name).surroundings().json))
-        case .addNodes: add(try request.addNodes(), updates: try request.flag("update"), reply)
+        case .addNodes: answerAddNodes(try request.addNodes(), updates: try request.flag("update"), reply)
         case .removeNode: try remove(try findNode(name), request, reply)
         case .start, .stop, .restart, .kill, .pause, .resume:
             try change(try findNode(name), operation, request, reply)
@@ -163,8 +163,8 @@ final class ControlServer: ConnectionDelegate {
         case .submit: submit(request.body, to: request.head.query("node")) { reply($0.map(\.json)) }
         case .submitBatch: try submitBatch(request, reply)
         case .faults: reply(.success(cluster.faults.json))
-        case .setFaults: try setFaults(request, reply)
-        case .heal: try heal(reply)
+        case .setFaults: try answerSetFaults(request, reply)
+        case .heal: try answerHeal(reply)
         case .setTrap: try setTrap(name, request, on: connection, reply)
         case .releaseTrap: releaseTrap(name, reply)
         case .down: goDown(keepingData: try request.keeps()) { reply(.success($0.json)) }
@@ -189,7 +189,7 @@ final class ControlServer: ConnectionDelegate {
     }
 
     private func messageLog() throws(APIError) -> MessageLog {
-        if !cluster.messages.isFedOnDemand { try cluster.wiring.require(for: "messages") }
+        if !cluster.messages.isFedOnDemand { try cluster.wire.require(for: "messages") }
         return cluster.messages
     }
 

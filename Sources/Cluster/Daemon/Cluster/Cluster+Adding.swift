@@ -11,7 +11,7 @@ extension Cluster {
     ///
     /// - Parameter updates: whether existing nodes get the files that have changed in the template.
     /// - Returns: the nodes being started, and the paths that were skipped.
-    func add(_ request: AddNodes, updates: Bool) throws(APIError) -> NodeNames {
+    func addNodes(_ request: AddNodes, updates: Bool) throws(APIError) -> NodeNames {
         try requireStarting()
         try checkMembers(request)
         // Reread the template, which may have been fixed since. Other changes to the configuration need a new daemon.
@@ -26,7 +26,7 @@ extension Cluster {
             deleted: folderWatch.deleted,
             isInUse: hasRunNodes
         )
-        let new = try make(outcome, fresh, isPublic: request.isPublic)
+        let new = try createNodes(outcome, fresh, isPublic: request.isPublic)
         folderWatch.deleted.subtract(outcome.selection.new)
         for node in nodes { node.program = outcome.programs[node.number] ?? node.program }
         let waiting = (idle + leaving).filter { outcome.selection.existing.contains($0.number) }
@@ -78,7 +78,7 @@ extension Cluster {
 
     /// Creates the folders, records them in the state file, then moves them into place, so that a crash never leaves a
     /// folder of unknown origin.
-    private func make(_ outcome: Preflight.Outcome, _ setup: ClusterSetup, isPublic: Bool) throws(APIError) -> [Node] {
+    private func createNodes(_ outcome: Preflight.Outcome, _ setup: ClusterSetup, isPublic: Bool) throws(APIError) -> [Node] {
         if outcome.selection.new.isEmpty { return [] }
         do throws(SystemCallError) {
             var new: [Node] = []
@@ -95,7 +95,7 @@ extension Cluster {
                 node.updated = try outcome.clones[number]?.complete() ?? []
                 new.append(node)
             }
-            try take(new, prepared: new.filter { outcome.files[$0.number] != nil })
+            try commit(new, prepared: new.filter { outcome.files[$0.number] != nil })
             return new
         } catch {
             DaemonLog.noting { () throws(SystemCallError) in _ = try folders.clearLeftovers() }
@@ -107,7 +107,7 @@ extension Cluster {
     /// Adds the nodes to the cluster; all of them or none.
     ///
     /// - Parameter prepared: those of them whose folders have just been made.
-    private func take(_ new: [Node], prepared: [Node]) throws(SystemCallError) {
+    private func commit(_ new: [Node], prepared: [Node]) throws(SystemCallError) {
         for node in new { insert(node) }
         do {
             try keeper.saveNow()

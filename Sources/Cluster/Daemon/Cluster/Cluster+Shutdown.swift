@@ -104,7 +104,7 @@ extension Cluster {
         events.record(.supervisor, message: "the cluster is down")
         // Before the lock file is deleted: after that another daemon may write events.
         events.close()
-        wiring.end()
+        wire.stop()
         // Faults do not outlive the mesh: users would not expect them in the next one.
         faults = Faults()
         if keepsState {

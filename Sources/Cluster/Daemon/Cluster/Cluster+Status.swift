@@ -2,6 +2,7 @@ import Basics
 import ControlAPI
 import Posix
 import Supervision
+import WireModel
 
 extension Cluster {
     /// The document of `status --json`.
@@ -23,7 +24,7 @@ extension Cluster {
             mesh: meshProgress.mesh,
             nodes: nodes.map { $0.status(now: now) }
         )
-        status.notes = setup.plan.warnings + wiring.notes + hooks.notes + [noteOnOldWorkers].compactMap(\.self)
+        status.notes = setup.plan.warnings + interception.notes + hooks.notes + [noteOnOldWorkers].compactMap(\.self)
         status.unappliedConfiguration = configurationCheck.unappliedFile()
         for (index, node) in nodes.enumerated() where !node.hasSynced(sync) {
             status.nodes[index].transactions = nil
@@ -57,7 +58,7 @@ extension Cluster {
     func syncNodes() -> Int {
         lastSync += 1
         for node in nodes { node.driver.sync(request: lastSync) }
-        wiring.sync(request: lastSync)
+        wire.process.send(.sync(request: lastSync))
         return lastSync
     }
 
@@ -71,7 +72,7 @@ extension Cluster {
 
     /// Whether every ready worker and the wire process have answered this request or a later one.
     func hasSynced(_ request: Int) -> Bool {
-        nodes.allSatisfy { $0.hasSynced(request) } && wiring.hasSynced(request)
+        nodes.allSatisfy { $0.hasSynced(request) } && wire.hasSynced(request)
     }
 }
 

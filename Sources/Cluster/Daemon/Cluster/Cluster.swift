@@ -55,7 +55,8 @@ final class Cluster {
     private var progress: MeshProgress?
     private var hasChanged = false
     let messages: MessageLog
-    private(set) lazy var wiring = Wiring(self)
+    private(set) lazy var wire = WireSupervisor(self)
+    private(set) lazy var interception = Interception(self)
     /// Nil if every node reports itself.
     private(set) var observer: MeshObserver?
     private(set) lazy var startGate = StartGate(self)
@@ -138,9 +139,9 @@ final class Cluster {
     func changed(_ node: Node) {
         linksCut = nil
         formation.readinessChanged(node.name, isReady: node.lifecycle.state == .ready)
-        wiring.changed(node)
+        interception.stateChanged(of: node)
         observer?.nodesChanged()
-        startGate.look()
+        startGate.releaseWaiting()
         stateChanged()
     }
 

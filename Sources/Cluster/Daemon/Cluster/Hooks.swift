@@ -88,7 +88,7 @@ final class Hooks {
             cluster.stateChanged()
             // If this daemon is killed now, the next one must not run the hook again.
             cluster.keeper.saveChanges()
-            cluster.startGate.look()
+            cluster.startGate.releaseWaiting()
         }
     }
 

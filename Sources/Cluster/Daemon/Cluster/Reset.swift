@@ -51,8 +51,8 @@ struct Reset {
     }
 
     private func heal(beforeRenewingFrom template: TemplateFolder) throws(APIError) {
-        cluster.wiring.discardConnections()
-        cluster.wiring.releaseTraps()
+        cluster.interception.discardConnections()
+        cluster.interception.traps.releaseAll()
         if !cluster.faults.isEmpty { try onDisk(cluster.setFaults(Faults())) }
         let sync = cluster.syncNodes()
         wait(Self.timeout, for: { cluster.hasSynced(sync) }) { () throws(APIError) in

@@ -14,7 +14,7 @@ extension Cluster {
             faults = before
             throw error
         }
-        tellFaults(since: before)
+        distributeFaults(since: before)
     }
 
     /// Restores the faults of an earlier daemon, without those of nodes that are gone.
@@ -30,13 +30,14 @@ extension Cluster {
         let before = faults
         faults.forget(name)
         faults.revision = (before.revision ?? 0) + 1
-        tellFaults(since: before)
+        distributeFaults(since: before)
     }
 
-    private func tellFaults(since before: Faults) {
+    /// Passes the faults to the nodes and the wire, and records what has changed.
+    private func distributeFaults(since before: Faults) {
         linksCut = nil
-        for node in nodes { node.driver.faultsChanged() }
-        wiring.faultsChanged()
+        for node in nodes { node.driver.applyFaults() }
+        interception.applyFaults()
         let (old, new) = (before.lines, faults.lines)
         let (known, present) = (Set(old), Set(new))
         announce("healed", old.filter { !present.contains($0) })
@@ -45,10 +46,10 @@ extension Cluster {
     }
 
     /// Records an event for each line, up to a limit: more would push all other events out.
-    private func announce(_ deed: String, _ lines: [String]) {
-        var announced = lines.prefix(Self.maxAnnounced).map { "\(deed): \($0)" }
+    private func announce(_ verb: String, _ lines: [String]) {
+        var announced = lines.prefix(Self.maxAnnounced).map { "\(verb): \($0)" }
         let rest = lines.count - Self.maxAnnounced
-        if rest > 0 { announced.append("\(deed): faults of \(rest) more links") }
+        if rest > 0 { announced.append("\(verb): faults of \(rest) more links") }
         for message in announced { events.record(.faults, message: message, partition: faults.partition) }
     }
 

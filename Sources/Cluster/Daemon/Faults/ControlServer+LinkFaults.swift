@@ -2,7 +2,7 @@ import ControlAPI
 
 /// Requests about the faults of links, answered when every worker has applied them.
 extension ControlServer {
-    func setFaults(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
+    func answerSetFaults(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
         let wanted = try request.faults()
         if let revision = wanted.revision, revision != cluster.faults.revision {
             throw APIError(.conflict, "the faults have changed since they were read; read them again and retry")
@@ -11,15 +11,15 @@ extension ControlServer {
             throw APIError.noNode(name)
         }
         try requireApplicable(wanted)
-        try set(wanted, reply)
+        try replaceFaults(with: wanted, replyingWhenApplied: reply)
     }
 
-    func heal(_ reply: Reply) throws(APIError) {
-        cluster.wiring.releaseTraps()
-        try set(Faults(), reply)
+    func answerHeal(_ reply: Reply) throws(APIError) {
+        cluster.interception.traps.releaseAll()
+        try replaceFaults(with: Faults(), replyingWhenApplied: reply)
     }
 
-    private func set(_ faults: Faults, _ reply: Reply) throws(APIError) {
+    private func replaceFaults(with faults: Faults, replyingWhenApplied reply: Reply) throws(APIError) {
         if cluster.ending != nil { throw .goingDown }
         do {
             try cluster.setFaults(faults)
@@ -32,13 +32,13 @@ extension ControlServer {
 
     /// Programs of the user's own apply no faults, so the wire has to, and it can drop only what it can tell apart.
     private func requireApplicable(_ faults: Faults) throws(APIError) {
-        if !faults.isEmpty { try cluster.wiring.require(for: "faults") }
+        if !faults.isEmpty { try cluster.wire.require(for: "faults") }
         if !faults.areBasic, let note = cluster.noteOnOldWorkers { throw APIError(.conflict, note) }
         if faults.impaired.contains(where: \.impairment.retransmits) {
-            try cluster.wiring.requireCurrentProcess(for: "retransmissions")
+            try cluster.wire.requireCurrentProcess(for: "retransmissions")
         }
         for (from, to, impairment) in faults.impaired where !impairment.drops.isEmpty {
-            guard let form = cluster.wiring.links.otherProtocol(between: from, to) else { continue }
+            guard let form = cluster.interception.links.otherProtocol(between: from, to) else { continue }
             guard form == .lines else {
                 throw APIError(
                     .badRequest,
@@ -46,7 +46,7 @@ extension ControlServer {
                         + "dropped by type; use --loss, --delay or --down"
                 )
             }
-            try cluster.wiring.requireCurrentProcess(for: "dropped lines")
+            try cluster.wire.requireCurrentProcess(for: "dropped lines")
         }
     }
 }

@@ -25,7 +25,7 @@ extension ControlServer {
             guard cluster.setup.plan.wire == .all else {
                 throw APIError(.conflict, "a slow disk needs `wire: all` in cluster.yaml")
             }
-            try cluster.wiring.require(for: "slow disks")
+            try cluster.wire.require(for: "slow disks")
         }
         node.disk.delay = delay
         reply(.success(node.status(now: node.loop.now).json))

@@ -10,7 +10,7 @@ extension ControlServer {
     {
         if cluster.ending != nil { throw .goingDown }
         let trap = Trap(
-            id: cluster.wiring.traps.makeID(),
+            id: cluster.interception.traps.makeID(),
             type: request.head.query("type"),
             from: try nodeName(request.head.query("from")),
             to: try nodeName(request.head.query("to")),
@@ -18,12 +18,12 @@ extension ControlServer {
             deliversHalf: try request.flag("half")
         )
         if let from = trap.from, from == trap.to { throw APIError(.badRequest, "\(FaultError.linkToItself(from))") }
-        try cluster.wiring.requireCurrentProcess(for: "traps")
-        try cluster.wiring.traps.set(trap, named: name, for: connection.id, reply)
+        try cluster.wire.requireCurrentProcess(for: "traps")
+        try cluster.interception.traps.set(trap, named: name, for: connection.id, reply)
     }
 
     func releaseTrap(_ name: String, _ reply: Reply) {
-        reply(.success(["released": .bool(cluster.wiring.traps.release(name))]))
+        reply(.success(["released": .bool(cluster.interception.traps.release(name))]))
     }
 
     private func nodeName(_ text: String?) throws(APIError) -> String? {

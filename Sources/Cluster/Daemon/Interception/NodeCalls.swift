@@ -2,12 +2,13 @@ import EventLoop
 import Posix
 import WireModel
 
-/// The intercepted calls of a node's processes: each asks ``Wiring`` what to do with a connection.
+/// Receives and answers the intercepted calls of one node's processes: `connect`, `listen`, `io_uring_setup` and, with
+/// `wire: all`, `fsync`.
 final class NodeCalls: EventSource {
     let node: String
     let pid: Int32
     private let calls: InterceptedCalls
-    private unowned let wiring: Wiring
+    private unowned let cluster: Cluster
     /// The last call that was received, and the last one that the wire process was told of.
     private var latest: UInt64?
     private var announced: UInt64?
@@ -16,75 +17,104 @@ final class NodeCalls: EventSource {
         of node: String,
         pid: Int32,
         _ calls: consuming InterceptedCalls,
-        _ wiring: Wiring
+        _ cluster: Cluster
     ) throws(SystemCallError) {
         self.node = node
         self.pid = pid
         self.calls = calls
-        self.wiring = wiring
+        self.cluster = cluster
         super.init()
-        try wiring.loop.register(self.calls.descriptor.rawValue, source: self, interest: .readable)
+        try cluster.loop.register(self.calls.descriptor.rawValue, source: self, interest: .readable)
     }
 
-    /// Returns a duplicate of the descriptor for the wire process.
-    func duplicate() throws(SystemCallError) -> FileDescriptor { try calls.descriptor.duplicate() }
+    /// Ends those of the connections that the node's processes hold, and returns how many there were.
+    ///
+    /// - Parameter sockets: the inodes of the sockets.
+    @discardableResult
+    func endConnections(_ sockets: Set<UInt64>) -> Int {
+        ProcessTree.members(under: pid).reduce(0) { $0 + TCPSocket.end(sockets, heldBy: $1) }
+    }
+
+    // MARK: Answering
 
     override func ready(_ readiness: Readiness) {
-        guard readiness.contains(.readable) else { return wiring.ended(self) }
+        guard readiness.contains(.readable) else { return cluster.interception.nodes.remove(self) }
         do throws(SystemCallError) {
             guard let call = try calls.next() else { return }
-            announce(call.id)
+            announceIfDue(call.id)
             if call.isListen {
-                calls.proceed(call.id)
-                wiring.listens(node)
+                answerListen(call)
             } else if call.isRingSetup {
-                wiring.refusesRing(to: node, executable: call.executable)
-                calls.end(call.id, .unsupported)
-            } else if call.isSync, let disk = wiring.disk(of: node) {
+                refuseRingSetup(call)
+            } else if call.isSync, let disk = cluster.node(node)?.disk {
                 disk.hold { [weak self] in self?.calls.proceed(call.id) }
             } else {
-                answer(call)
+                answerConnect(call)
             }
         } catch {
             DaemonLog.write("cannot receive a call of \(node): \(error)")
-            wiring.ended(self)
+            cluster.interception.nodes.remove(self)
         }
     }
 
-    /// Tells the wire process of a call that is about to be answered, so that its program does not hang if this process
-    /// is killed now. The kernel numbers the calls in sequence, so a few of them are enough.
-    private func announce(_ call: UInt64) {
+    /// Lets the call proceed. The connections that wait for the node can now be made, and the node may be ready.
+    private func answerListen(_ call: InterceptedCall) {
+        calls.proceed(call.id)
+        cluster.interception.connector.retryHeldConnections(to: node)
+        cluster.observer?[node]?.probe?.hurry()
+    }
+
+    /// Refuses io_uring, and notes the refusal, which may explain the exit of the process.
+    private func refuseRingSetup(_ call: InterceptedCall) {
+        // Some releases of Node ask at every start, and do without.
+        let isNodeJS = call.executable.map { ["node", "nodejs"].contains(File.split($0).name) } ?? false
+        if !isNodeJS { cluster.node(node)?.wasRefusedRing = true }
+        calls.end(call.id, .unsupported)
+    }
+
+    private func answerConnect(_ call: InterceptedCall) {
+        let connector = cluster.interception.connector
+        do throws(SystemCallError) {
+            guard let address = try calls.address(of: call), let target = connector.target(at: address, of: node),
+                let socket = try calls.socket(of: call)
+            else { return calls.proceed(call.id) }
+            try connector.connect(socket, from: node, to: target, at: address) { result in
+                if let result { calls.end(call.id, result) } else { calls.proceed(call.id) }
+            }
+        } catch {
+            // The program has closed the socket or exited, or the daemon may not inspect it.
+            calls.proceed(call.id)
+            if error.isPermissionDenied || error.isOutOfDescriptors {
+                cluster.interception.nodes.markUnobserved(node, because: error)
+            }
+        }
+    }
+
+    // MARK: Surviving the daemon
+
+    /// Gives the wire process a duplicate of the descriptor, so that it can answer the calls while no daemon runs.
+    func shareWithWire() {
+        DaemonLog.noting { () throws(SystemCallError) in
+            let copy = try calls.descriptor.duplicate()
+            let ports = cluster.node(node)?.settings.listeningPorts ?? []
+            cluster.wire.process.send(.keepCalls(node: node, pid: Int(pid), ports: ports), owning: [copy.take()])
+            announceLatest()
+        }
+    }
+
+    /// Tells the wire process of a call that is about to be answered, so that its program does not hang if the daemon
+    /// is killed now. The kernel numbers the calls in sequence, so announcing a few of them is enough.
+    private func announceIfDue(_ call: UInt64) {
         latest = call
         if let announced, call &- announced < WireOrder.callsPerAnnouncement { return }
         announceLatest()
     }
 
-    /// Tells the wire process which call was received last.
-    func announceLatest() {
+    private func announceLatest() {
         guard let latest else { return }
-        // If this process is killed, the wire process answers no call before the announced one.
-        wiring.disk(of: node)?.releaseAll()
+        // The wire process answers no call before the announced one, so none may still wait for the slow disk.
+        cluster.node(node)?.disk.releaseAll()
         announced = latest
-        wiring.willAnswer(latest, of: self)
-    }
-
-    private func answer(_ call: InterceptedCall) {
-        do throws(SystemCallError) {
-            guard let address = try calls.address(of: call), let target = wiring.target(of: address, from: node),
-                let socket = try calls.socket(of: call)
-            else { return calls.proceed(call.id) }
-            try wiring.connect(socket, from: node, to: target, at: address) { [calls = self] result in
-                calls.end(call.id, result)
-            }
-        } catch {
-            // The program has closed the socket or exited, or this process may not look at it.
-            calls.proceed(call.id)
-            if error.isPermissionDenied || error.isOutOfDescriptors { wiring.cannotSee(node, error) }
-        }
-    }
-
-    /// Ends a call; with nil the kernel carries it out.
-    private func end(_ call: UInt64, _ result: InterceptedCall.Result?) {
-        if let result { calls.end(call, result) } else { calls.proceed(call) }
+        cluster.wire.process.send(.answering(pid: Int(pid), call: latest))
     }
 }

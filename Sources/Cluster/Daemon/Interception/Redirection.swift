@@ -80,7 +80,7 @@ final class Redirection {
     ///   - wanted: where the program wanted to connect.
     ///   - answer: called with the result of the program's own call.
     ///   - accepted: called with this process's end of the connection.
-    func lead(
+    func redirect(
         _ socket: consuming FileDescriptor,
         insteadOf wanted: SocketAddress,
         answer: (InterceptedCall.Result?) -> Void,

@@ -15,6 +15,7 @@ final class RelayedLinks {
     private var connections: [Int: LinkHistory.Connection] = [:]
     /// How many of these connections have the same ends.
     private var counts: [Ends: Int] = [:]
+    private var nextID = 1
     private var history = LinkHistory()
     /// The process of each node, to notice its exit even if the next one starts at once.
     private var pids: [String: Int32] = [:]
@@ -29,6 +30,18 @@ final class RelayedLinks {
     // MARK: Connections
 
     func dialled(from: String, to: String) { history.dialled(Ends(from: from, to: to), now: loop.now) }
+
+    /// Returns an id that no connection in the wire process has.
+    func makeID() -> Int {
+        defer { nextID += 1 }
+        return nextID
+    }
+
+    /// Adds a connection that an earlier daemon has made.
+    func adopt(_ id: Int, from: String, to: String) {
+        nextID = max(nextID, id + 1)
+        opened(id, from: from, to: to)
+    }
 
     func opened(_ id: Int, from: String, to: String) {
         let ends = Ends(from: from, to: to)

@@ -10,9 +10,10 @@ final class WireHandle {
     /// How long the process may take to start, and to exit.
     private static let timeout: Duration = .seconds(2)
 
-    private unowned let wiring: Wiring
     private let layout: Layout
     private let loop: EventLoop
+    private let deliver: (WireReport, inout ReceivedDescriptors) -> Void
+    private let exited: () -> Void
     private var channel: PacketChannel?
     private var exit: ChildExitSource?
     /// Whether the process speaks another ``WireReport/version``. Of its messages, only those have to keep
@@ -21,10 +22,17 @@ final class WireHandle {
     /// Whether an upgrade has kept a process with a lower ``WireReport/revision``.
     private(set) var isOutdated = false
 
-    init(_ wiring: Wiring, _ layout: Layout, _ loop: EventLoop) {
-        self.wiring = wiring
+    /// - Parameter exited: called when the process has exited, except through ``end()``.
+    init(
+        _ layout: Layout,
+        _ loop: EventLoop,
+        received: @escaping (WireReport, inout ReceivedDescriptors) -> Void,
+        exited: @escaping () -> Void
+    ) {
         self.layout = layout
         self.loop = loop
+        deliver = received
+        self.exited = exited
     }
 
     private lazy var socketPath = SocketPlace(layout).wirePath
@@ -61,7 +69,7 @@ final class WireHandle {
                 isOfOtherVersion = version != WireReport.version
                 hold(Int32(pid))
             }
-            wiring.received(report, &descriptors)
+            deliver(report, &descriptors)
         } catch {
             DaemonLog.write("cannot understand the wire process: \(error)")
         }
@@ -137,14 +145,14 @@ final class WireHandle {
     private func channelEnded() {
         channel = nil
         // The process of an earlier daemon was killed before it said which one it is.
-        if exit == nil { wiring.processEnded() }
+        if exit == nil { exited() }
     }
 
     private func ended() {
         exit = nil
         channel?.cancel()
         channel = nil
-        wiring.processEnded()
+        exited()
     }
 
     /// Ends the process and waits until it has exited.

@@ -1,7 +1,7 @@
 import EventLoop
 import Posix
 
-/// Starts programs that write to a terminal, and copies their output to their logs.
+/// Gives programs a terminal to write to, and copies their output to their logs.
 ///
 /// Each program has a small process that copies. That process outlives the daemon, and exits after the program.
 package struct TerminalLog {
@@ -12,13 +12,17 @@ package struct TerminalLog {
     let program: String
     let loop: EventLoop
 
-    /// Starts a program whose output is a terminal. The request names the log.
+    /// A terminal whose output a process copies to a log.
+    struct Attachment: ~Copyable {
+        let terminal: PseudoTerminal
+        /// The process that copies.
+        let copier: Int32
+    }
+
+    /// Redirects the request's output from its log to a new terminal, and starts the process that copies it back.
     ///
-    /// - Parameter start: starts the program as requested; also receives the id of the process that copies.
-    func spawn(
-        _ request: SpawnRequest,
-        _ start: (SpawnRequest, _ copier: Int32) throws(SpawnError) -> ProcessHandle
-    ) throws(SpawnError) -> ProcessHandle {
+    /// - Returns: the terminal, which has to stay open until the request is spawned.
+    func attach(to request: inout SpawnRequest) throws(SpawnError) -> Attachment {
         let terminal: PseudoTerminal
         do {
             terminal = try PseudoTerminal()
@@ -40,10 +44,9 @@ package struct TerminalLog {
         } catch {
             throw .system(error)
         }
-        var request = request
         request.output = .descriptors(output: terminal.writer.rawValue, error: terminal.writer.rawValue)
-        // Colours and moving cursors are for people.
+        // Keeps colours and cursor movements out of the log.
         request.environment["TERM"] = "dumb"
-        return try start(request, pid)
+        return Attachment(terminal: terminal, copier: pid)
     }
 }

@@ -9,32 +9,49 @@ import Supervision
 
 /// Starts, signals and watches the node's processes.
 extension Node {
-    /// Starts a process. Between the exit of its predecessor and this call there is no timer and no turn of the loop.
-    func spawn(_ id: SpawnID) {
-        if !cluster.startGate.holdsBack(self, id) { makeProcess(id) }
-    }
-
-    /// Tells the lifecycle that the process cannot be started.
-    func cannotSpawn(_ id: SpawnID, _ failure: SpawnFailure) {
-        explanation = nil
-        handle { $0.spawnFailed(id, failure, at: loop.now, using: &cluster.random) }
-    }
-
-    func makeProcess(_ id: SpawnID) {
+    /// Creates the node's next process, and tells the lifecycle and the driver.
+    func createProcess(_ id: SpawnID) {
         do throws(SpawnError) {
-            if let problem = try folderProblem() { return cannotSpawn(id, .permanent(problem)) }
+            if let problem = try folderProblem() { return spawnFailed(id, .permanent(problem)) }
             let request: SpawnRequest
             do {
                 request = try spawnRequest()
             } catch {
-                return cannotSpawn(id, .permanent(error.message))
+                return spawnFailed(id, .permanent(error.message))
             }
-            try start(id, request)
+            let handle = try spawn(request)
+            do {
+                try watchProcess(handle, id, startedAt: Timestamp.now())
+            } catch {
+                throw .system(error)
+            }
         } catch {
-            return cannotSpawn(id, error.failure)
+            return spawnFailed(id, error.failure)
         }
         handle { $0.spawned(id, at: loop.now) }
-        if let process { driver.began(process) }
+        if let process { driver.attach(to: process) }
+    }
+
+    /// Spawns the program, with a terminal if it needs one, and with its calls intercepted if the cluster has a wire.
+    private func spawn(_ request: SpawnRequest) throws(SpawnError) -> ProcessHandle {
+        var request = request
+        driver.willSpawn()
+        var terminal: TerminalLog.Attachment?
+        if driver.usesTerminal {
+            let attachment = try cluster.terminalLog.attach(to: &request)
+            terminalCopier = attachment.copier
+            terminal = consume attachment
+        }
+        // The request has only the terminal's descriptor numbers, so the optimiser would close it before the spawn.
+        defer { withExtendedLifetime(terminal) {} }
+        guard cluster.wire.isActive else { return try request.spawn() }
+        return try cluster.interception.nodes.spawnIntercepted(request, for: name)
+    }
+
+    /// Tells the lifecycle that the process cannot be started.
+    func spawnFailed(_ id: SpawnID, _ failure: SpawnFailure) {
+        explanation = nil
+        handle { $0.spawnFailed(id, failure, at: loop.now, using: &cluster.random) }
     }
 
     /// Returns how to start the next process.
@@ -91,17 +108,8 @@ extension Node {
             + "\(FolderIdentity.fileName) is missing or belongs to another node. Put the node's folder back, or forget the node with: supervisor remove \(number)"
     }
 
-    private func start(_ id: SpawnID, _ request: SpawnRequest) throws(SpawnError) {
-        let handle = try driver.spawn(request)
-        do {
-            try hold(handle, id, startedAt: Timestamp.now())
-        } catch {
-            throw .system(error)
-        }
-    }
-
     /// Begins to watch a process that was just started, or one that has outlived its daemon.
-    func hold(
+    func watchProcess(
         _ handle: consuming ProcessHandle,
         _ id: SpawnID,
         startedAt: Timestamp,

@@ -120,7 +120,7 @@ final class Node {
 
     private func carryOut(_ action: LifecycleAction) {
         switch action {
-        case .spawn(let id): spawn(id)
+        case .spawn(let id): cluster.startGate.admit(self, id)
         case .signal(let signal, let id): signalGroup(signal, id)
         case .killGroup(let id): killGroup(id)
         case .verifyGroupEmpty(let id): verifyGroupEmpty(id)

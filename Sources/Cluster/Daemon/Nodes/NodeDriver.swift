@@ -19,9 +19,12 @@ protocol NodeDriver: AnyObject {
     /// What the next process has to wait for; nil if it can start.
     var startCondition: StartCondition? { get }
     var environment: NodeEnvironment.Additions { get }
-    func spawn(_ request: SpawnRequest) throws(SpawnError) -> ProcessHandle
-    /// A process was started or adopted.
-    func began(_ process: NodeProcess)
+    /// Whether the next process writes to a terminal, instead of straight to its log.
+    var usesTerminal: Bool { get }
+    /// A process is about to be spawned.
+    func willSpawn()
+    /// A process was spawned or adopted.
+    func attach(to process: NodeProcess)
     /// The process has missed a deadline and is being killed.
     func hung(_ reason: KillReason)
     func exited(_ status: ExitStatus)
@@ -44,8 +47,8 @@ protocol NodeDriver: AnyObject {
     func submit(_ message: String, answer: @escaping Answer) throws(APIError)
     /// Whether the process reports no messages and knows only cuts, delay and loss, as the nodes of b6388ec do.
     var isOutdated: Bool { get }
-    /// ``Cluster/faults`` has changed.
-    func faultsChanged()
+    /// Sends ``Cluster/faults`` to a program that applies them itself.
+    func applyFaults()
     /// ``Cluster/reportRate`` has changed.
     func reportRateChanged()
 }

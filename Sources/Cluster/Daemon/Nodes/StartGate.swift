@@ -18,27 +18,27 @@ final class StartGate {
 
     private unowned let cluster: Cluster
     private var waiting: [(node: Node, id: SpawnID)] = []
-    private lazy var portCheck = DeadlineTimer(cluster.loop) { [unowned self] in look() }
+    private lazy var portCheck = DeadlineTimer(cluster.loop) { [unowned self] in releaseWaiting() }
 
     init(_ cluster: Cluster) {
         self.cluster = cluster
     }
 
-    /// Returns whether the node's next process has to wait. If so, ``look()`` starts it later.
-    func holdsBack(_ node: Node, _ id: SpawnID) -> Bool {
-        guard shouldWait(node) else { return false }
-        waiting.append((node, id))
-        return true
+    /// Creates the node's next process now, or queues it for ``releaseWaiting()``.
+    ///
+    /// A restart that need not wait takes no timer and no turn of the loop.
+    func admit(_ node: Node, _ id: SpawnID) {
+        if shouldWait(node) { waiting.append((node, id)) } else { node.createProcess(id) }
     }
 
-    /// Starts the processes that no longer have to wait.
-    func look() {
+    /// Creates the processes that no longer have to wait.
+    func releaseWaiting() {
         while let index = waiting.firstIndex(where: { !isWanted($0.node) || !shouldWait($0.node) }) {
             let (node, id) = waiting.remove(at: index)
             if isWanted(node) {
-                node.makeProcess(id)
+                node.createProcess(id)
             } else {
-                node.cannotSpawn(id, .permanent("the request to start it was withdrawn"))
+                node.spawnFailed(id, .permanent("the request to start it was withdrawn"))
             }
         }
     }
@@ -46,7 +46,7 @@ final class StartGate {
     /// Gives up the start of a node that waits.
     func refuse(_ node: Node, _ reason: String) {
         guard let index = waiting.firstIndex(where: { $0.node === node }) else { return }
-        node.cannotSpawn(waiting.remove(at: index).id, .permanent(reason))
+        node.spawnFailed(waiting.remove(at: index).id, .permanent(reason))
     }
 
     private func isWanted(_ node: Node) -> Bool { node.lifecycle.record.intent == .running }

@@ -15,7 +15,7 @@ final class MeshObserver {
     private unowned let cluster: Cluster
     let pools: ProgramPools
     private lazy var table = KernelLinks(cluster, self)
-    private var kernel: KernelLinks? { cluster.wiring.isActive ? nil : table }
+    private var kernel: KernelLinks? { cluster.wire.isActive ? nil : table }
     private lazy var quietTimer = DeadlineTimer(cluster.loop) { [unowned self] in isQuiet = true }
     private var readyCount = 0
     /// Whether any two nodes have ever been linked; some programs make no links.
@@ -77,7 +77,7 @@ final class MeshObserver {
     // MARK: Messages
 
     /// Records messages from the wire, and tells pools whose files are still empty that transactions have arrived.
-    func saw(_ batch: UnsafeRawBufferPointer) throws(DamagedMessageBatch) {
+    func record(messages batch: UnsafeRawBufferPointer) throws(DamagedMessageBatch) {
         try cluster.messages.append(batch)
         let unproven = cluster.nodes.filter { ($0.driver as? ObservedNode)?.pool?.isUnproven == true }.map(\.name)
         if unproven.isEmpty { return }

@@ -38,10 +38,11 @@ final class ObservedNode: NodeDriver {
 
     var startCondition: StartCondition? { program.startCondition }
     var environment: NodeEnvironment.Additions { program.environment }
+    var usesTerminal: Bool { node.cluster.setup.plan.worker.usesTerminal }
 
-    func spawn(_ request: SpawnRequest) throws(SpawnError) -> ProcessHandle { try program.spawn(request) }
+    func willSpawn() { program.forgetLastProcess() }
 
-    func began(_ process: NodeProcess) {
+    func attach(to process: NodeProcess) {
         node.keepLog(notingGrowth: true)
         pool = observer.pools.follow(node.cluster.layout.nodePath(node.name), sync: node.cluster.lastSync) {
             [unowned node] in node.poolChanged($0)
@@ -102,7 +103,7 @@ final class ObservedNode: NodeDriver {
 
     // The wire applies the faults and reports the messages, for all nodes at once.
     var isOutdated: Bool { false }
-    func faultsChanged() {}
+    func applyFaults() {}
     func reportRateChanged() {}
 
     // MARK: The port

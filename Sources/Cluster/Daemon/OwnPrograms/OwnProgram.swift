@@ -6,7 +6,7 @@ import EventLoop
 import Posix
 import Supervision
 
-/// Starts a program of the user's own, and finds out why it has ended. Both drivers use it.
+/// Prepares the start of a program of the user's own, and finds out why it has ended. Both drivers use it.
 final class OwnProgram {
     /// How long a program may take to listen on its port before the supervisor looks for a reason.
     static let timeToListen: Duration = .seconds(2)
@@ -36,7 +36,7 @@ final class OwnProgram {
     /// The wire holds a dial that comes too early.
     var startCondition: StartCondition? {
         if blockedPort != nil { return .freePort }
-        return cluster.wiring.isActive || cluster.setup.plan.mesh.start == .independent ? nil : .knownPeer
+        return cluster.wire.isActive || cluster.setup.plan.mesh.start == .independent ? nil : .knownPeer
     }
 
     /// Read before each start, because users edit `.env`. A node that the user has made need not have that file.
@@ -50,14 +50,10 @@ final class OwnProgram {
         return additions
     }
 
-    func spawn(_ request: SpawnRequest) throws(SpawnError) -> ProcessHandle {
+    /// Keeps the log lines and the refusals of the last process out of the explanation for the next one.
+    func forgetLastProcess() {
         logStart = log.end
         node.wasRefusedRing = false
-        guard cluster.setup.plan.worker.usesTerminal else { return try cluster.wiring.spawn(request, for: node) }
-        return try cluster.terminalLog.spawn(request) { request, copier throws(SpawnError) in
-            node.terminalCopier = copier
-            return try cluster.wiring.spawn(request, for: node)
-        }
     }
 
     // MARK: End
@@ -107,7 +103,7 @@ final class OwnProgram {
     private func blame(_ suspect: Interference?, log: [String], isEarly: Bool) {
         let last = Array(log.suffix(Self.searchedLineCount))
         let ofWire = Interference(ofWireIn: last, wasRefusedRing: node.wasRefusedRing, isEarly: isEarly)
-        guard let interference = suspect ?? (cluster.wiring.isActive ? ofWire : nil) else { return }
+        guard let interference = suspect ?? (cluster.wire.isActive ? ofWire : nil) else { return }
         node.explanation = .blaming(interference, besides: node.explanation, log: last)
     }
 
@@ -162,7 +158,7 @@ final class OwnProgram {
             guard let self else { return }
             hasAwaitedPortInVain = node.loop.now >= end
             blockedPort = hasAwaitedPortInVain ? nil : firstBlockedPort()
-            if blockedPort == nil { cluster.startGate.look() } else { checkPortLater(until: end) }
+            if blockedPort == nil { cluster.startGate.releaseWaiting() } else { checkPortLater(until: end) }
         }
     }
 

@@ -37,11 +37,11 @@ final class ReportingNode: NodeDriver {
         return additions
     }
 
-    func spawn(_ request: SpawnRequest) throws(SpawnError) -> ProcessHandle {
-        if let program { try program.spawn(request) } else { try cluster.wiring.spawn(request, for: node) }
-    }
+    var usesTerminal: Bool { program != nil && cluster.setup.plan.worker.usesTerminal }
 
-    func began(_ process: NodeProcess) {
+    func willSpawn() { program?.forgetLastProcess() }
+
+    func attach(to process: NodeProcess) {
         node.keepLog(notingGrowth: program != nil)
         if program != nil { complaint = "has not registered at SUPERVISOR_SOCKET, as worker.reports says it will" }
     }
@@ -80,7 +80,7 @@ final class ReportingNode: NodeDriver {
 
     var isOutdated: Bool { link?.isOfFirstRelease == true }
 
-    func faultsChanged() { link?.send(faults) }
+    func applyFaults() { link?.send(faults) }
 
     func reportRateChanged() {
         if !isOutdated { link?.send(.reportMessages(perSecond: reportRate)) }
@@ -88,7 +88,7 @@ final class ReportingNode: NodeDriver {
 
     /// The faults that the program has to apply. The wire applies them to all links, also between built-in nodes.
     var faults: WorkerFaults {
-        guard !cluster.faults.isEmpty, !cluster.wiring.isNeeded else { return WorkerFaults() }
+        guard !cluster.faults.isEmpty, !cluster.wire.isNeeded else { return WorkerFaults() }
         let addresses = cluster.nodes.map { (name: $0.name, address: $0.settings.isPublic ? $0.settings.address : nil) }
         return cluster.faults.faults(of: node.name, among: addresses)
     }

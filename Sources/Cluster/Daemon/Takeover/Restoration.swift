@@ -164,11 +164,11 @@ final class Restoration {
         let now = cluster.loop.now
         // SIGCONT makes a built-in worker reconnect at once. Other programs ignore it.
         if recorded.intent != .paused { try handle.send(.resume) }
-        try node.hold(handle, spawn, startedAt: startedAt, identity: identity)
+        try node.watchProcess(handle, spawn, startedAt: startedAt, identity: identity)
         node.handle {
             $0.adopted(spawn, startedAt: Instant(of: startedAt, now: now), paused: recorded.intent == .paused, at: now)
         }
-        if let process = node.process { node.driver.began(process) }
+        if let process = node.process { node.driver.attach(to: process) }
     }
 
     /// The process exited while no daemon was running. Its group is cleared before a successor starts.

@@ -1,0 +1,26 @@
+import ControlAPI
+
+/// The attempts to connect that have met a silent cut. The daemon ends them when their link heals, so that the programs
+/// dial again.
+struct HangingAttempts {
+    /// How many attempts from one node to another are remembered. The kernel times older ones out.
+    static let maxPerDirection = 1_024
+
+    /// The inodes of the sockets, oldest first.
+    private var sockets: [LinkHistory.Ends: [UInt64]] = [:]
+
+    mutating func add(socket inode: UInt64, from: String, to: String) {
+        let ends = LinkHistory.Ends(from: from, to: to)
+        sockets[ends] = sockets[ends, default: []].suffix(Self.maxPerDirection - 1) + [inode]
+    }
+
+    /// Removes the attempts whose link is no longer cut, and returns their sockets by the node that has dialled.
+    mutating func removeHealed(under faults: Faults) -> [String: Set<UInt64>] {
+        var healed: [String: Set<UInt64>] = [:]
+        for (ends, inodes) in sockets where !faults.isCut(ends.from, ends.to) {
+            healed[ends.from, default: []].formUnion(inodes)
+            sockets[ends] = nil
+        }
+        return healed
+    }
+}

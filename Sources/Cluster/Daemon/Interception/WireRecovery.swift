@@ -1,0 +1,58 @@
+import Basics
+import ClusterFiles
+import ControlAPI
+import Posix
+import Supervision
+
+/// Finds the nodes and connections that have escaped the interception while no daemon ran, and brings them back under it.
+struct WireRecovery {
+    private let cluster: Cluster
+
+    init(_ cluster: Cluster) {
+        self.cluster = cluster
+    }
+
+    /// Whether nodes run without the filter, which only a new process can get: the first release has started them, or
+    /// a daemon with `wire: off`. The kernel's table shows their links, and the wire would not.
+    func hasUnfilteredNodes(in record: ClusterRecord) -> Bool {
+        guard let own = SystemCallFilters.count(of: CurrentProcess.pid) else { return false }
+        return record.nodes.contains { node in
+            guard let process = record.identity(of: node, in: cluster.layout), (try? process.isAlive()) == true else {
+                return false
+            }
+            return SystemCallFilters.count(of: process.pid) == own
+        }
+    }
+
+    /// Restarts nodes whose intercepted calls nobody can answer any more, because the previous daemon and the wire
+    /// process were both killed. All their calls of `connect` fail.
+    func restartUnansweredNodes() {
+        let own = SystemCallFilters.count(of: CurrentProcess.pid) ?? 0
+        for node in cluster.nodes {
+            guard let process = node.process, !process.isReaped, !cluster.interception.nodes.contains(pid: process.pid),
+                let count = SystemCallFilters.count(of: process.pid), count > own, node.isMeantToRun
+            else { continue }
+            let reason = "the daemon and the wire process were killed, and since then it cannot connect"
+            cluster.events.record(.warning, node: node.name, message: "\(node.name): restarting, because \(reason)")
+            node.handle { $0.restartRequested(at: cluster.loop.now) }
+        }
+    }
+
+    /// Closes the connections that programs have made while no daemon ran. The programs dial again, and the new
+    /// connections are observed.
+    func closeUnobservedConnections() {
+        let intercepted = cluster.interception.nodes.all
+        if intercepted.isEmpty { return }
+        let ports = cluster.nodes.flatMap(\.settings.listeningPorts).compactMap { UInt16(exactly: $0) }
+        DaemonLog.noting { () throws(SystemCallError) in
+            let sockets = Set(try TCPSocket.dialled(to: Set(ports)).map(\.inode))
+            for calls in intercepted {
+                let count = calls.endConnections(sockets)
+                guard count > 0 else { continue }
+                let what = ReadableText.count(count, "connection")
+                let message = "\(calls.node): closed \(what) made while no daemon ran, to observe the next ones"
+                cluster.events.record(.warning, node: calls.node, message: message)
+            }
+        }
+    }
+}

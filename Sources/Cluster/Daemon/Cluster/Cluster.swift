@@ -43,9 +43,7 @@ final class Cluster {
     /// Nil unless the cluster ends with the command that made it. Then nothing has to survive a power cut.
     let copy: TemporaryCopy?
     var isResetting = false
-    /// Whether the cluster is temporary and has been reset. Its nodes are ready as soon as they listen, and are never killed
-    /// for being late or silent, which faults make them.
-    var isHunted = false
+    var options = SupervisionOptions.standard
     /// Whether this daemon has started or adopted a node.
     var hasRunNodes = false
     /// The nodes that ``FrugalStop`` has stopped before this daemon took over the cluster.
@@ -147,7 +145,7 @@ final class Cluster {
 
     func stateChanged() {
         hasChanged = true
-        if !isHunted { keeper.changed() }
+        if options.savesEachChange { keeper.changed() }
     }
 
     /// Links or pools have changed, which the state file does not record.

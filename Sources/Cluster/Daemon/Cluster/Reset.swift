@@ -6,6 +6,8 @@ import Posix
 import Supervision
 
 /// Resets a running cluster: kills the nodes, heals the faults, renews the folders and starts the nodes.
+///
+/// A reset also switches a temporary copy to the ``SupervisionOptions`` of a hunt.
 struct Reset {
     /// A node keeps crashing after so many restarts and so much time. Some programs exit until their peers listen.
     private static let crashLoop: (restarts: Int, time: Duration) = (5, .seconds(2))
@@ -25,7 +27,7 @@ struct Reset {
         try checkFolders()
         let template = try cluster.currentTemplate()
         cluster.isResetting = true
-        cluster.isHunted = cluster.copy != nil
+        cluster.options = .afterReset(isTemporaryCopy: cluster.copy != nil)
         cluster.hooks.cancel(because: "the cluster is being reset")
         for node in cluster.nodes {
             node.handle { $0.stopRequested(at: cluster.loop.now) }

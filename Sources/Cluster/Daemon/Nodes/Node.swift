@@ -94,7 +94,7 @@ final class Node {
     /// Makes a node that is at rest like one that has never run.
     func forgetPast() {
         var policy = lifecycle.policy
-        if cluster.isHunted { policy.health = nil }
+        if !cluster.options.killsUnresponsiveNodes { policy.health = nil }
         lifecycle = NodeLifecycle(policy: policy, record: LifecycleRecord(lastSpawn: lifecycle.record.lastSpawn))
         (exitedAt, hung, lastHung, missedDeadline, explanation) = (nil, nil, nil, nil, nil)
         (updated, outdated, membership) = ([], [], .new)

@@ -83,30 +83,3 @@ final class RelayedConnection {
         closeIfDone()
     }
 }
-
-/// The limits of the relay.
-enum RelayLimits {
-    /// How much is read at a time.
-    static let readBytes = 64 << 10
-    /// How much waits for a program that reads slowly, before the other one has to wait.
-    static let waitingBytes = 256 << 10
-    /// The same while a fault delays or limits the link.
-    static let delayedBytes = 8 << 20
-    /// How long the first daemon may take to connect.
-    static let daemonTimeout: Duration = .seconds(10)
-    /// How long a program may take to close a connection that was cut.
-    static let cutTimeout: Duration = .seconds(2)
-    /// How often to look whether a loop of transactions has ended.
-    static let loopCheckInterval: Duration = .seconds(1)
-    /// How long after the end of its stream a program is taken to have closed its socket, if it does so at all.
-    static let timeToClose: Duration = .milliseconds(5)
-    /// How long the process stays awake after it has relayed something, because an answer often follows.
-    static let wakefulness: Duration = .microseconds(50)
-    /// How long messages are gathered before they are reported.
-    static let reportPause: Duration = .milliseconds(10)
-    /// How many calls behind the last announced one a daemon may have received: those that it announces together, and
-    /// as many that signals have interrupted.
-    static let unannouncedCalls: UInt64 = 2 * WireOrder.callsPerAnnouncement
-    /// How much the daemon may leave unread before messages are only counted.
-    static let unreadBytes = 4 << 20
-}

@@ -1,0 +1,51 @@
+import ClusterConfig
+import ControlAPI
+import Posix
+
+/// The number of open files that the cluster's processes need. All of them have the same limit.
+struct DescriptorNeed {
+    /// Open files besides those of the nodes: the event loop, the socket, the lock, clients and temporary files.
+    private static let reserve = 32
+
+    let nodes: Int
+    /// Whether the wire process carries the connections between nodes.
+    let isObserved: Bool
+
+    init(_ nodes: Int, of plan: ClusterPlan) {
+        self.nodes = nodes
+        isObserved = plan.observesConnections
+    }
+
+    /// The need of the process that needs the most.
+    ///
+    /// For each node the daemon has a pidfd and a connection, and two more to intercept its calls and to redirect
+    /// connections to it. In a full mesh a node has one link to each other node, or two while both have dialled. The
+    /// wire process has two sockets for each link, and each node's calls.
+    var count: Int { Self.reserve + nodes * (isObserved ? max(4, nodes) : 2) }
+
+    /// Whether the cluster is small enough for the hard limit (`ulimit -Hn`).
+    func fits(_ most: Int = CurrentProcess.maxDescriptors) -> Bool { count <= most }
+
+    /// Throws if the cluster is too large for the hard limit.
+    ///
+    /// - Parameters:
+    ///   - isInUse: whether nodes run under this daemon already. It keeps its limit, so it has to be replaced.
+    ///   - isRoot: whether the user may raise the hard limit of a shell without further rights.
+    func check(
+        most: Int = CurrentProcess.maxDescriptors,
+        isInUse: Bool = false,
+        isRoot: Bool = CurrentProcess.uid == 0
+    ) throws(APIError) {
+        if fits(most) { return }
+        let raise = isRoot ? "ulimit -n \(count)" : "sudo prlimit --pid $$ --nofile=\(count)"
+        let advice =
+            isInUse
+            ? "The running daemon keeps its limit, so type: supervisor down --keep && \(raise) && supervisor up \(nodes)"
+            : "Use a shell with a higher limit, or raise that of this shell with: \(raise)"
+        let alternative = isObserved ? "\nOr write `wire: off` in cluster.yaml to observe no connections" : ""
+        throw APIError(
+            .unavailable,
+            "\(nodes) nodes need \(count) open files in one process, and the limit is \(most)\n\(advice)\(alternative)"
+        )
+    }
+}

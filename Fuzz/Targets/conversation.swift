@@ -58,12 +58,12 @@ private func relay(
     func say(_ piece: [UInt8], _ index: Int) {
         var piece = piece
         now = now + .milliseconds(1)
-        let passage = Passage(on: links[index], now: now, microseconds: 0, recorder: recorder, traps: traps)
+        let context = StreamContext(on: links[index], now: now, microseconds: 0, recorder: recorder, traps: traps)
         piece.withUnsafeMutableBytes { bytes -> Void in
             if index == 0 {
-                dialler.receive(bytes, passage, opposite: &accepter) { bytes, _, _ in heard[0] += bytes }
+                dialler.receive(bytes, context, opposite: &accepter) { bytes, _, _ in heard[0] += bytes }
             } else {
-                accepter.receive(bytes, passage, opposite: &dialler) { bytes, _, _ in heard[1] += bytes }
+                accepter.receive(bytes, context, opposite: &dialler) { bytes, _, _ in heard[1] += bytes }
             }
         }
     }

@@ -44,7 +44,7 @@ extension Verb {
         }
     )
 
-    /// What ``LogKeeper`` runs in a process of its own, so that a slow disk does not block the daemon.
+    /// What ``LogRotator`` runs in a process of its own, so that a slow disk does not block the daemon.
     static let rotateLog = Verb(
         name: LogRotation.verb,
         summary: "rotate a log while programs write to it",

@@ -77,13 +77,13 @@ private struct RunningDaemon {
         do throws(SystemCallError) {
             var stopped: [String] = []
             if isForStopping, need?.fits() == false, var known = record {
-                stopped = try FrugalStop(layout: layout, policy: setup.plan.lifecycle.stop).perform(on: &known)
+                stopped = try LowDescriptorStop(layout: layout, policy: setup.plan.lifecycle.stop).perform(on: &known)
                 record = known
             }
             let socketPaths = try SocketPlace(layout).prepare()
             loop = try EventLoop()
             var limits = TransportLimits()
-            limits.acceptedConnections = setup.plan.nodeNumbers.count + ClientConnections.most
+            limits.acceptedConnections = setup.plan.nodeNumbers.count + ClientConnections.maxTotal
             let transport = Transport(loop: loop, limits: limits)
             for path in socketPaths { try transport.listen(privatelyAt: path) }
             let cluster = try Cluster(layout, setup, transport)

@@ -4,7 +4,7 @@ import ControlAPI
 /// before it uses up those of commands and nodes.
 struct ClientConnections {
     /// The total limit, besides one link for each node.
-    static let most = 1_024
+    static let maxTotal = 1_024
     /// The limit for one process.
     static let maxPerProcess = 256
 

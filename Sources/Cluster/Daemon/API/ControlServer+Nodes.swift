@@ -17,10 +17,10 @@ extension ControlServer {
         do {
             names = try cluster.addNodes(request, updates: updates)
         } catch {
-            if cluster.hasRunNodes || cluster.ending != nil { return reply(.failure(error)) }
+            if cluster.hasRunNodes || cluster.shutdown != nil { return reply(.failure(error)) }
             return goDown(keepingData: !cluster.nodes.isEmpty) { _ in reply(.failure(error)) }
         }
-        cluster.keeper.saveChanges()
+        cluster.stateSaver.saveChanges()
         reply(.success(names.json))
     }
 
@@ -31,8 +31,8 @@ extension ControlServer {
         _ reply: Reply
     ) throws(APIError) {
         // How long a killed node stays dead; nil to let the restart policy decide.
-        let rest = try request.seconds("for")
-        if cluster.ending != nil { throw .goingDown }
+        let downtime = try request.seconds("for")
+        if cluster.shutdown != nil { throw .goingDown }
         if operation == .start || operation == .restart {
             try cluster.requireStarting()
             cluster.hooks.retry()
@@ -51,8 +51,8 @@ extension ControlServer {
             case .stop: lifecycle.stopRequested(at: now)
             case .restart: lifecycle.restartRequested(at: now)
             case .kill:
-                if let rest {
-                    lifecycle.killRequested(at: now, restUntil: now + rest)
+                if let downtime {
+                    lifecycle.killRequested(at: now, restUntil: now + downtime)
                 } else {
                     lifecycle.killRequested(at: now)
                 }
@@ -95,12 +95,12 @@ extension ControlServer {
     }
 
     func remove(_ node: Node, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        if cluster.ending != nil { throw .goingDown }
+        if cluster.shutdown != nil { throw .goingDown }
         let isForced = try request.flag("force")
         // Once any request asks to keep the folder, later ones cannot delete it.
         if try request.keeps() { node.keepsFolder = true }
         cluster.hooks.remove(node) { [cluster] problem in
-            if cluster.ending != nil { return reply(.failure(.goingDown)) }
+            if cluster.shutdown != nil { return reply(.failure(.goingDown)) }
             if cluster.node(node.name) !== node {
                 return reply(.failure(APIError(.conflict, "\(node.name) has been removed already")))
             }
@@ -116,7 +116,7 @@ extension ControlServer {
     /// Answers once there is an outcome. Saves the state first, so that a daemon killed right afterwards does not undo it.
     private func answer(_ reply: Reply, with outcome: @escaping () -> Result<JSONValue, APIError>?) {
         cluster.once({ outcome() != nil }) { [cluster] in
-            cluster.keeper.saveChanges()
+            cluster.stateSaver.saveChanges()
             if let result = outcome() { reply(result) }
         }
     }

@@ -13,7 +13,7 @@ final class ControlServer: ConnectionDelegate {
     let eventStreams: EventStreams
     let logStreams: LogStreams
     let page: PageListener
-    private let memory: MemoryKeeper
+    private let memory: MemoryTrimmer
     private var clients = ClientConnections()
 
     init(_ cluster: Cluster, _ transport: Transport) {
@@ -21,7 +21,7 @@ final class ControlServer: ConnectionDelegate {
         self.transport = transport
         eventStreams = EventStreams(cluster.loop)
         logStreams = LogStreams(cluster)
-        memory = MemoryKeeper(cluster.loop)
+        memory = MemoryTrimmer(cluster.loop)
         page = PageListener(directory: cluster.layout.directory)
         page.moved = { [unowned cluster] address, note in
             cluster.page = address
@@ -34,7 +34,7 @@ final class ControlServer: ConnectionDelegate {
     }
 
     private func turnEnded() {
-        if cluster.turnEnded() { memory.worked() }
+        if cluster.turnEnded() { memory.trimWhenIdle() }
         cluster.events.flush()
         eventStreams.turnEnded()
     }
@@ -43,7 +43,7 @@ final class ControlServer: ConnectionDelegate {
 
     func received(_ request: IncomingRequest, on connection: Connection) {
         let reply = Reply(transport, to: connection)
-        memory.worked()
+        memory.trimWhenIdle()
         do {
             var client: Int32?
             if connection.listener === page.listener {
@@ -70,7 +70,7 @@ final class ControlServer: ConnectionDelegate {
     }
 
     func ended(_ connection: Connection, _ end: ConnectionEnd) {
-        memory.worked()
+        memory.trimWhenIdle()
         eventStreams.ended(connection)
         clients.remove(connection.id)
         logStreams.ended(connection)
@@ -145,10 +145,10 @@ final class ControlServer: ConnectionDelegate {
         case .status: try status(request, reply)
         case .node:
             let node = try findNode(name)
-            node.lookAtMemory(now: cluster.loop.now)
+            node.measureMemory(now: cluster.loop.now)
             reply(.success(node.status(now: cluster.loop.now).json))
         case .nodes: reply(.success(["nodes": .array(cluster.status().nodes.map(\.json))]))
-        case .environment: reply(.success(try findNode(name).surroundings().json))
+        case .environment: reply(.success(try findNode(name).commandEnvironment().json))
         case .addNodes: answerAddNodes(try request.addNodes(), updates: try request.flag("update"), reply)
         case .removeNode: try remove(try findNode(name), request, reply)
         case .start, .stop, .restart, .kill, .pause, .resume:

@@ -28,7 +28,7 @@ protocol FollowedLog: AnyObject {
 /// Each gets one portion a turn, and none while it reads too slowly, so that neither a burst nor a slow client delays
 /// anybody else. If the log has dropped entries before a client was ready for them, it tells the client so.
 final class EventStreams {
-    /// The most clients that may follow at a time. Out of ``ClientConnections/most``, the rest is left for commands.
+    /// The most clients that may follow at a time. Out of ``ClientConnections/maxTotal``, the rest is left for commands.
     static let maxFollowers = 768
 
     /// A log, and the cursor that the client has named for it.

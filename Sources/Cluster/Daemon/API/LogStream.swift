@@ -34,11 +34,11 @@ final class LogStream: EventSource {
 
     func begin(last count: Int) {
         history = logs.history(last: count, since: .min)
-        goOn()
+        resume()
     }
 
     /// Resumes after the client has caught up.
-    func goOn() {
+    func resume() {
         if let timer { loop.cancel(timer) }
         timer = nil
         guard let connection, !connection.isCongested else { return pause() }
@@ -75,13 +75,13 @@ final class LogStream: EventSource {
     }
 
     override func ready(_ readiness: Readiness) {
-        goOn()
+        resume()
     }
 
     private func sendHistory(on connection: Connection) {
         if let lines = history?.next() {
             send(lines, on: connection)
-            return goOn(after: history?.isUnsettled == true ? LogFollower.rotationPause : .zero)
+            return resume(after: history?.isUnsettled == true ? LogFollower.rotationPause : .zero)
         }
         history = nil
         guard !follows else { return sendNew(on: connection) }
@@ -99,11 +99,11 @@ final class LogStream: EventSource {
             DaemonLog.write("cannot follow the logs for a client: \(error)")
             return end()
         }
-        if logs.hasMore { goOn(after: LogFollower.rotationPause) }
+        if logs.hasMore { resume(after: LogFollower.rotationPause) }
     }
 
-    private func goOn(after delay: Duration) {
-        timer = loop.schedule(after: delay) { [weak self] in self?.goOn() }
+    private func resume(after delay: Duration) {
+        timer = loop.schedule(after: delay) { [weak self] in self?.resume() }
     }
 
     /// Ignores changes to the logs while the client is congested.
@@ -124,7 +124,7 @@ final class LogStream: EventSource {
 /// The clients that read logs over the control socket.
 final class LogStreams {
     /// Each client needs a descriptor for every log it reads.
-    private static let most = 32
+    private static let maxStreams = 32
 
     private let cluster: Cluster
     private var streams: [UInt64: LogStream] = [:]
@@ -140,8 +140,8 @@ final class LogStreams {
         let follows = try request.flag("follow")
         let count = try request.count("lines") ?? 100
         let node = try request.head.query("node").map(name)
-        guard streams.count < Self.most else {
-            throw APIError(.unavailable, "\(Self.most) clients are reading logs already; try again, or read the files")
+        guard streams.count < Self.maxStreams else {
+            throw APIError(.unavailable, "\(Self.maxStreams) clients are reading logs already; try again, or read the files")
         }
         let stream: LogStream
         do {
@@ -155,7 +155,7 @@ final class LogStreams {
     }
 
     func drained(_ connection: Connection) {
-        streams[connection.id]?.goOn()
+        streams[connection.id]?.resume()
     }
 
     func ended(_ connection: Connection) {

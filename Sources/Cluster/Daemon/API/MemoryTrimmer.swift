@@ -3,9 +3,9 @@ import EventLoop
 import Posix
 
 /// Returns unused heap memory to the system after a burst of work, such as the forming of a mesh or a status request.
-final class MemoryKeeper {
+final class MemoryTrimmer {
     /// The burst is over when nothing has happened for this long.
-    private static let calm: Duration = .seconds(1)
+    private static let idleTime: Duration = .seconds(1)
 
     private let timer: DeadlineTimer
 
@@ -14,5 +14,5 @@ final class MemoryKeeper {
     }
 
     /// Call this after work that allocates much memory.
-    func worked() { timer.set(after: Self.calm) }
+    func trimWhenIdle() { timer.set(after: Self.idleTime) }
 }

@@ -36,7 +36,7 @@ extension Cluster {
         let starting = waiting + new
         for node in starting { node.handle { $0.startRequested(at: loop.now) } }
         hooks.retry()
-        synchronise(new.filter { outcome.files[$0.number] != nil })
+        syncFoldersToDisk(of: new.filter { outcome.files[$0.number] != nil })
         let skipped = outcome.selection.skipped.map { layout.nodePath(NodeName.name(of: $0)) }
         let takenBack = new.filter { outcome.kept[$0.number] != nil }
         return NodeNames(starting.map(\.name), skipped: skipped, takenBack: takenBack.map(\.name))
@@ -55,7 +55,7 @@ extension Cluster {
     }
 
     /// Writes the folders to the disk after the mesh has formed, because the disk's work would slow that down.
-    func synchronise(_ nodes: [Node]) {
+    func syncFoldersToDisk(of nodes: [Node]) {
         if nodes.isEmpty || copy != nil { return }
         folderSync.add(nodes.map { layout.nodePath($0.name) })
         once({ [unowned self] in isComplete }, orAfter: Self.meshTimeout, then: folderSync.begin)
@@ -70,7 +70,7 @@ extension Cluster {
 
     /// - Throws: if the cluster is going down, or if this daemon only finishes an interrupted `down`.
     func requireStarting() throws(APIError) {
-        if ending != nil { throw .goingDown }
+        if shutdown != nil { throw .goingDown }
         if !setup.canStart {
             throw APIError(.unavailable, "a `supervisor down` was interrupted; finish it with: supervisor down")
         }
@@ -110,7 +110,7 @@ extension Cluster {
     private func commit(_ new: [Node], prepared: [Node]) throws(SystemCallError) {
         for node in new { insert(node) }
         do {
-            try keeper.saveNow()
+            try stateSaver.saveNow()
             for node in prepared { try folders.moveIntoPlace(node.name) }
         } catch {
             for node in new { forget(node) }

@@ -5,7 +5,7 @@ import Posix
 import Supervision
 
 /// The progress of taking the cluster down.
-struct Ending {
+struct Shutdown {
     /// The nodes that were running when it began.
     let stopped: [String]
     /// Whether folders and data are kept. Once any request asks for that, later ones cannot delete them.
@@ -25,7 +25,7 @@ extension Cluster {
 
     /// Deletes the folder of a removed node, whose process has exited, then forgets the node.
     func finishRemoval(of node: Node) {
-        logKeeper.forget(layout.logPath(of: node.name), isToBeDeleted: !node.keepsFolder)
+        logRotator.forget(layout.logPath(of: node.name), isToBeDeleted: !node.keepsFolder)
         if node.keepsFolder {
             DaemonLog.noting { () throws(SystemCallError) in try folders.markAsKept(node.name, node.folder) }
         } else {
@@ -39,29 +39,29 @@ extension Cluster {
     ///
     /// - Parameter done: called when everything is stopped and deleted; the daemon exits after this turn.
     func goDown(keepingData: Bool, done: @escaping (DownResult) -> Void) {
-        if ending == nil {
+        if shutdown == nil {
             events.record(.supervisor, message: "the cluster is going down")
-            logKeeper.forgetAll(areToBeDeleted: !keepingData)
-            ending = Ending(stopped: stoppedBefore + nodes.filter { !$0.lifecycle.isAtRest }.map(\.name))
+            logRotator.forgetAll(areToBeDeleted: !keepingData)
+            shutdown = Shutdown(stopped: stoppedBefore + nodes.filter { !$0.lifecycle.isAtRest }.map(\.name))
             hooks.cancel()
         }
-        if keepingData { ending?.keepsData = true }
+        if keepingData { shutdown?.keepsData = true }
         for node in nodes { node.handle { $0.stopRequested(at: loop.now) } }
         once(nothingRuns) { done(self.finish()) }
     }
 
     /// Whether all nodes, the strays they started and the rotations of logs that are kept have finished.
     private func nothingRuns() -> Bool {
-        guard nodes.allSatisfy(\.lifecycle.isAtRest), !logKeeper.isFinishing else { return false }
-        if ending?.isOver == true { return true }
-        let strays = ending?.strays ?? beginWithStrays()
-        if strays.isEmpty() { ending?.isOver = true }
-        return ending?.isOver == true
+        guard nodes.allSatisfy(\.lifecycle.isAtRest), !logRotator.isFinishing else { return false }
+        if shutdown?.isOver == true { return true }
+        let strays = shutdown?.strays ?? beginKillingStrays()
+        if strays.isEmpty() { shutdown?.isOver = true }
+        return shutdown?.isOver == true
     }
 
     /// Returns a watcher for the background processes of nodes, hooks and clients. Its `isEmpty()` kills those that it
     /// finds.
-    func strays() -> Orphans {
+    func watchStrays() -> Orphans {
         Orphans(
             loop: loop,
             find: { [layout] () throws(SystemCallError) in try ProcessMarker.strays(of: layout) },
@@ -69,13 +69,13 @@ extension Cluster {
         )
     }
 
-    private func beginWithStrays() -> Orphans {
-        let strays = strays()
-        ending?.strays = strays
+    private func beginKillingStrays() -> Orphans {
+        let strays = watchStrays()
+        shutdown?.strays = strays
         loop.schedule(after: Self.strayTimeout) { [weak self] in
-            guard let self, ending?.isOver == false else { return }
+            guard let self, shutdown?.isOver == false else { return }
             events.record(.warning, message: "processes started by nodes have not exited after SIGKILL")
-            ending?.isOver = true
+            shutdown?.isOver = true
             meshChanged()
         }
         return strays
@@ -83,11 +83,11 @@ extension Cluster {
 
     /// Deletes the folders unless they are kept, and stops the event loop. Later calls return the first result.
     private func finish() -> DownResult {
-        if let result = ending?.result { return result }
-        let keepsData = ending?.keepsData ?? true
+        if let result = shutdown?.result { return result }
+        let keepsData = shutdown?.keepsData ?? true
         folderSync.end(areToBeDeleted: !keepsData)
         if let copy { DaemonLog.noting(copy.removeSharedMemory) }
-        var result = DownResult(stopped: ending?.stopped ?? [], left: [])
+        var result = DownResult(stopped: shutdown?.stopped ?? [], left: [])
         if !keepsData {
             result.failed = clearLeftovers()
             deleteFolders(&result)
@@ -95,7 +95,7 @@ extension Cluster {
         close(keepingState: keepsData || !result.failed.isEmpty || !nodes.isEmpty)
         // In the next turn, after the responses are sent.
         loop.schedule(at: loop.now) { [loop] in loop.stop() }
-        ending?.result = result
+        shutdown?.result = result
         return result
     }
 
@@ -108,9 +108,9 @@ extension Cluster {
         // Faults do not outlive the mesh: users would not expect them in the next one.
         faults = Faults()
         if keepsState {
-            DaemonLog.noting { () throws(SystemCallError) in try keeper.saveNow() }
+            DaemonLog.noting { () throws(SystemCallError) in try stateSaver.saveNow() }
         } else {
-            keeper.cancel()
+            stateSaver.cancel()
         }
         DaemonFiles(layout: layout).remove(keepingState: keepsState)
     }

@@ -11,7 +11,7 @@ extension Cluster {
     ///   unknown.
     func status(since sync: Int = 0) -> ClusterStatus {
         let now = loop.now
-        lookAtMemory(now: now)
+        measureMemory(now: now)
         observer?.refresh()
         var status = ClusterStatus(
             name: setup.plan.name,
@@ -43,13 +43,13 @@ extension Cluster {
 
     /// Measures the memory of the nodes with the oldest figures, and of those without any. Each measurement makes the
     /// kernel walk through the process's pages, too slow for all nodes at once.
-    private func lookAtMemory(now: Instant) {
+    private func measureMemory(now: Instant) {
         let known = nodes.filter { $0.memory != nil }.sorted { $0.memoryAge(now: now) > $1.memoryAge(now: now) }
-        for node in known.prefix(Self.looksAtMemory) { node.lookAtMemory(now: now) }
-        for node in nodes where node.memory == nil { node.lookAtMemory(now: now) }
+        for node in known.prefix(Self.maxMemoryMeasurements) { node.measureMemory(now: now) }
+        for node in nodes where node.memory == nil { node.measureMemory(now: now) }
     }
 
-    private static let looksAtMemory = 16
+    private static let maxMemoryMeasurements = 16
 }
 
 /// Waits until the nodes have carried out all requests, and their drivers have announced all changes.

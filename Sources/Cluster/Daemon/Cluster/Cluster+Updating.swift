@@ -26,7 +26,7 @@ extension Cluster {
             // A node that keeps its files starts without the template.
             DaemonLog.write("cannot tell whether the template has changed: \(error)")
         }
-        synchronise(nodes.filter { !$0.updated.isEmpty })
+        syncFoldersToDisk(of: nodes.filter { !$0.updated.isEmpty })
     }
 
     private func compare(_ node: Node, with files: [NodeFile], updates: Bool) throws(APIError) {

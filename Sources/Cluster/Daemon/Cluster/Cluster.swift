@@ -20,7 +20,7 @@ final class Cluster {
     let transport: Transport
     let folders: NodeFolders
     let events: EventLog
-    let logKeeper: LogKeeper
+    let logRotator: LogRotator
     let startedAt: Instant
     var formation: ClusterFormation
     /// The faults that the user has set between nodes.
@@ -39,14 +39,14 @@ final class Cluster {
     /// The template as it was when nodes were last restarted.
     var latestTemplate: TemplateFolder?
     /// Set while the cluster is going down; no node is started then.
-    var ending: Ending?
+    var shutdown: Shutdown?
     /// Nil unless the cluster ends with the command that made it. Then nothing has to survive a power cut.
     let copy: TemporaryCopy?
     var isResetting = false
     var options = SupervisionOptions.standard
     /// Whether this daemon has started or adopted a node.
     var hasRunNodes = false
-    /// The nodes that ``FrugalStop`` has stopped before this daemon took over the cluster.
+    /// The nodes that ``LowDescriptorStop`` has stopped before this daemon took over the cluster.
     var stoppedBefore: [String] = []
     private(set) var nodes: [Node] = []
     private var waiters: [(isDue: () -> Bool, action: () -> Void)] = []
@@ -63,7 +63,7 @@ final class Cluster {
     private lazy var shape = MeshShape(self)
     let folderSync: FolderSync
     let terminalLog: TerminalLog
-    private(set) lazy var keeper = StateKeeper(
+    private(set) lazy var stateSaver = StateSaver(
         layout,
         loop: loop,
         record: { [unowned self] in record },
@@ -89,7 +89,7 @@ final class Cluster {
         let program = try CurrentProcess.executablePath()
         folderSync = FolderSync(program: program, daemonLog: layout.daemonLogPath, loop: loop)
         terminalLog = TerminalLog(program: program, loop: loop)
-        logKeeper = try LogKeeper(
+        logRotator = try LogRotator(
             setup.plan.logs,
             program: program,
             daemonLog: layout.daemonLogPath,
@@ -100,7 +100,7 @@ final class Cluster {
         environment = NodeEnvironment(inherited: CurrentProcess.environment(), plan: plan)
         socketPathInNodes = SocketPlace(layout).pathInNodes
         observer = try MeshObserver(self)
-        logKeeper.rotationsEnded = { [unowned self] in meshChanged() }
+        logRotator.rotationsEnded = { [unowned self] in meshChanged() }
         messages.watchChanged = { [unowned self] in updateReportRate() }
         messages.catchUp = { [unowned self] start in whenSynced(within: Self.reporterTimeout) { _ in start() } }
     }
@@ -145,7 +145,7 @@ final class Cluster {
 
     func stateChanged() {
         hasChanged = true
-        if options.savesEachChange { keeper.changed() }
+        if options.savesEachChange { stateSaver.scheduleSave() }
     }
 
     /// Links or pools have changed, which the state file does not record.
@@ -163,7 +163,7 @@ final class Cluster {
     /// The daemon has started.
     func began() {
         events.record(.supervisor, message: "the supervisor is running")
-        logKeeper.keep(layout.daemonLogPath)
+        logRotator.startWatching(layout.daemonLogPath)
         if setup.canStart { DaemonLog.noting(folderWatch.begin) }
     }
 

@@ -55,7 +55,7 @@ final class Hooks {
 
     /// Starts the next hook that is due. Called at the end of each turn in which anything has changed.
     func runDue() {
-        guard jobs.isEmpty, cluster.ending == nil, cluster.setup.canStart,
+        guard jobs.isEmpty, cluster.shutdown == nil, cluster.setup.canStart,
             let first = cluster.nodes.first(where: { $0.membership != .member })
         else { return }
         guard hasMembers else {
@@ -87,7 +87,7 @@ final class Hooks {
             node.membership = .prepared
             cluster.stateChanged()
             // If this daemon is killed now, the next one must not run the hook again.
-            cluster.keeper.saveChanges()
+            cluster.stateSaver.saveChanges()
             cluster.startGate.releaseWaiting()
         }
     }

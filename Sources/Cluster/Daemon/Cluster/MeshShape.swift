@@ -35,7 +35,7 @@ final class MeshShape {
         if now.ready > 2, areAllReady, now.links == cluster.formation.pairsExpected {
             linkedCompletely = now.ready
             cluster.formation.isPartial = false
-        } else if now.links > 0, now.ready > linkedCompletely, !cluster.formation.isPartial, cluster.ending == nil {
+        } else if now.links > 0, now.ready > linkedCompletely, !cluster.formation.isPartial, cluster.shutdown == nil {
             timer.set(after: Self.timeout)
         }
     }

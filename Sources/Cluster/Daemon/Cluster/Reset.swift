@@ -36,7 +36,7 @@ struct Reset {
         }
         let limit = Self.timeout + cluster.setup.plan.lifecycle.stop.timeout
         wait(limit, for: { cluster.nodes.allSatisfy(\.lifecycle.isAtRest) }) {
-            let strays = cluster.strays()
+            let strays = cluster.watchStrays()
             wait(Self.timeout, for: strays.isEmpty) { () throws(APIError) in
                 strays.cancel()
                 try heal(beforeRenewingFrom: template)
@@ -72,9 +72,9 @@ struct Reset {
         let all = cluster.nodes.map(\.settings)
         for node in cluster.nodes {
             let files = try template.render(cluster.setup.plan.values(of: node.settings, among: all))
-            cluster.logKeeper.forget(cluster.layout.logPath(of: node.name), isToBeDeleted: true)
+            cluster.logRotator.forget(cluster.layout.logPath(of: node.name), isToBeDeleted: true)
             try onDisk(cluster.folders.renew(node.name, files))
-            node.forgetPast()
+            node.resetHistory()
         }
     }
 
@@ -82,7 +82,7 @@ struct Reset {
         let (cursor, since) = (cluster.messages.lastCursor, cluster.loop.now)
         cluster.hooks.retry()
         for node in cluster.nodes { node.handle { $0.startRequested(at: cluster.loop.now) } }
-        cluster.synchronise(cluster.nodes)
+        cluster.syncFoldersToDisk(of: cluster.nodes)
         // The hook `ready` has a timeout of its own.
         wait(timeToStart, for: { areReady || problem(since: since) != nil }) { () throws(APIError) in
             try requireReady(since: since)
@@ -129,8 +129,8 @@ struct Reset {
                     "\(node.name) cannot listen while old connections block its port; set SO_REUSEADDR before binding"
             }
             if node.lifecycle.restarts >= Self.crashLoop.restarts, cluster.loop.now - since >= Self.crashLoop.time {
-                let deed = node.lifecycle.lastExit?.status.isSuccess == true ? "ending" : "crashing"
-                return "\(node.name) keeps \(deed)\(reason(of: node))"
+                let verb = node.lifecycle.lastExit?.status.isSuccess == true ? "ending" : "crashing"
+                return "\(node.name) keeps \(verb)\(reason(of: node))"
             }
         }
         return cluster.hooks.failure
@@ -162,14 +162,14 @@ struct Reset {
             }
         }
         if limit == .zero || isDue() { return proceed() }
-        cluster.once({ cluster.ending != nil || isDue() }, orAfter: limit, then: proceed)
+        cluster.once({ cluster.shutdown != nil || isDue() }, orAfter: limit, then: proceed)
         // Steps run at the end of a turn, and only the end of another turn notices their changes.
         cluster.loop.schedule(at: cluster.loop.now) { cluster.meshChanged() }
     }
 
     private func finish(_ result: Result<ResetResult, APIError>) {
         cluster.isResetting = false
-        cluster.keeper.saveChanges()
+        cluster.stateSaver.saveChanges()
         done(result)
     }
 

@@ -9,7 +9,7 @@ extension Cluster {
         faults = new
         faults.revision = (before.revision ?? 0) + 1
         do {
-            if options.savesEachChange { try keeper.saveNow() }
+            if options.savesEachChange { try stateSaver.saveNow() }
         } catch {
             faults = before
             throw error

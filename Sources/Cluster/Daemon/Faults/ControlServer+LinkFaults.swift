@@ -20,7 +20,7 @@ extension ControlServer {
     }
 
     private func replaceFaults(with faults: Faults, replyingWhenApplied reply: Reply) throws(APIError) {
-        if cluster.ending != nil { throw .goingDown }
+        if cluster.shutdown != nil { throw .goingDown }
         do {
             try cluster.setFaults(faults)
         } catch {

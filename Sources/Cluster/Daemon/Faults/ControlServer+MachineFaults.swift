@@ -6,9 +6,9 @@ import Supervision
 /// Requests about the faults of a node's machine: its clock and its disk.
 extension ControlServer {
     func setClock(of node: Node, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        let (text, most) = (request.head.query("seconds") ?? "0", Route.maxClockOffsetSeconds)
-        guard let seconds = Int(text), (-most...most).contains(seconds) else {
-            throw APIError(.badRequest, "seconds is \"\(text)\"; expected a whole number from \(-most) to \(most)")
+        let (text, limit) = (request.head.query("seconds") ?? "0", Route.maxClockOffsetSeconds)
+        guard let seconds = Int(text), (-limit...limit).contains(seconds) else {
+            throw APIError(.badRequest, "seconds is \"\(text)\"; expected a whole number from \(-limit) to \(limit)")
         }
         let answer = { reply(.success(node.status(now: node.loop.now).json)) }
         // The next process begins with the right time.

@@ -8,7 +8,7 @@ import WireModel
 extension ControlServer {
     func setTrap(_ name: String, _ request: ControlRequest, on connection: Connection, _ reply: Reply) throws(APIError)
     {
-        if cluster.ending != nil { throw .goingDown }
+        if cluster.shutdown != nil { throw .goingDown }
         let trap = Trap(
             id: cluster.interception.traps.makeID(),
             type: request.head.query("type"),

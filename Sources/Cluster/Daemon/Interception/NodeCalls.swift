@@ -61,7 +61,7 @@ final class NodeCalls: EventSource {
     private func answerListen(_ call: InterceptedCall) {
         calls.proceed(call.id)
         cluster.interception.connector.retryHeldConnections(to: node)
-        cluster.observer?[node]?.probe?.hurry()
+        cluster.observer?[node]?.probe?.retrySoon()
     }
 
     /// Refuses io_uring, and notes the refusal, which may explain the exit of the process.

@@ -19,7 +19,7 @@ final class Redirection {
     }
 
     /// A listener on the loopback for redirected sockets.
-    private final class Entrance: EventSource {
+    private final class RedirectListener: EventSource {
         let address: SocketAddress
         private let socket: FileDescriptor
         private let loop: EventLoop
@@ -66,9 +66,9 @@ final class Redirection {
     private let loop: EventLoop
     /// One for each port that a node listens at. Some programs dial all peers from the port at which they listen
     /// themselves, and can do so only if the peers' ports differ.
-    private var entrances: [SocketAddress.IPFamily: [UInt16: Entrance]] = [:]
+    private var listeners: [SocketAddress.IPFamily: [UInt16: RedirectListener]] = [:]
     /// Where connections hang, by the port that the program wanted to connect to.
-    private var holes: [SocketAddress.IPFamily: [UInt16: DeadEnd]] = [:]
+    private var blackholes: [SocketAddress.IPFamily: [UInt16: Blackhole]] = [:]
 
     init(_ loop: EventLoop) {
         self.loop = loop
@@ -86,21 +86,21 @@ final class Redirection {
         answer: (InterceptedCall.Result?) -> Void,
         accepted: @escaping (consuming FileDescriptor) -> Void
     ) throws(SystemCallError) {
-        let entrance = try entrance(for: wanted)
-        let result = try socket.connectInstead(to: entrance.address.mapped(like: wanted))
+        let listener = try listener(for: wanted)
+        let result = try socket.connectInstead(to: listener.address.mapped(like: wanted))
         let port = try socket.localAddress().port
         answer(result)
         // The kernel wakes the program on this processor, where it would wait for all of the following work.
         CurrentProcess.yieldProcessor()
-        if let port { entrance.accept(from: port, accepted) }
+        if let port { listener.accept(from: port, accepted) }
     }
 
-    private func entrance(for wanted: SocketAddress) throws(SystemCallError) -> Entrance {
+    private func listener(for wanted: SocketAddress) throws(SystemCallError) -> RedirectListener {
         let (family, port) = (wanted.ipFamily, wanted.port ?? 0)
-        if let known = entrances[family]?[port] { return known }
-        let entrance = try Entrance(at: family.loopback, loop: loop)
-        entrances[family, default: [:]][port] = entrance
-        return entrance
+        if let known = listeners[family]?[port] { return known }
+        let listener = try RedirectListener(at: family.loopback, loop: loop)
+        listeners[family, default: [:]][port] = listener
+        return listener
     }
 
     // MARK: Connections that hang
@@ -111,20 +111,20 @@ final class Redirection {
         insteadOf wanted: SocketAddress,
         answer: (InterceptedCall.Result?) -> Void
     ) throws(SystemCallError) {
-        answer(try socket.connectInstead(to: hole(for: wanted).address.mapped(like: wanted)))
+        answer(try socket.connectInstead(to: blackhole(for: wanted).address.mapped(like: wanted)))
     }
 
-    private func hole(for wanted: SocketAddress) throws(SystemCallError) -> DeadEnd {
+    private func blackhole(for wanted: SocketAddress) throws(SystemCallError) -> Blackhole {
         let (family, port) = (wanted.ipFamily, wanted.port ?? 0)
-        if let known = holes[family]?[port] { return known }
-        let hole = try DeadEnd(family)
-        holes[family, default: [:]][port] = hole
-        return hole
+        if let known = blackholes[family]?[port] { return known }
+        let blackhole = try Blackhole(family)
+        blackholes[family, default: [:]][port] = blackhole
+        return blackhole
     }
 }
 
 /// A listener that never accepts and whose queue is full, so that the kernel ignores every further attempt to connect.
-private final class DeadEnd {
+private final class Blackhole {
     let address: SocketAddress
     private let listener: FileDescriptor
     private let first: FileDescriptor

@@ -117,7 +117,7 @@ final class WireSupervisor {
     /// again.
     private func processExited() {
         cluster.interception.wireExited()
-        guard cluster.ending == nil, isActive else { return }
+        guard cluster.shutdown == nil, isActive else { return }
         cluster.events.record(.warning, message: "the wire process has exited; connections between nodes were closed")
         let now = cluster.loop.now
         recentExits = recentExits.filter { now - $0 < Self.exitWindow } + [now]

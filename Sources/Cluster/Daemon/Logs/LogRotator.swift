@@ -7,9 +7,9 @@ import Posix
 /// Rotates logs that have reached their maximum size, and rescues those that were deleted or moved (``LogRescue``).
 ///
 /// A log is watched for one write, then checked after ``pause``. An idle log costs nothing, a busy one a check per
-/// second. Lines of the user's own programs may have no time, so the keeper checks their logs more often and notes when
+/// second. Lines of the user's own programs may have no time, so the rotator checks their logs more often and notes when
 /// they grow. A separate process performs the rotation (``LogRotation/verb``), because it waits for the disk.
-final class LogKeeper: EventSource {
+final class LogRotator: EventSource {
     /// The time between two checks of a log.
     private static let pause: Duration = .seconds(1)
     /// The least time between two checks of a log whose growth is noted.
@@ -38,7 +38,7 @@ final class LogKeeper: EventSource {
     private enum Condition {
         /// Nothing was written since the last check.
         case quiet
-        case waitingForLook(TimerID)
+        case waitingForCheck(TimerID)
         case rotating(ChildExitSource)
     }
 
@@ -58,14 +58,14 @@ final class LogKeeper: EventSource {
     /// Starts watching a log. Call again if the log was deleted and recreated.
     ///
     /// - Parameter notesGrowth: whether to note when the log grows, for lines without a time.
-    func keep(_ path: String, notingGrowth notesGrowth: Bool = false, rescue: LogRescue? = nil) {
+    func startWatching(_ path: String, notingGrowth notesGrowth: Bool = false, rescue: LogRescue? = nil) {
         rescues[path] = rescue
         growing[path] = notesGrowth ? growing[path] ?? LogGrowthNotes(ofLog: path) : nil
         switch logs[path] {
-        case .waitingForLook, .rotating: lookAtRescue(of: path)
+        case .waitingForCheck, .rotating: runRescue(of: path)
         case .quiet, nil:
             logs[path] = .quiet
-            look(at: path)
+            check(path)
         }
     }
 
@@ -82,7 +82,7 @@ final class LogKeeper: EventSource {
         // A node that is being stopped may still write.
         if isToBeDeleted { rescues[path] = nil }
         switch logs.removeValue(forKey: path) {
-        case .waitingForLook(let timer): loop.cancel(timer)
+        case .waitingForCheck(let timer): loop.cancel(timer)
         case .rotating(let rotation) where isToBeDeleted: end(rotation)
         case .rotating: finishing.insert(path)
         case .quiet, nil: break
@@ -101,16 +101,16 @@ final class LogKeeper: EventSource {
             for changed in try watch.changes() {
                 let path = logs[changed] == nil ? rescues.first { $1.strayPath == changed }?.key ?? changed : changed
                 guard case .quiet = logs[path] else { continue }
-                lookAtRescue(of: path)
+                runRescue(of: path)
                 noteGrowth(of: path, isSudden: true)
-                lookAgain(at: path)
+                scheduleCheck(path)
             }
         }
     }
 
     /// Copies the new lines of a log that has left its path. Returns whether to look again soon.
     @discardableResult
-    private func lookAtRescue(of path: String) -> Bool {
+    private func runRescue(of path: String) -> Bool {
         guard let rescue = rescues[path] else { return false }
         do throws(SystemCallError) {
             if try rescue.look(now: loop.now) { return true }
@@ -125,10 +125,10 @@ final class LogKeeper: EventSource {
     }
 
     /// Schedules the next check of a log that is growing. All such logs are checked in the same turn of the loop.
-    private func lookAgain(at path: String) {
+    private func scheduleCheck(_ path: String) {
         let usual = min(max(Self.minPause, Self.pausePerLog * growing.count), Self.pause)
         let pause = growing[path] == nil ? Self.pause : usual
-        look(at: path, after: (loop.now + pause).roundedUp(to: pause) - loop.now)
+        check(path, after: (loop.now + pause).roundedUp(to: pause) - loop.now)
     }
 
     /// Returns whether the log has grown since the last call; false if its growth is not noted.
@@ -148,13 +148,13 @@ final class LogKeeper: EventSource {
         }
     }
 
-    private func look(at path: String, after delay: Duration) {
-        let timer = loop.schedule(after: delay) { [weak self] in self?.look(at: path) }
-        logs[path] = .waitingForLook(timer)
+    private func check(_ path: String, after delay: Duration) {
+        let timer = loop.schedule(after: delay) { [weak self] in self?.check(path) }
+        logs[path] = .waitingForCheck(timer)
     }
 
     /// Watches before checking the size, so that no write is missed in between.
-    private func look(at path: String) {
+    private func check(_ path: String) {
         guard logs[path] != nil else { return }
         logs[path] = .quiet
         do throws(SystemCallError) {
@@ -164,17 +164,17 @@ final class LogKeeper: EventSource {
                 try watch.addFileAndNameOnce(path)
                 isGrowing = noteGrowth(of: path, isSudden: false)
             }
-            if lookAtRescue(of: path) { isGrowing = true }
+            if runRescue(of: path) { isGrowing = true }
             let size = try LogRotation.liveBytes(of: path) ?? 0
             if size >= Int64(policy.maxSizeBytes) {
                 try rotate(path)
             } else if isGrowing {
-                lookAgain(at: path)
+                scheduleCheck(path)
             }
         } catch {
             DaemonLog.write("cannot rotate a log: \(error)")
             // Usually descriptors have run out, which may change.
-            look(at: path, after: Self.pauseAfterFailure)
+            check(path, after: Self.pauseAfterFailure)
         }
     }
 
@@ -191,7 +191,7 @@ final class LogKeeper: EventSource {
             process = try request.spawn()
         } catch {
             DaemonLog.write("cannot rotate \(path): \(error)")
-            return look(at: path, after: Self.pauseAfterFailure)
+            return check(path, after: Self.pauseAfterFailure)
         }
         let rotation = try ChildExitSource(process, loop: loop) { [weak self] status in self?.ended(path, status) }
         logs[path] = .rotating(rotation)
@@ -200,7 +200,7 @@ final class LogKeeper: EventSource {
     private func ended(_ path: String, _ status: ExitStatus?) {
         if finishing.remove(path) != nil, finishing.isEmpty { rotationsEnded() }
         guard case .rotating = logs[path] else { return }
-        look(at: path, after: status == .code(0) ? Self.pause : Self.pauseAfterFailure)
+        check(path, after: status == .code(0) ? Self.pause : Self.pauseAfterFailure)
     }
 
     private func end(_ rotation: ChildExitSource) {

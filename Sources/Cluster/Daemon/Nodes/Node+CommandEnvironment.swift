@@ -4,7 +4,7 @@ import ControlAPI
 
 extension Node {
     /// Returns the folder and the variables for a command that the user runs beside the node's program.
-    func surroundings() throws(APIError) -> NodeSurroundings {
+    func commandEnvironment() throws(APIError) -> NodeSurroundings {
         let folder = cluster.layout.nodePath(name)
         var variables: [String: String]
         do {

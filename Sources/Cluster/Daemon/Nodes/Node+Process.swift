@@ -122,8 +122,8 @@ extension Node {
     }
 
     /// - Parameter notingGrowth: whether to note when lines are written, for a program that does not date them.
-    func keepLog(notingGrowth: Bool) {
-        guard cluster.ending == nil, let writer = terminalCopier ?? process?.pid else { return }
+    func watchLog(notingGrowth: Bool) {
+        guard cluster.shutdown == nil, let writer = terminalCopier ?? process?.pid else { return }
         let path = cluster.layout.logPath(of: name)
         let rescue = LogRescue(
             path,
@@ -132,11 +132,11 @@ extension Node {
             report: { [events = cluster.events, name] in events.record(.warning, node: name, message: "\(name): \($0)")
             }
         )
-        cluster.logKeeper.keep(path, notingGrowth: notingGrowth, rescue: rescue)
+        cluster.logRotator.startWatching(path, notingGrowth: notingGrowth, rescue: rescue)
     }
 
     func processEnded(_ id: SpawnID, _ status: ExitStatus) {
-        cluster.logKeeper.writerExited(of: cluster.layout.logPath(of: name))
+        cluster.logRotator.writerExited(of: cluster.layout.logPath(of: name))
         driver.exited(status)
         memory = nil
         exitedAt = Timestamp.now()

@@ -44,7 +44,7 @@ extension Node {
     }
 
     /// Measures ``memory`` again if the figure is old.
-    func lookAtMemory(now: Instant) {
+    func measureMemory(now: Instant) {
         guard let pid = livePID, memory == nil || memoryAge(now: now) > Self.memoryLifetime else { return }
         // The process may exit meanwhile.
         memory = (try? driver.memoryBytes(of: pid), now)

@@ -92,7 +92,7 @@ final class Node {
     }
 
     /// Makes a node that is at rest like one that has never run.
-    func forgetPast() {
+    func resetHistory() {
         var policy = lifecycle.policy
         if !cluster.options.killsUnresponsiveNodes { policy.health = nil }
         lifecycle = NodeLifecycle(policy: policy, record: LifecycleRecord(lastSpawn: lifecycle.record.lastSpawn))

@@ -53,7 +53,7 @@ final class StartGate {
 
     /// Whether the node has to wait for a hook, its port or another node.
     private func shouldWait(_ node: Node) -> Bool {
-        if cluster.ending != nil { return false }
+        if cluster.shutdown != nil { return false }
         if cluster.hooks.holdsBack(node) || node.driver.startCondition == .freePort { return true }
         if cluster.setup.plan.mesh.start == .inTurn {
             return cluster.nodes.prefix { $0 !== node }.contains { isComing($0) || $0.lifecycle.state == .backoff }

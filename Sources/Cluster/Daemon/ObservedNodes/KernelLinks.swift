@@ -17,15 +17,15 @@ final class KernelLinks {
     private static let maxPause: Duration = .seconds(1)
     /// The pause after a check is at least this many times the duration of the check, to leave time for the daemon's
     /// other work.
-    private static let restFactor = 10
+    private static let throttleFactor = 10
     /// The longest such pause. A check also seems to take long if the daemon was suspended during it.
-    private static let maxRest: Duration = .seconds(10)
+    private static let maxThrottledPause: Duration = .seconds(10)
 
     private unowned let cluster: Cluster
     private unowned let observer: MeshObserver
-    private lazy var timer = DeadlineTimer(cluster.loop) { [unowned self] in goOn() }
+    private lazy var timer = DeadlineTimer(cluster.loop) { [unowned self] in checkAndReschedule() }
     private var pause = KernelLinks.firstPause
-    private var lookedAt: Instant?
+    private var checkedAt: Instant?
     /// The duration of the last check.
     private var cost: Duration = .zero
     private var links: [String: Set<String>] = [:]
@@ -39,19 +39,19 @@ final class KernelLinks {
     func changed() {
         pause = Self.firstPause
         observer.isQuiet = false
-        if cluster.ending == nil, cluster.formation.linksExpected > 0 { scheduleLook() } else { timer.cancel() }
+        if cluster.shutdown == nil, cluster.formation.linksExpected > 0 { scheduleCheck() } else { timer.cancel() }
     }
 
     /// Checks the links, unless the last check is recent.
     func refresh() {
         guard cluster.formation.readyCount > 1 else { return }
-        if let lookedAt, cluster.loop.now - lookedAt < Self.maxPause { return }
-        look()
+        if let checkedAt, cluster.loop.now - checkedAt < Self.maxPause { return }
+        check()
     }
 
     /// Schedules the next check. An earlier one stays, so that steady changes do not put it off for ever.
-    private func scheduleLook() {
-        timer.set(to: min(timer.deadline, cluster.loop.now + Self.rest(pause: pause, cost: cost)))
+    private func scheduleCheck() {
+        timer.set(to: min(timer.deadline, cluster.loop.now + Self.throttled(pause: pause, cost: cost)))
     }
 
     /// Returns the pause before the next check.
@@ -59,20 +59,20 @@ final class KernelLinks {
     /// - Parameters:
     ///   - pause: the desired pause.
     ///   - cost: the duration of the last check.
-    static func rest(pause: Duration, cost: Duration) -> Duration {
-        max(pause, min(cost * restFactor, maxRest))
+    static func throttled(pause: Duration, cost: Duration) -> Duration {
+        max(pause, min(cost * throttleFactor, maxThrottledPause))
     }
 
     /// Continues while links are missing, unless the programs seem to make none.
-    private func goOn() {
-        look()
+    private func checkAndReschedule() {
+        check()
         pause = min(pause * 2, Self.maxPause)
         if cluster.formation.links == cluster.formation.linksExpected { return }
-        if pause == Self.maxPause, !observer.isMesh { observer.isQuiet = true } else { scheduleLook() }
+        if pause == Self.maxPause, !observer.isMesh { observer.isQuiet = true } else { scheduleCheck() }
     }
 
-    private func look() {
-        lookedAt = cluster.loop.now
+    private func check() {
+        checkedAt = cluster.loop.now
         let start = MonotonicClock.now()
         defer { cost = MonotonicClock.now() - start }
         do throws(SystemCallError) {

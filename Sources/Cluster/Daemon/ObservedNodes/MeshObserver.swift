@@ -67,11 +67,11 @@ final class MeshObserver {
     func nodesChanged() {
         guard readyCount != cluster.formation.readyCount else { return }
         readyCount = cluster.formation.readyCount
-        lookSoon()
+        checkLinksSoon()
         if kernel == nil, !isMesh, !quietTimer.isSet, readyCount > 1 { quietTimer.set(after: Self.timeout) }
     }
 
-    func lookSoon() { kernel?.changed() }
+    func checkLinksSoon() { kernel?.changed() }
     func refresh() { kernel?.refresh() }
 
     // MARK: Messages

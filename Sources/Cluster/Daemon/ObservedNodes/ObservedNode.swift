@@ -22,11 +22,11 @@ final class ObservedNode: NodeDriver {
     /// Whether a peer has dialled 127.0.0.1 while the process listened on ::1 only.
     private var hasRefusedDial = false
     /// The peer that has no link because its dial was refused.
-    private var turnedAway: String?
+    private var refusedPeer: String?
     private var harm = ProbeHarm()
     /// Whether the health probe may have broken an earlier process of this node. If so, the probe stops connecting to
     /// the node.
-    private var shunsProbe = false
+    private var isHarmedByProbe = false
 
     init(_ node: Node, _ observer: MeshObserver) {
         self.node = node
@@ -43,7 +43,7 @@ final class ObservedNode: NodeDriver {
     func willSpawn() { program.forgetLastProcess() }
 
     func attach(to process: NodeProcess) {
-        node.keepLog(notingGrowth: true)
+        node.watchLog(notingGrowth: true)
         pool = observer.pools.follow(node.cluster.layout.nodePath(node.name), sync: node.cluster.lastSync) {
             [unowned node] in node.poolChanged($0)
         }
@@ -54,19 +54,19 @@ final class ObservedNode: NodeDriver {
 
     func hung(_ reason: KillReason) {
         let isHarmed = reason.missedDeadline != nil && harm.explainsHang
-        if isHarmed, harm.error != nil { shunsProbe = true }
+        if isHarmed, harm.error != nil { isHarmedByProbe = true }
         program.hung(reason, listener: wrongListener, suspect: isHarmed ? .emptyConnection : nil)
     }
 
     func exited(_ status: ExitStatus) {
         probe.take()?.cancel()
         pool.take()?.cancel()
-        (hasFoundPorts, hasRefusedDial, turnedAway) = (false, false, nil)
+        (hasFoundPorts, hasRefusedDial, refusedPeer) = (false, false, nil)
         if node.missedDeadline == nil { wrongListener = nil }
         let isOwnDoing = node.lifecycle.state != .stopping && ![.signal(.kill), .signal(.terminate)].contains(status)
         let isHarmed = isOwnDoing && harm.explainsExit(at: node.loop.now)
         program.exited(status, suspect: isHarmed ? .emptyConnection : nil)
-        if isHarmed { shunsProbe = true }
+        if isHarmed { isHarmedByProbe = true }
     }
 
     // MARK: Questions
@@ -77,7 +77,7 @@ final class ObservedNode: NodeDriver {
         status.peers = observer.peers(of: node)
         status.transactions = pool?.report?.transactions
         status.hasStoredNothing = pool?.hasStoredNothing ?? false
-        let listener = turnedAway.map(hasNoLink) == true ? ipv6Only : wrongListener
+        let listener = refusedPeer.map(hasNoLink) == true ? ipv6Only : wrongListener
         status.reason = program.portProblem ?? listener?.text ?? complaint
         if status.reason == nil, probe != nil, harm.explainsHang { status.reason = harmText }
     }
@@ -126,7 +126,7 @@ final class ObservedNode: NodeDriver {
             !waitsForIdle || ProcessTree.isIdle(under: pid) || ProcessTree.threads(under: pid).contains(where: \.isAccepting)
         }
         let probe = PortProbe(port: port, interval: health.interval, loop: node.loop, isIdle: isIdle, report: report)
-        probe.mayConnect = !shunsProbe
+        probe.mayConnect = !isHarmedByProbe
         probe.isLoading = { [unowned node] time in
             node.lifecycle.state == .starting && time < min(Self.loadingTime, health.startup / 4)
                 && ProcessTree.threads(under: pid).allSatisfy(\.isOccupied)
@@ -188,7 +188,7 @@ final class ObservedNode: NodeDriver {
         // A peer that dials `localhost` tries ::1 next.
         node.loop.schedule(after: OwnProgram.timeToListen) { [weak self] in
             guard let self, node.lifecycle.process == spawn, hasNoLink(with: peer) else { return }
-            turnedAway = peer
+            refusedPeer = peer
             node.warn(ipv6Only.text, advice: ipv6Only.advice)
         }
     }

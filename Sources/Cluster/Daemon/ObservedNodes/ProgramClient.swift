@@ -31,7 +31,7 @@ final class ProgramClient: ConnectionOwner {
         var isReceived = false
     }
 
-    private enum Habit {
+    private enum AnswerStyle {
         case unknown
         case answers
         /// Answers nothing, or too late to tell which transaction is meant.
@@ -42,7 +42,7 @@ final class ProgramClient: ConnectionOwner {
     private let url: WebSocketURL
     private let transport: Transport
     private var connection: Connection?
-    private var habit = Habit.unknown
+    private var answerStyle = AnswerStyle.unknown
     /// Submissions that are not yet sent, and those that are sent and not settled, each in order.
     private var waiting: [Submission] = []
     private var sent: [Submission] = []
@@ -81,7 +81,7 @@ final class ProgramClient: ConnectionOwner {
     private func sendWaiting() {
         guard !waiting.isEmpty else { return }
         guard let connection else {
-            habit = .unknown
+            answerStyle = .unknown
             silenceAt = nil
             self.connection = speaksWebSocket ? transport.dial(url) : transport.dial(requestsTo: url)
             self.connection?.owner = self
@@ -132,7 +132,7 @@ final class ProgramClient: ConnectionOwner {
 
     /// Settles what a silent program has received; of others an answer is awaited.
     private func settleReceived() {
-        if habit == .isSilent {
+        if answerStyle == .isSilent {
             let received = sent.prefix(while: \.isReceived)
             sent.removeFirst(received.count)
             for submission in received { submission.answer(.success((submission.id, isDuplicate: false))) }
@@ -141,7 +141,7 @@ final class ProgramClient: ConnectionOwner {
     }
 
     func received(_ payload: UnsafeRawBufferPointer, _: MessageKind, on _: Connection) {
-        guard habit != .isSilent, let type = JSONPeek.string("type", in: payload), !sent.isEmpty else { return }
+        guard answerStyle != .isSilent, let type = JSONPeek.string("type", in: payload), !sent.isEmpty else { return }
         if type.elementsEqual("SUCCESS".utf8) {
             let submission = sent.removeFirst()
             submission.answer(.success((submission.id, isDuplicate: false)))
@@ -150,7 +150,7 @@ final class ProgramClient: ConnectionOwner {
         } else {
             return
         }
-        habit = .answers
+        answerStyle = .answers
         settleReceived()
     }
 
@@ -189,12 +189,12 @@ final class ProgramClient: ConnectionOwner {
 
     private func rearmTimer() {
         let timeout = transport.loop.now + (sent.isEmpty ? Self.idleTime : Self.answerTime)
-        timer.set(to: habit == .unknown ? silenceAt ?? timeout : timeout)
+        timer.set(to: answerStyle == .unknown ? silenceAt ?? timeout : timeout)
     }
 
     private func timeIsUp() {
-        if habit == .unknown, silenceAt != nil {
-            habit = .isSilent
+        if answerStyle == .unknown, silenceAt != nil {
+            answerStyle = .isSilent
             settleReceived()
         } else {
             // What is unanswered is settled when the connection has ended.

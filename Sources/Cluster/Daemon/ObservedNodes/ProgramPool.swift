@@ -43,7 +43,7 @@ final class ProgramPool {
     /// Whether the file has ever contained a transaction.
     private var isUsed = false
 
-    private lazy var timer = DeadlineTimer(pools.loop) { [unowned self] in file == nil ? begin() : goOn() }
+    private lazy var timer = DeadlineTimer(pools.loop) { [unowned self] in file == nil ? begin() : continueReading() }
     /// The file while it is being read, and how far.
     private var file: FileDescriptor?
     private var offset: Int64 = 0
@@ -91,7 +91,7 @@ final class ProgramPool {
 
     fileprivate func fileChanged() {
         hasChanged = true
-        if file == nil { schedule(after: KernelLinks.rest(pause: Self.pause, cost: cost)) }
+        if file == nil { schedule(after: KernelLinks.throttled(pause: Self.pause, cost: cost)) }
     }
 
     // MARK: One reading
@@ -112,10 +112,10 @@ final class ProgramPool {
             // Programs that keep no such file are nothing special.
             return error.code == ENOENT ? finish(nil) : failed("\(error)")
         }
-        goOn()
+        continueReading()
     }
 
-    private func goOn() {
+    private func continueReading() {
         let start = MonotonicClock.now()
         do throws(Unreadable) {
             let summary = try readPiece()

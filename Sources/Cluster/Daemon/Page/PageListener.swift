@@ -62,7 +62,7 @@ final class PageListener {
                 access = plan.pageAccess
                 // The origins lead to the configured port. Whoever has taken that port must not get the key.
                 if Int(port) != plan.pagePort { access.origins = [] }
-                if let origin = Surroundings.codespaceOrigin(port: port) { access.origins.append(origin) }
+                if let origin = HostEnvironment.codespaceOrigin(port: port) { access.origins.append(origin) }
                 readPass()
                 return
             } catch {
@@ -153,7 +153,7 @@ final class PageListener {
         guard let address else { return PageAddress(url: nil, note: note) }
         let origin = access.origins.first ?? "http://localhost:\(address.port)"
         let advice = "behind `docker run -p`, the page needs `ui: {listen: all}` in cluster.yaml"
-        let isEnclosed = access.isLocal && Surroundings.isContainer
+        let isEnclosed = access.isLocal && HostEnvironment.isContainer
         return PageAddress(url: "\(origin)/#\(address.key)", note: note, advice: isEnclosed ? advice : nil)
     }
 

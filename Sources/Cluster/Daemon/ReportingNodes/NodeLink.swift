@@ -86,7 +86,7 @@ final class NodeLink: ConnectionOwner {
 
     private func refuse(_ reason: String, _ code: CloseCode = .policyViolation, detail: String? = nil) {
         let sender = driver ?? cluster.nodes.compactMap { $0.driver as? ReportingNode }.first { $0.owns(pid) }
-        sender?.erred("the supervisor has closed its link: \(detail ?? reason)", on: self)
+        sender?.violatedProtocol("the supervisor has closed its link: \(detail ?? reason)", on: self)
         DaemonLog.write("closed the link of process \(pid): \(detail ?? reason)")
         connection.close(code, reason: reason)
     }

@@ -42,7 +42,7 @@ final class ReportingNode: NodeDriver {
     func willSpawn() { program?.forgetLastProcess() }
 
     func attach(to process: NodeProcess) {
-        node.keepLog(notingGrowth: program != nil)
+        node.watchLog(notingGrowth: program != nil)
         if program != nil { complaint = "has not registered at SUPERVISOR_SOCKET, as worker.reports says it will" }
     }
 
@@ -122,7 +122,7 @@ final class ReportingNode: NodeDriver {
     }
 
     func reported(joined: [String], left: [String]) {
-        if let observer = cluster.observer { return observer.lookSoon() }
+        if let observer = cluster.observer { return observer.checkLinksSoon() }
         for peer in left {
             peers.remove(PeerName(text: peer))
             cluster.formation.linkClosed(from: node.name, to: peer)
@@ -160,7 +160,7 @@ final class ReportingNode: NodeDriver {
     var mayIgnoreSync: Bool { program != nil && node.lifecycle.state == .ready }
 
     /// The program has broken the rules of the link.
-    func erred(_ mistake: String, on sender: NodeLink) {
+    func violatedProtocol(_ mistake: String, on sender: NodeLink) {
         guard complaint != mistake, link == nil || link === sender else { return }
         complaint = mistake
         node.warn(mistake, advice: "See docs/reference/node-link.md")

@@ -24,7 +24,7 @@ struct DescriptorNeed {
     var count: Int { Self.reserve + nodes * (isObserved ? max(4, nodes) : 2) }
 
     /// Whether the cluster is small enough for the hard limit (`ulimit -Hn`).
-    func fits(_ most: Int = CurrentProcess.maxDescriptors) -> Bool { count <= most }
+    func fits(_ limit: Int = CurrentProcess.maxDescriptors) -> Bool { count <= limit }
 
     /// Throws if the cluster is too large for the hard limit.
     ///
@@ -32,11 +32,11 @@ struct DescriptorNeed {
     ///   - isInUse: whether nodes run under this daemon already. It keeps its limit, so it has to be replaced.
     ///   - isRoot: whether the user may raise the hard limit of a shell without further rights.
     func check(
-        most: Int = CurrentProcess.maxDescriptors,
+        limit: Int = CurrentProcess.maxDescriptors,
         isInUse: Bool = false,
         isRoot: Bool = CurrentProcess.uid == 0
     ) throws(APIError) {
-        if fits(most) { return }
+        if fits(limit) { return }
         let raise = isRoot ? "ulimit -n \(count)" : "sudo prlimit --pid $$ --nofile=\(count)"
         let advice =
             isInUse
@@ -45,7 +45,7 @@ struct DescriptorNeed {
         let alternative = isObserved ? "\nOr write `wire: off` in cluster.yaml to observe no connections" : ""
         throw APIError(
             .unavailable,
-            "\(nodes) nodes need \(count) open files in one process, and the limit is \(most)\n\(advice)\(alternative)"
+            "\(nodes) nodes need \(count) open files in one process, and the limit is \(limit)\n\(advice)\(alternative)"
         )
     }
 }

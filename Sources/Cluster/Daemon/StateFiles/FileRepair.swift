@@ -33,7 +33,7 @@ final class FileRepair {
         if hasLog, !Self.isStandardError(layout.daemonLogPath) { DaemonLog.noting(reopenLog) }
         if isMissing(layout.eventsPath) { cluster.events.restore() }
         if isMissing(layout.statePath), !cluster.nodes.isEmpty {
-            cluster.keeper.restore()
+            cluster.stateSaver.restore()
             report(layout.statePath)
         }
         if let path = socketPaths.map(layout.path).first(where: isMissing) {
@@ -55,7 +55,7 @@ final class FileRepair {
 
     private func reopenLog() throws(SystemCallError) {
         try File.open(layout.daemonLogPath, .appending).replaceStandardOutputs()
-        cluster.logKeeper.keep(layout.daemonLogPath)
+        cluster.logRotator.startWatching(layout.daemonLogPath)
     }
 
     private func report(_ path: String) {

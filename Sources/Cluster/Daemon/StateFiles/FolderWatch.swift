@@ -41,7 +41,7 @@ final class FolderWatch: EventSource {
 
     override func ready(_ readiness: Readiness) {
         DaemonLog.noting { () throws(SystemCallError) in
-            guard try watch?.changes().isEmpty == false, cluster.ending == nil else { return }
+            guard try watch?.changes().isEmpty == false, cluster.shutdown == nil else { return }
             try exitIfDisplaced()
             repairTimer.set(after: Self.repairDelay)
             try removeNodesWithoutFolder(among: cluster.nodes.filter { !$0.lifecycle.isAtRest })
@@ -49,7 +49,7 @@ final class FolderWatch: EventSource {
     }
 
     private func repairFiles() {
-        guard cluster.ending == nil else { return }
+        guard cluster.shutdown == nil else { return }
         DaemonLog.noting(exitIfDisplaced)
         do throws(APIError) {
             try repair?.perform()

@@ -8,7 +8,7 @@ import Posix
 /// Saving waits for the disk, and no crashed node could be restarted meanwhile, so changes are gathered first. A daemon
 /// killed in between loses nothing: processes carry a marker (``ProcessMarker``), and folders are recorded with
 /// ``saveNow()`` before they are created.
-final class StateKeeper {
+final class StateSaver {
     private static let delay: Duration = .milliseconds(50)
     /// The pause before retrying a failed write: the disk may be full.
     private static let pause: Duration = .seconds(1)
@@ -34,19 +34,18 @@ final class StateKeeper {
     }
 
     /// Sets the state that is on the disk already, so that it is not written again unchanged.
-    func found(_ record: ClusterRecord) {
+    func assumeSaved(_ record: ClusterRecord) {
         saved = record
     }
 
     /// Saves the state again, because its file was deleted.
     func restore() {
         saved = nil
-        changed()
+        scheduleSave()
         saveChanges()
     }
 
-    /// Schedules a save.
-    func changed() {
+    func scheduleSave() {
         if timer == nil { saveSoon(after: Self.delay) }
     }
 
@@ -73,7 +72,7 @@ final class StateKeeper {
         do {
             try save()
         } catch {
-            changed()
+            scheduleSave()
             throw error
         }
     }

@@ -7,7 +7,7 @@ import Supervision
 ///
 /// Usually the daemon holds a few files for each node, so that it can restart it. `down` must also work in a shell whose
 /// limit on open files is too low for that.
-struct FrugalStop {
+struct LowDescriptorStop {
     /// How long to wait for a killed process to exit.
     private static let killTimeout: Duration = .seconds(5)
 

@@ -19,7 +19,7 @@ final class Restoration {
 
     /// Inserts all nodes before restoring any of them, because each may report links to any other.
     func perform() throws(SystemCallError) {
-        cluster.keeper.found(record)
+        cluster.stateSaver.assumeSaved(record)
         var found: [(Node, NodeRecord)] = []
         for recorded in record.nodes {
             guard try restoreFolder(recorded) else { continue }

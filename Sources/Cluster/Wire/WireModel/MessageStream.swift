@@ -16,7 +16,7 @@ package struct MessageStream {
         case accepter
     }
 
-    package typealias Send = (UnsafeRawBufferPointer, Instant, Catch?) -> Void
+    package typealias Send = (UnsafeRawBufferPointer, Instant, TrappedMessage?) -> Void
 
     /// The longest message that is held back until its end, to decide about it as a whole. A longer one is decided
     /// about by its beginning.
@@ -72,16 +72,16 @@ package struct MessageStream {
     /// - Parameters:
     ///   - opposite: the other program's stream, whose protocol depends on the requests and responses in this one.
     ///   - send: called with what the other program gets, and when. The pieces are in order, even if a later one is due
-    ///     earlier. A piece with a ``Catch`` also waits for the release of its traps, and may be empty.
+    ///     earlier. A piece with a ``TrappedMessage`` also waits for the release of its traps, and may be empty.
     package mutating func receive(
         _ bytes: UnsafeMutableRawBufferPointer,
-        _ passage: Passage,
+        _ context: StreamContext,
         opposite: inout MessageStream,
         send: Send
     ) {
-        if form == .webSocket { return receiveFrames(bytes, passage, send) }
-        let arrival = passage.link.streamArrival(ofBytes: bytes.count, now: passage.now)
-        let delayed = passage.arriving(at: arrival)
+        if form == .webSocket { return receiveFrames(bytes, context, send) }
+        let arrival = context.link.streamArrival(ofBytes: bytes.count, now: context.now)
+        let delayed = context.arriving(at: arrival)
         if form == nil { open(with: UnsafeRawBufferPointer(bytes), delayed) }
         if form == .http, side == .dialler, !hasRequest { hideFields(in: bytes) }
         let frameBytes = receiveStream(UnsafeRawBufferPointer(bytes), delayed, arrival, send)
@@ -91,20 +91,20 @@ package struct MessageStream {
         }
         guard form == .webSocket else { return }
         // The first frames may come together with the response that accepts the upgrade.
-        receiveFrames(UnsafeMutableRawBufferPointer(rebasing: bytes.suffix(frameBytes)), passage, send)
+        receiveFrames(UnsafeMutableRawBufferPointer(rebasing: bytes.suffix(frameBytes)), context, send)
         if form == .webSocket { opposite.form = .webSocket }
     }
 
     /// Reports the message that the end of the stream completes: text without a line end, or a response without a length.
     /// A trap that it springs holds the end of the stream.
-    package mutating func end(_ passage: Passage, send: Send) {
-        let arrival = passage.link.latestArrival(now: passage.now)
-        let passage = passage.arriving(at: arrival)
-        if form == nil, !opening.isEmpty { begin(Self.form(of: opening, from: side), passage) }
+    package mutating func end(_ context: StreamContext, send: Send) {
+        let arrival = context.link.latestArrival(now: context.now)
+        let context = context.arriving(at: arrival)
+        if form == nil, !opening.isEmpty { begin(Self.form(of: opening, from: side), context) }
         var verdict = Verdict.passes(nil)
-        if form == .bytes, !opening.isEmpty { verdict = count(0, passage) }
-        if form == .lines { verdict = endLine(passage) }
-        if form == .http, side == .accepter { verdict = endHTTP(type: title, passage) }
+        if form == .bytes, !opening.isEmpty { verdict = count(0, context) }
+        if form == .lines { verdict = endLine(context) }
+        if form == .http, side == .accepter { verdict = endHTTP(type: title, context) }
         if case .passes(let caught) = verdict { release(send, arrival, caught) }
     }
 
@@ -113,7 +113,7 @@ package struct MessageStream {
     /// What happens to the bytes of a stream that were just read, together with those that are held back.
     private enum Verdict {
         /// They go on, or into the traps that their message has sprung.
-        case passes(Catch?)
+        case passes(TrappedMessage?)
         case isHeld
         case isLost
     }
@@ -121,7 +121,7 @@ package struct MessageStream {
     /// Forwards bytes message by message, and returns how many are left behind an upgrade to WebSocket.
     private mutating func receiveStream(
         _ bytes: UnsafeRawBufferPointer,
-        _ passage: Passage,
+        _ context: StreamContext,
         _ arrival: Instant,
         _ send: Send
     ) -> Int {
@@ -129,7 +129,7 @@ package struct MessageStream {
         var passing = JoinedPieces()
         while !rest.isEmpty, form != .webSocket {
             let unread = rest
-            let verdict = read(&rest, passage)
+            let verdict = read(&rest, context)
             let piece = UnsafeRawBufferPointer(rebasing: unread[..<(unread.count - rest.count)])
             switch verdict {
             case .passes(nil) where held.isEmpty: passing.append(piece, arrival, send)
@@ -146,44 +146,44 @@ package struct MessageStream {
     }
 
     /// Consumes bytes up to the end of a message or an upgrade, or else all of them.
-    private mutating func read(_ rest: inout UnsafeRawBufferPointer, _ passage: Passage) -> Verdict {
+    private mutating func read(_ rest: inout UnsafeRawBufferPointer, _ context: StreamContext) -> Verdict {
         switch form {
         case nil: opening.append(contentsOf: rest)
-        case .lines: return readLine(&rest, passage)
+        case .lines: return readLine(&rest, context)
         case .http:
             do throws(HTTPError) {
-                return side == .dialler ? try readRequest(&rest, passage) : try readResponse(&rest, passage)
+                return side == .dialler ? try readRequest(&rest, context) : try readResponse(&rest, context)
             } catch {
                 // It only looked like HTTP.
                 form = .bytes
             }
-        case .bytes, .webSocket: return count(exchange(&rest, with: .empty).count, passage)
+        case .bytes, .webSocket: return count(exchange(&rest, with: .empty).count, context)
         }
         rest = .empty
         return .passes(nil)
     }
 
     /// Reports a piece of an unknown protocol. The first one includes the opening.
-    private mutating func count(_ byteCount: Int, _ passage: Passage) -> Verdict {
-        passage.report(.empty, type: .empty, ofBytes: exchange(&opening, with: []).count + byteCount)
-        return .passes(passage.springTraps(type: .empty))
+    private mutating func count(_ byteCount: Int, _ context: StreamContext) -> Verdict {
+        context.report(.empty, type: .empty, ofBytes: exchange(&opening, with: []).count + byteCount)
+        return .passes(context.springTraps(type: .empty))
     }
 
     /// Settles the protocol if the opening and these bytes are enough to tell it.
-    private mutating func open(with bytes: UnsafeRawBufferPointer, _ passage: Passage) {
+    private mutating func open(with bytes: UnsafeRawBufferPointer, _ context: StreamContext) {
         let start = opening + Array(bytes.prefix(Self.tellingBytes - opening.count))
         // A method and " /" tell a request. A shorter message must not wait for bytes that may never come.
         let isEnough = start.count >= Self.maxMethodLength + 2 || start.contains(where: "\n}]".utf8.contains)
-        if isEnough { begin(Self.form(of: start, from: side), passage) }
+        if isEnough { begin(Self.form(of: start, from: side), context) }
     }
 
-    private mutating func begin(_ form: StreamProtocol, _ passage: Passage) {
+    private mutating func begin(_ form: StreamProtocol, _ context: StreamContext) {
         self.form = form
         if form == .bytes || opening.isEmpty { return }
         // The opening ends no message and is already forwarded, so there is nothing to decide.
         exchange(&opening, with: []).withUnsafeBytes { start in
             var rest = start
-            _ = read(&rest, passage)
+            _ = read(&rest, context)
         }
         unitFate = .passes
     }
@@ -203,8 +203,8 @@ package struct MessageStream {
         return side == .dialler && isRequest ? .http : .lines
     }
 
-    private mutating func readLine(_ rest: inout UnsafeRawBufferPointer, _ passage: Passage) -> Verdict {
-        if text.byteCount == 0 { unitFate = passage.link.dropsByType ? .isHeld : .passes }
+    private mutating func readLine(_ rest: inout UnsafeRawBufferPointer, _ context: StreamContext) -> Verdict {
+        if text.byteCount == 0 { unitFate = context.link.dropsByType ? .isHeld : .passes }
         guard let last = boundary.end(in: rest) else {
             text.append(exchange(&rest, with: .empty))
             if text.isBlank { return followsLostLine ? .isLost : .passes(nil) }
@@ -215,19 +215,19 @@ package struct MessageStream {
         let end = rest[last] == UInt8(ascii: "\n") ? last : last + 1
         text.append(UnsafeRawBufferPointer(rebasing: rest[..<end]))
         rest = UnsafeRawBufferPointer(rebasing: rest[(last + 1)...])
-        return endLine(passage)
+        return endLine(context)
     }
 
-    private mutating func endLine(_ passage: Passage) -> Verdict {
+    private mutating func endLine(_ context: StreamContext) -> Verdict {
         defer { text.removeAll() }
         if text.isBlank { return exchange(&followsLostLine, with: false) ? .isLost : .passes(nil) }
-        let isLost = unitFate == .isHeld && passage.link.drops(text)
+        let isLost = unitFate == .isHeld && context.link.drops(text)
         followsLostLine = isLost
-        passage.report(text, isLost: isLost)
-        return isLost ? .isLost : .passes(passage.springTraps(text))
+        context.report(text, isLost: isLost)
+        return isLost ? .isLost : .passes(context.springTraps(text))
     }
 
-    private mutating func readRequest(_ rest: inout UnsafeRawBufferPointer, _ passage: Passage) throws(HTTPError)
+    private mutating func readRequest(_ rest: inout UnsafeRawBufferPointer, _ context: StreamContext) throws(HTTPError)
         -> Verdict
     {
         while let event = try requests.next(&rest) {
@@ -237,14 +237,14 @@ package struct MessageStream {
                 requestMethod = head.method
                 beginHTTP(title: head.fields["Upgrade"] == nil ? "\(head.method) \(head.target)" : "", head.fields)
             case .body(let piece): text.append(piece)
-            case .end: return endHTTP(type: requestMethod, passage)
+            case .end: return endHTTP(type: requestMethod, context)
             }
         }
         rest = .empty
-        return continueHTTP(passage)
+        return continueHTTP(context)
     }
 
-    private mutating func readResponse(_ rest: inout UnsafeRawBufferPointer, _ passage: Passage) throws(HTTPError)
+    private mutating func readResponse(_ rest: inout UnsafeRawBufferPointer, _ context: StreamContext) throws(HTTPError)
         -> Verdict
     {
         while let event = try responses.next(&rest) {
@@ -254,11 +254,11 @@ package struct MessageStream {
                 return .passes(nil)
             case .head(let head): beginHTTP(title: "\(head.status)", head.fields)
             case .body(let piece): text.append(piece)
-            case .end: return endHTTP(type: title, passage)
+            case .end: return endHTTP(type: title, context)
             }
         }
         rest = .empty
-        return continueHTTP(passage)
+        return continueHTTP(context)
     }
 
     /// - Parameter title: empty for a request that begins WebSocket, which is not reported.
@@ -269,20 +269,20 @@ package struct MessageStream {
     }
 
     /// Lets traps count a piece of a chunked body: programs such as etcd send all their messages in one that never ends.
-    private func continueHTTP(_ passage: Passage) -> Verdict {
-        .passes(isChunked && !title.isEmpty && text.byteCount > 0 ? passage.springTraps(type: .empty) : nil)
+    private func continueHTTP(_ context: StreamContext) -> Verdict {
+        .passes(isChunked && !title.isEmpty && text.byteCount > 0 ? context.springTraps(type: .empty) : nil)
     }
 
     /// Reports a request or response with the type of its body, or else with its method or status.
-    private mutating func endHTTP(type: String, _ passage: Passage) -> Verdict {
+    private mutating func endHTTP(type: String, _ context: StreamContext) -> Verdict {
         if title.isEmpty { return .passes(nil) }
         let type = text.bytes.withUnsafeBytes { JSONPeek.string("type", in: $0).map(Array.init) } ?? Array(type.utf8)
         let whole = Array(title.utf8) + (text.bytes.isEmpty ? [] : [UInt8(ascii: " ")]) + text.bytes
         whole.withUnsafeBytes { whole in
-            type.withUnsafeBytes { passage.report(whole, type: $0, ofBytes: text.byteCount) }
+            type.withUnsafeBytes { context.report(whole, type: $0, ofBytes: text.byteCount) }
         }
         title = ""
-        return .passes(type.withUnsafeBytes { passage.springTraps(type: $0) })
+        return .passes(type.withUnsafeBytes { context.springTraps(type: $0) })
     }
 
     private mutating func hideFields(in bytes: UnsafeMutableRawBufferPointer) {
@@ -291,18 +291,18 @@ package struct MessageStream {
 
     // MARK: WebSocket
 
-    private mutating func receiveFrames(_ bytes: UnsafeMutableRawBufferPointer, _ passage: Passage, _ send: Send) {
+    private mutating func receiveFrames(_ bytes: UnsafeMutableRawBufferPointer, _ context: StreamContext, _ send: Send) {
         var rest = bytes
         var passing = JoinedPieces()
         while !rest.isEmpty {
             let unread = rest
             do throws(WebSocketError) {
-                decide(try frames.next(&rest), passage, &passing, send)
+                decide(try frames.next(&rest), context, &passing, send)
             } catch {
                 // Not WebSocket after all, or an extension that we do not know.
                 passing.flush(send)
                 form = .bytes
-                let arrival = passage.link.streamArrival(ofBytes: unread.count, now: passage.now)
+                let arrival = context.link.streamArrival(ofBytes: unread.count, now: context.now)
                 release(send, arrival)
                 return send(UnsafeRawBufferPointer(unread), arrival, nil)
             }
@@ -316,11 +316,11 @@ package struct MessageStream {
     /// a frame cannot be taken back. Control frames are never dropped.
     private mutating func decide(
         _ piece: WebSocketStream.Piece,
-        _ passage: Passage,
+        _ context: StreamContext,
         _ passing: inout JoinedPieces,
         _ send: Send
     ) {
-        let (link, now) = (passage.link, passage.now)
+        let (link, now) = (context.link, context.now)
         if piece.isFirst { unitFate = link.losesMessages || repetitions.isSlowed ? .isHeld : .passes }
         let endsMessage = piece.isLast && frames.isMessage
         let repetition = endsMessage ? countMessage(now: now) : .passes
@@ -328,7 +328,7 @@ package struct MessageStream {
         switch unitFate {
         case .passes:
             arrival = link.frameArrival(ofBytes: piece.bytes.count, now: now)
-            if endsMessage, let caught = passage.springTraps(frames.text) {
+            if endsMessage, let caught = context.springTraps(frames.text) {
                 passing.flush(send)
                 held.append(contentsOf: piece.bytes)
                 release(send, arrival, caught)
@@ -345,12 +345,12 @@ package struct MessageStream {
                 arrival = link.frameArrival(ofBytes: held.count, now: now)
                 if case .waits(let end) = repetition { arrival = max(arrival, end) }
                 passing.flush(send)
-                release(send, arrival, endsMessage ? passage.springTraps(frames.text) : nil)
+                release(send, arrival, endsMessage ? context.springTraps(frames.text) : nil)
                 unitFate = .passes
             }
         case .isLost: break
         }
-        if endsMessage { passage.report(frames.text, isLost: unitFate == .isLost, arrival: arrival) }
+        if endsMessage { context.report(frames.text, isLost: unitFate == .isLost, arrival: arrival) }
     }
 
     private mutating func countMessage(now: Instant) -> Repetitions.Fate {
@@ -361,7 +361,7 @@ package struct MessageStream {
     }
 
     /// Sends what was held back.
-    private mutating func release(_ send: Send, _ arrival: Instant, _ caught: Catch? = nil) {
+    private mutating func release(_ send: Send, _ arrival: Instant, _ caught: TrappedMessage? = nil) {
         if held.isEmpty, caught == nil { return }
         let half = caught?.traps.contains(where: \.deliversHalf) == true ? held.count / 2 : 0
         held.withUnsafeBytes { bytes in

@@ -3,7 +3,7 @@ import ControlAPI
 import JSON
 
 /// The context of bytes that pass a ``MessageStream``: where and when they travel, and who records their messages.
-package struct Passage {
+package struct StreamContext {
     let link: LinkDirection
     let now: Instant
     private let recorder: MessageRecorder
@@ -26,25 +26,25 @@ package struct Passage {
         header = MessageBatch.Header(microseconds: microseconds, bytes: 0)
     }
 
-    /// Returns a passage that reports its messages as delayed. Bytes that stall until a fault ends have no known delay.
-    func arriving(at arrival: Instant) -> Passage {
+    /// Returns a context that reports its messages as delayed. Bytes that stall until a fault ends have no known delay.
+    func arriving(at arrival: Instant) -> StreamContext {
         guard arrival > now, arrival != .distantFuture else { return self }
         var delayed = self
         delayed.header.delayMicroseconds = Int((arrival - now).nanoseconds / 1_000)
         return delayed
     }
 
-    func springTraps(_ message: MessageText) -> Catch? {
+    func springTraps(_ message: MessageText) -> TrappedMessage? {
         traps.isEmpty ? nil : message.bytes.withUnsafeBytes { springTraps(type: $0.messageType) }
     }
 
-    func springTraps(type: UnsafeRawBufferPointer) -> Catch? { traps.spring(type: type, on: link) }
+    func springTraps(type: UnsafeRawBufferPointer) -> TrappedMessage? { traps.spring(type: type, on: link) }
 
     func report(_ message: MessageText, isLost: Bool = false) {
         message.bytes.withUnsafeBytes { report($0, type: $0.messageType, ofBytes: message.byteCount, isLost: isLost) }
     }
 
-    /// Reports a message with a delay of its own. Most have none, and need no copy of the passage.
+    /// Reports a message with a delay of its own. Most have none, and need no copy of the context.
     func report(_ message: MessageText, isLost: Bool, arrival: Instant) {
         guard arrival > now else { return report(message, isLost: isLost) }
         arriving(at: arrival).report(message, isLost: isLost)

@@ -51,7 +51,7 @@ package struct Trap: Equatable, Sendable {
 }
 
 /// A message that has sprung one or more traps. It waits until all of them are released.
-package struct Catch: Equatable {
+package struct TrappedMessage: Equatable {
     package let traps: [Trap]
     package let type: String
 }
@@ -70,11 +70,11 @@ package final class ArmedTraps {
     package func disarm(where isMeant: (_ id: Int) -> Bool) { traps.removeAll { isMeant($0.id) } }
 
     /// Counts a message, and removes and returns the traps that it springs.
-    func spring(type: UnsafeRawBufferPointer, on link: LinkDirection) -> Catch? {
+    func spring(type: UnsafeRawBufferPointer, on link: LinkDirection) -> TrappedMessage? {
         for index in traps.indices where traps[index].matches(type, on: link) { traps[index].nth -= 1 }
         let sprung = traps.filter { $0.nth == 0 }
         if sprung.isEmpty { return nil }
         traps.removeAll { $0.nth == 0 }
-        return Catch(traps: sprung, type: String(decoding: type.prefix(MessageBatch.maxNameLength), as: UTF8.self))
+        return TrappedMessage(traps: sprung, type: String(decoding: type.prefix(MessageBatch.maxNameLength), as: UTF8.self))
     }
 }

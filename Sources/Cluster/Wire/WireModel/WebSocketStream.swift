@@ -82,7 +82,7 @@ struct WebSocketStream {
 /// The beginning of a message, as far as it is looked at.
 struct MessageText {
     /// How much of a message is kept to find its type, which usually comes first.
-    private static let longest = 16 << 10
+    private static let maxKeptBytes = 16 << 10
 
     /// Whether the message is text.
     var isReadable = true
@@ -95,12 +95,12 @@ struct MessageText {
     /// Begins a new message in the memory of the last one.
     mutating func removeAll() {
         byteCount = 0
-        bytes.removeAll(keepingCapacity: bytes.capacity <= Self.longest)
+        bytes.removeAll(keepingCapacity: bytes.capacity <= Self.maxKeptBytes)
     }
 
     mutating func append(_ piece: UnsafeRawBufferPointer, mask: MaskingKey? = nil, phase: Int = 0) {
         byteCount += piece.count
-        let wanted = min(piece.count, Self.longest - bytes.count)
+        let wanted = min(piece.count, Self.maxKeptBytes - bytes.count)
         guard isReadable, wanted > 0, let source = piece.baseAddress else { return }
         let start = bytes.count
         bytes.append(contentsOf: UnsafeRawBufferPointer(start: source, count: wanted))

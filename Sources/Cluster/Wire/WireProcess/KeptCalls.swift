@@ -12,14 +12,14 @@ final class KeptCalls: EventSource {
     /// The last call that is known to have been received. The kernel numbers the calls in sequence.
     var latest: UInt64?
     private var isAnswering = false
-    private unowned let relay: WireProcess
+    private unowned let wire: WireProcess
 
-    init(_ node: String, _ pid: Int, _ ports: [Int], _ calls: consuming InterceptedCalls, _ relay: WireProcess) {
+    init(_ node: String, _ pid: Int, _ ports: [Int], _ calls: consuming InterceptedCalls, _ wire: WireProcess) {
         self.node = node
         self.pid = pid
         self.ports = ports
         self.calls = calls
-        self.relay = relay
+        self.wire = wire
     }
 
     /// Lets all calls proceed from now on, or leaves them to a daemon again.
@@ -28,13 +28,13 @@ final class KeptCalls: EventSource {
             // The last daemon may have been killed between receiving one of these and answering it. The kernel
             // ignores the answers to all others. Nobody knows where that call leads, so a node that a fault has
             // parted from any other is refused.
-            let isCut = relay.isCutFromAny(node)
+            let isCut = wire.isCutFromAny(node)
             for call in (0...RelayLimits.unannouncedCalls).map({ latest &+ $0 }) {
                 if isCut { calls.end(call, .refused) } else { calls.proceed(call) }
             }
         }
         self.isAnswering = isAnswering
-        try? relay.loop.modify(self, interest: isAnswering ? .readable : [])
+        try? wire.loop.modify(self, interest: isAnswering ? .readable : [])
     }
 
     override func ready(_ readiness: Readiness) {
@@ -45,14 +45,14 @@ final class KeptCalls: EventSource {
             if call.isRingSetup { return calls.end(call.id, .unsupported) }
             // Without the right to read the address, no fault can be applied.
             let address = call.isListen ? nil : try? calls.address(of: call)
-            if let address, relay.isCut(from: node, to: address) {
+            if let address, wire.isCut(from: node, to: address) {
                 calls.end(call.id, .refused)
             } else {
                 calls.proceed(call.id)
             }
         } else {
-            relay.loop.deregister(self)
-            relay.ended(self)
+            wire.loop.deregister(self)
+            wire.ended(self)
         }
     }
 }

@@ -23,7 +23,7 @@ final class RelayEnd: EventSource {
     let link: LinkDirection
     private let socket: FileDescriptor
     private let loop: EventLoop
-    private unowned let relay: WireProcess
+    private unowned let wire: WireProcess
     private weak var connection: RelayedConnection?
     private weak var peer: RelayEnd?
     /// What waits for this program. Only the first piece can leave, so a shorter delay overtakes nothing.
@@ -45,12 +45,12 @@ final class RelayEnd: EventSource {
     /// Whether the end looks like a crash to the program.
     private var endsByReset = false
 
-    init(_ side: MessageStream.Side, _ socket: consuming FileDescriptor, _ link: LinkDirection, _ relay: WireProcess) {
+    init(_ side: MessageStream.Side, _ socket: consuming FileDescriptor, _ link: LinkDirection, _ wire: WireProcess) {
         stream = MessageStream(side)
         self.socket = socket
         self.link = link
-        self.relay = relay
-        loop = relay.loop
+        self.wire = wire
+        loop = wire.loop
     }
 
     func begin(_ connection: RelayedConnection, peer: RelayEnd) throws(SystemCallError) {
@@ -72,28 +72,28 @@ final class RelayEnd: EventSource {
 
     // MARK: Reading
 
-    private var passage: Passage {
-        Passage(
+    private var context: StreamContext {
+        StreamContext(
             on: link,
             now: loop.now,
             microseconds: Timestamp.microsecondsNow(),
-            recorder: relay.recorder,
-            traps: relay.traps
+            recorder: wire.recorder,
+            traps: wire.traps
         )
     }
 
     private func read() {
         guard let connection, let peer else { return }
-        switch try? socket.receive(into: relay.input) {
+        switch try? socket.receive(into: wire.input) {
         case .bytes(let count):
-            if !connection.isCut { forward(.init(rebasing: relay.input[..<count]), to: peer, over: connection) }
+            if !connection.isCut { forward(.init(rebasing: wire.input[..<count]), to: peer, over: connection) }
         case .wouldBlock: break
         case .endOfFile:
             hasEnded = true
             updateInterest()
             if stream.side == .accepter, !hasFinished { freePortSoon() }
             if !connection.isCut {
-                stream.end(passage) { pass($0, to: peer, at: $1, $2) }
+                stream.end(context) { pass($0, to: peer, at: $1, $2) }
                 connection.report()
             }
             peer.finish()
@@ -109,20 +109,20 @@ final class RelayEnd: EventSource {
     {
         if peer.isGone { return finish(byReset: true) }
         let stage = stream.repetitions.stage
-        stream.receive(bytes, passage, opposite: &peer.stream) { pass($0, to: peer, at: $1, $2) }
+        stream.receive(bytes, context, opposite: &peer.stream) { pass($0, to: peer, at: $1, $2) }
         connection.report()
-        if stream.repetitions.stage > stage { relay.repeats(connection) }
+        if stream.repetitions.stage > stage { wire.repeats(connection) }
         if peer.outputBytes > (link.conditions == nil ? RelayLimits.waitingBytes : RelayLimits.delayedBytes) {
             isPaused = true
             updateInterest()
         }
     }
 
-    private func pass(_ bytes: UnsafeRawBufferPointer, to peer: RelayEnd, at arrival: Instant, _ caught: Catch?) {
+    private func pass(_ bytes: UnsafeRawBufferPointer, to peer: RelayEnd, at arrival: Instant, _ caught: TrappedMessage?) {
         guard let caught else { return peer.send(bytes, at: arrival) }
         peer.send(bytes, at: arrival, heldBy: caught.traps.map(\.id))
         for trap in caught.traps {
-            relay.report(.sprung(trap: trap.id, from: link.from, to: link.to, type: caught.type))
+            wire.report(.sprung(trap: trap.id, from: link.from, to: link.to, type: caught.type))
         }
     }
 

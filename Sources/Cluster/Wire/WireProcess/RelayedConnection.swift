@@ -7,7 +7,7 @@ import WireModel
 /// A connection between two programs. Its two ends forward the bytes; here is what happens to both at once.
 final class RelayedConnection {
     let id: Int
-    private unowned let relay: WireProcess
+    private unowned let wire: WireProcess
     let dialler: RelayEnd
     let accepter: RelayEnd
     /// The protocol that the daemon was told.
@@ -15,9 +15,9 @@ final class RelayedConnection {
     /// Whether a fault has cut the link: nothing passes any more, and both programs see the end of the connection.
     private(set) var isCut = false
 
-    init(_ id: Int, _ relay: WireProcess, dialler: RelayEnd, accepter: RelayEnd) {
+    init(_ id: Int, _ wire: WireProcess, dialler: RelayEnd, accepter: RelayEnd) {
         self.id = id
-        self.relay = relay
+        self.wire = wire
         self.dialler = dialler
         self.accepter = accepter
     }
@@ -39,9 +39,9 @@ final class RelayedConnection {
         let form = accepter.stream.form == .webSocket ? .webSocket : dialler.stream.form
         if form != knownForm, let form {
             knownForm = form
-            relay.report(.speaks(id: id, form))
+            wire.report(.speaks(id: id, form))
         }
-        relay.recorded()
+        wire.recorded()
     }
 
     /// Resets the connection for both programs.
@@ -58,7 +58,7 @@ final class RelayedConnection {
     private func close() {
         dialler.close()
         accepter.close()
-        relay.closed(self)
+        wire.closed(self)
     }
 
     /// Cuts the connection, or releases the bytes that wait because of earlier faults.
@@ -78,8 +78,8 @@ final class RelayedConnection {
             end.finish()
         }
         // Report the end of the link now, because the programs may take a while to close their connections.
-        relay.report(.closed(id: id))
-        relay.loop.schedule(after: RelayLimits.cutTimeout) { [weak self] in self?.reset() }
+        wire.report(.closed(id: id))
+        wire.loop.schedule(after: RelayLimits.cutTimeout) { [weak self] in self?.reset() }
         closeIfDone()
     }
 }

@@ -8,8 +8,8 @@ import Testing
 @Suite struct DescriptorNeedTests {
     @Test func whatDoesNotFitIsRefusedWithTheNumberNeeded() throws {
         let need = DescriptorNeed(560, of: ClusterPlan())
-        try need.check(most: need.count)
-        let error = #expect(throws: APIError.self) { try need.check(most: 1_024, isRoot: true) }
+        try need.check(limit: need.count)
+        let error = #expect(throws: APIError.self) { try need.check(limit: 1_024, isRoot: true) }
         #expect(error?.message.hasSuffix("of this shell with: ulimit -n \(need.count)") == true)
     }
 
@@ -17,9 +17,9 @@ import Testing
     @Test func theAdviceIsWhatHelps() {
         let need = DescriptorNeed(560, of: ClusterPlan())
         let raise = "sudo prlimit --pid $$ --nofile=\(need.count)"
-        let start = #expect(throws: APIError.self) { try need.check(most: 1_024, isRoot: false) }
+        let start = #expect(throws: APIError.self) { try need.check(limit: 1_024, isRoot: false) }
         #expect(start?.message.hasSuffix("this shell with: \(raise)") == true)
-        let growth = #expect(throws: APIError.self) { try need.check(most: 1_024, isInUse: true, isRoot: false) }
+        let growth = #expect(throws: APIError.self) { try need.check(limit: 1_024, isInUse: true, isRoot: false) }
         #expect(growth?.message.hasSuffix("supervisor down --keep && \(raise) && supervisor up 560") == true)
     }
 
@@ -29,6 +29,6 @@ import Testing
         plan.worker.command = ["./node"]
         #expect(DescriptorNeed(100, of: plan).count >= 2 * 4_950)
         plan.wire = .off
-        try DescriptorNeed(100, of: plan).check(most: 1_024)
+        try DescriptorNeed(100, of: plan).check(limit: 1_024)
     }
 }

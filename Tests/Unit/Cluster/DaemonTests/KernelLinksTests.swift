@@ -5,10 +5,10 @@ import Testing
 
 @Suite struct KernelLinksTests {
     @Test func looksTakeABoundedShareOfTheTimeAndNeverStop() {
-        #expect(KernelLinks.rest(pause: .milliseconds(10), cost: .zero) == .milliseconds(10))
-        #expect(KernelLinks.rest(pause: .milliseconds(10), cost: .milliseconds(20)) == .milliseconds(200))
-        #expect(KernelLinks.rest(pause: .seconds(1), cost: .milliseconds(20)) == .seconds(1))
+        #expect(KernelLinks.throttled(pause: .milliseconds(10), cost: .zero) == .milliseconds(10))
+        #expect(KernelLinks.throttled(pause: .milliseconds(10), cost: .milliseconds(20)) == .milliseconds(200))
+        #expect(KernelLinks.throttled(pause: .seconds(1), cost: .milliseconds(20)) == .seconds(1))
         // The daemon was suspended for an hour in the midst of a look.
-        #expect(KernelLinks.rest(pause: .milliseconds(10), cost: .seconds(3_600)) == .seconds(10))
+        #expect(KernelLinks.throttled(pause: .milliseconds(10), cost: .seconds(3_600)) == .seconds(10))
     }
 }

@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterFiles
 @testable import Daemon
 
-@Suite struct ReportTextTests {
+@Suite struct LifecycleReportTextTests {
     private let now = Instant(nanoseconds: 1_000_000_000)
 
     @Test func exitsSayWhatComesNext() {

@@ -7,9 +7,9 @@ import Testing
 @testable import ClusterFiles
 @testable import Daemon
 
-@Suite struct LogKeeperTests {
+@Suite struct LogRotatorTests {
     /// Begins a rotation that goes on until it is told to end; then it leaves a file behind.
-    private func withRotation(_ body: (LogKeeper, EventLoop, _ log: String, _ letEnd: () throws -> Void) throws -> Void)
+    private func withRotation(_ body: (LogRotator, EventLoop, _ log: String, _ letEnd: () throws -> Void) throws -> Void)
         throws
     {
         try withTemporaryLayout { layout in
@@ -23,14 +23,14 @@ import Testing
             policy.maxSizeBytes = 1
             let loop = try EventLoop()
             loop.schedule(after: .seconds(30)) { loop.stop() }
-            let keeper = try LogKeeper(policy, program: program, daemonLog: layout.daemonLogPath, loop: loop)
-            keeper.rotationsEnded = { loop.stop() }
+            let rotator = try LogRotator(policy, program: program, daemonLog: layout.daemonLogPath, loop: loop)
+            rotator.rotationsEnded = { loop.stop() }
             let sourcesAtRest = loop.sourceCount
             let letEnd = { try gate.writeAll(Array("go\n".utf8)) }
-            keeper.keep(log)
-            let outcome = Result { try body(keeper, loop, log, letEnd) }
+            rotator.startWatching(log)
+            let outcome = Result { try body(rotator, loop, log, letEnd) }
             // Exit tests of the same process would wait for ever beside a child that nobody reaps.
-            keeper.forgetAll(areToBeDeleted: true)
+            rotator.forgetAll(areToBeDeleted: true)
             try letEnd()
             while loop.sourceCount > sourcesAtRest { try loop.turn() }
             try outcome.get()
@@ -38,20 +38,20 @@ import Testing
     }
 
     @Test func aRotationOfALogThatStaysGoesOnToItsEnd() throws {
-        try withRotation { keeper, loop, log, letEnd in
-            keeper.forget(log, isToBeDeleted: false)
-            #expect(keeper.isFinishing)
+        try withRotation { rotator, loop, log, letEnd in
+            rotator.forget(log, isToBeDeleted: false)
+            #expect(rotator.isFinishing)
             try letEnd()
             try loop.run()
-            #expect(!keeper.isFinishing)
+            #expect(!rotator.isFinishing)
             #expect(try FileInfo.ifExists(at: "\(log).done") != nil)
         }
     }
 
     @Test func aRotationOfALogThatGoesIsNotWaitedFor() throws {
-        try withRotation { keeper, _, _, _ in
-            keeper.forgetAll(areToBeDeleted: true)
-            #expect(!keeper.isFinishing)
+        try withRotation { rotator, _, _, _ in
+            rotator.forgetAll(areToBeDeleted: true)
+            #expect(!rotator.isFinishing)
         }
     }
 }

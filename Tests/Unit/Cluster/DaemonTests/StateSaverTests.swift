@@ -6,7 +6,7 @@ import Testing
 @testable import ClusterFiles
 @testable import Daemon
 
-@Suite struct StateKeeperTests {
+@Suite struct StateSaverTests {
     private let loop: EventLoop
 
     init() throws {
@@ -17,20 +17,20 @@ import Testing
         ClusterRecord(directory: "/mesh", bootID: "boot", name: name, nodes: [])
     }
 
-    private func keeper(_ layout: Layout, _ record: @escaping () -> ClusterRecord) -> StateKeeper {
-        StateKeeper(layout, loop: loop, record: record, report: { _ in })
+    private func saver(_ layout: Layout, _ record: @escaping () -> ClusterRecord) -> StateSaver {
+        StateSaver(layout, loop: loop, record: record, report: { _ in })
     }
 
     @Test func aWriteThatFailsIsTriedAgainByItself() throws {
         try withTemporaryLayout { layout in
-            let keeper = keeper(layout) { [loop, record] in
+            let saver = saver(layout) { [loop, record] in
                 // After this turn, which writes what it is given here.
                 loop.schedule(at: loop.now) { loop.stop() }
                 return record("here")
             }
-            keeper.changed()
+            saver.scheduleSave()
             try Tree.delete(layout.stateFolder)
-            #expect(throws: SystemCallError.self) { try keeper.saveNow() }
+            #expect(throws: SystemCallError.self) { try saver.saveNow() }
             try Directory.create(layout.stateFolder)
             let timeout = loop.now + .seconds(30)
             loop.schedule(at: timeout) { [loop] in loop.stop() }
@@ -43,16 +43,16 @@ import Testing
     @Test func afterAFailureNothingOnTheDiskIsTakenForKnown() throws {
         try withTemporaryLayout { layout in
             var name = "wanted"
-            let keeper = keeper(layout) { [record] in record(name) }
-            try keeper.saveNow()
+            let saver = saver(layout) { [record] in record(name) }
+            try saver.saveNow()
             let aside = "\(layout.directory)/aside"
             try File.rename(layout.stateFolder, to: aside)
             name = "refused"
-            #expect(throws: SystemCallError.self) { try keeper.saveNow() }
+            #expect(throws: SystemCallError.self) { try saver.saveNow() }
             try File.rename(aside, to: layout.stateFolder)
             try StateFile.save(record(name), layout)
             name = "wanted"
-            try keeper.saveNow()
+            try saver.saveNow()
             #expect(try StateFile.load(layout) == record("wanted"))
         }
     }

@@ -8,7 +8,7 @@ protocol Probe: AnyObject {
     var complaint: String? { get }
 
     /// Tries again soon, because the program has called `listen`.
-    func hurry()
+    func retrySoon()
 
     func cancel()
 }
@@ -30,7 +30,7 @@ protocol Probe: AnyObject {
 final class PortProbe: EventSource, Probe {
     private static let firstPause: Duration = .milliseconds(10)
     /// The same while the program is known to listen.
-    private static let firstLook: Duration = .milliseconds(1)
+    private static let firstPauseWhileListening: Duration = .milliseconds(1)
     /// How long a program that listens may be busy before the probe connects.
     private static let timeout: Duration = .milliseconds(500)
 
@@ -87,9 +87,9 @@ final class PortProbe: EventSource, Probe {
     }
 
     /// Tries again at once and in short pauses, because the program has called `listen`.
-    func hurry() {
+    func retrySoon() {
         guard socket == nil else { return }
-        pause = Self.firstLook
+        pause = Self.firstPauseWhileListening
         schedule()
     }
 
@@ -115,7 +115,7 @@ final class PortProbe: EventSource, Probe {
 
     private func timeIsUp() {
         pause = min(pause * 5 / 4, interval)
-        let isWaiting = socket == nil ? look() : nil
+        let isWaiting = socket == nil ? inspectListener() : nil
         busySince = isWaiting == false ? busySince ?? loop.now : nil
         if isWaiting == true {
             finish(isServing: true)
@@ -166,7 +166,7 @@ final class PortProbe: EventSource, Probe {
 
     /// Returns whether the program has accepted all connections and waits for events. Returns nil if nothing listens on the
     /// port, or if the kernel cannot tell.
-    private func look() -> Bool? {
+    private func inspectListener() -> Bool? {
         for address in SocketAddress.loopbacks(port: port) {
             if let waiting = (try? AcceptQueue.count(at: address)) ?? nil {
                 return waiting == 0 && (!mayConnect || isIdle())
@@ -190,7 +190,7 @@ final class PortProbe: EventSource, Probe {
             try loop.modify(self, interest: .readable)
             isConnected = true
             reportContact(.queued)
-            pause = Self.firstLook
+            pause = Self.firstPauseWhileListening
             schedule()
         } catch {
             // The listener was closed at the same moment.

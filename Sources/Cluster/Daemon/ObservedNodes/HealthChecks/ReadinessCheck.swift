@@ -12,11 +12,11 @@ final class ReadinessCheck: Probe {
     private var pause = ReadinessCheck.firstPause
     private var command: NodeCommand?
     private var hasSucceeded = false
-    private lazy var timer = DeadlineTimer(loop) { [unowned self] in hasSucceeded ? live() : ask() }
+    private lazy var timer = DeadlineTimer(loop) { [unowned self] in hasSucceeded ? reportHealthy() : runCommand() }
     private(set) var complaint: String?
 
     /// - Parameters:
-    ///   - interval: the longest pause between two attempts, and that between two signs of life.
+    ///   - interval: the longest pause between two attempts, and that between two reports of health.
     ///   - attempt: starts the command.
     ///   - report: called with true when the command has succeeded, and in each interval after that.
     init(
@@ -32,7 +32,7 @@ final class ReadinessCheck: Probe {
         timer.set(after: Self.firstPause)
     }
 
-    func hurry() {
+    func retrySoon() {
         // Without a complaint the command runs for the first time soon, or has succeeded.
         guard command == nil, complaint != nil else { return }
         pause = Self.firstPause
@@ -44,7 +44,7 @@ final class ReadinessCheck: Probe {
         timer.cancel()
     }
 
-    private func ask() {
+    private func runCommand() {
         command = attempt { [weak self] result in
             guard let self else { return }
             command = nil
@@ -54,12 +54,12 @@ final class ReadinessCheck: Probe {
                 pause = min(pause * 3 / 2, interval)
             } else {
                 (complaint, hasSucceeded) = (nil, true)
-                live()
+                reportHealthy()
             }
         }
     }
 
-    private func live() {
+    private func reportHealthy() {
         report(true)
         timer.set(after: interval)
     }

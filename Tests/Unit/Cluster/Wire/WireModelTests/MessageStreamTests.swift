@@ -28,23 +28,23 @@ private struct Talk {
         while !rest.isEmpty {
             var piece = Array(rest.prefix(pieceBytes))
             rest = rest.dropFirst(pieceBytes)
-            let passage = passage(from: side)
+            let context = context(from: side)
             var sent: [Sent] = []
             let send: MessageStream.Send = { sent.append((Array($0), $1, $2)) }
             piece.withUnsafeMutableBytes { piece in
                 switch side {
-                case .dialler: dialler.receive(piece, passage, opposite: &accepter, send: send)
-                case .accepter: accepter.receive(piece, passage, opposite: &dialler, send: send)
+                case .dialler: dialler.receive(piece, context, opposite: &accepter, send: send)
+                case .accepter: accepter.receive(piece, context, opposite: &dialler, send: send)
                 }
             }
             hear(sent, from: side)
         }
     }
 
-    private typealias Sent = (bytes: [UInt8], due: Instant, caught: Catch?)
+    private typealias Sent = (bytes: [UInt8], due: Instant, caught: TrappedMessage?)
 
-    private func passage(from side: MessageStream.Side) -> Passage {
-        Passage(on: side == .dialler ? forth : back, now: now, microseconds: 7, recorder: recorder, traps: traps)
+    private func context(from side: MessageStream.Side) -> StreamContext {
+        StreamContext(on: side == .dialler ? forth : back, now: now, microseconds: 7, recorder: recorder, traps: traps)
     }
 
     private mutating func hear(_ sent: [Sent], from side: MessageStream.Side) {
@@ -61,10 +61,10 @@ private struct Talk {
     }
 
     mutating func end(_ side: MessageStream.Side) {
-        let passage = passage(from: side)
+        let context = context(from: side)
         var sent: [Sent] = []
         let send: MessageStream.Send = { sent.append((Array($0), $1, $2)) }
-        if side == .dialler { dialler.end(passage, send: send) } else { accepter.end(passage, send: send) }
+        if side == .dialler { dialler.end(context, send: send) } else { accepter.end(context, send: send) }
         hear(sent, from: side)
     }
 

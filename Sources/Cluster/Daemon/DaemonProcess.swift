@@ -5,6 +5,19 @@ import EventLoop
 import Posix
 import Transport
 
+// The daemon is one thread with one event loop. A request or an exit becomes an event for a node's NodeLifecycle, the Node
+// carries out the actions that it returns, and the end of the turn answers the requests that waited for the change.
+//
+//     API, Page         ControlServer answers commands at the control socket, and browsers at the PageListener
+//     Cluster           Cluster owns the nodes and all the parts below; it adds nodes, resets them and shuts down
+//     StartChecks       Preflight refuses a start that cannot succeed
+//     Nodes             Node spawns, signals and restarts one node's processes, and knows its program through a NodeDriver
+//     ReportingNodes    the driver of programs that report to the daemon, such as the built-in node
+//     ObservedNodes     the driver of all other programs; OwnPrograms explains their exits
+//     Faults            faults of links, clocks and disks; Interception leads connections through the wire process
+//     NodeFolders, StateFiles, Logs    what the daemon writes
+//     Takeover          ends an earlier daemon, and adopts its nodes
+
 /// The long-lived process of a cluster: supervises its nodes and serves the control socket.
 package enum DaemonProcess {
     /// Runs until the cluster is down, and returns the exit code of the process.

@@ -54,7 +54,7 @@ extension Cluster {
         )
     }
 
-    /// Writes the folders to the disk after the mesh has formed, because the disk's work would slow that down.
+    /// Flushes the folders to the disk once the mesh has formed. Flushing earlier would slow the start.
     func syncFoldersToDisk(of nodes: [Node]) {
         if nodes.isEmpty || copy != nil { return }
         folderSync.add(nodes.map { layout.nodePath($0.name) })

@@ -33,7 +33,7 @@ extension Cluster {
         return status
     }
 
-    /// Names what the workers of b6388ec cannot do; nil if none of them runs.
+    /// Names what the built-in nodes of the first release cannot do; nil if none of them runs.
     var noteOnOldWorkers: String? {
         let names = nodes.filter(\.driver.isOutdated).map(\.name)
         if names.isEmpty { return nil }

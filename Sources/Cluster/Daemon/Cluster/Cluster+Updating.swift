@@ -4,7 +4,7 @@ import ClusterFiles
 import ControlAPI
 import Posix
 
-/// Brings changes of the template to nodes that exist already.
+/// Copies changes of the template to existing nodes.
 extension Cluster {
     /// Finds the files that have changed in the template since the nodes got them, and copies them if that is wanted.
     ///
@@ -57,7 +57,7 @@ extension Cluster {
         return template
     }
 
-    /// Gives folders of b6388ec the record of their files, without which none of them could ever be updated.
+    /// Records the installed files in folders that the first release has made. An update needs that record.
     func recordInstalledFiles() {
         let all = nodes.map(\.settings)
         for node in nodes where node.number != setup.plan.original {

@@ -160,7 +160,7 @@ final class Cluster {
         for node in nodes { node.driver.reportRateChanged() }
     }
 
-    /// The daemon has started.
+    /// Records the start of the daemon, and begins to watch its log and its folders.
     func began() {
         events.record(.supervisor, message: "the supervisor is running")
         logRotator.startWatching(layout.daemonLogPath)
@@ -223,7 +223,7 @@ final class Cluster {
         events.record(.mesh, message: now.sentence, mesh: now)
     }
 
-    // MARK: What there is
+    // MARK: Queries
 
     /// The progress of the mesh. No links are expected of programs that have made none so far.
     var meshProgress: MeshProgress {

@@ -62,7 +62,7 @@ final class Hooks {
             guard failures.isEmpty, cluster.formation.readyCount == cluster.nodes.count else { return }
             return admit(cluster.nodes, by: .ready, in: first)
         }
-        // The commands for further nodes need the members.
+        // The hooks of further nodes talk to the members, so they wait until those have started.
         if cluster.nodes.contains(where: { $0.membership == .member && $0.lifecycle.state == .starting }) { return }
         let new = cluster.nodes.filter { $0.membership != .member && failures[$0.name] == nil }
         let ready = new.filter { $0.lifecycle.state == .ready }
@@ -138,7 +138,7 @@ final class Hooks {
 
     /// Returns nil if there is nothing to run. Decided only now, because an earlier job may have changed the node.
     private func wantedCommand(of job: Job) -> [String]? {
-        // The other nodes know a prepared node, even if it never got ready. A new one they do not know.
+        // The other nodes have never heard of a new node. They do know a prepared one, even if it never got ready.
         if job.hook == .removed, job.node.membership == .new { return nil }
         return plan.commands[job.hook]
     }

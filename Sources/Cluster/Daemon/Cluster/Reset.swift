@@ -31,7 +31,7 @@ struct Reset {
         cluster.hooks.cancel(because: "the cluster is being reset")
         for node in cluster.nodes {
             node.handle { $0.stopRequested(at: cluster.loop.now) }
-            // A copy decides itself whether its nodes need their stop signal.
+            // In a copy, TemporaryCopy turns the stop signal into a kill unless the node needs it.
             if cluster.copy == nil { node.handle { $0.killRequested(at: cluster.loop.now) } }
         }
         let limit = Self.timeout + cluster.setup.plan.lifecycle.stop.timeout
@@ -163,7 +163,7 @@ struct Reset {
         }
         if limit == .zero || isDue() { return proceed() }
         cluster.once({ cluster.shutdown != nil || isDue() }, orAfter: limit, then: proceed)
-        // Steps run at the end of a turn, and only the end of another turn notices their changes.
+        // Conditions are checked at the end of a turn, where this step runs, too. So its changes need another turn.
         cluster.loop.schedule(at: cluster.loop.now) { cluster.meshChanged() }
     }
 

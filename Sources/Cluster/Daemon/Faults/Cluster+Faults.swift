@@ -1,6 +1,15 @@
 import ControlAPI
 import Posix
 
+// The daemon keeps the faults of links in one value, Faults, and others apply it. ControlServer+LinkFaults checks a request,
+// this file saves and distributes the new value, and the reply waits until everybody has confirmed it.
+//
+//     links, without a wire   each ReportingNode sends its node's share, and the node applies it
+//     links, with a wire      the Connector applies cuts to new connections, and the wire process all faults to open ones
+//     single messages         TrapRequests arms traps in the wire process
+//     a node's clock          ClockChange writes a ClockPatch into each of the node's processes
+//     a node's disk           SlowDisk delays the answer to intercepted calls of `fsync`
+
 /// Faults between nodes. The daemon keeps them; the workers or the wire process apply them.
 extension Cluster {
     /// Replaces the current faults with `new`, saves them and tells the workers.

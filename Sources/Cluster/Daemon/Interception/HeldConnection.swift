@@ -5,8 +5,8 @@ import Posix
 /// A connection whose target cannot accept it yet: the program that dialled is connected to this process, and waits for
 /// the first answer.
 ///
-/// Nodes are all started at the same time. Some programs dial the nodes that they know only once; without this they
-/// would find nobody.
+/// All nodes start at the same time, and some programs dial their known peers only once. Without holding, they would find
+/// nobody.
 final class HeldConnection: EventSource {
     /// How long a program waits for a target that does not listen.
     static let timeout: Duration = .seconds(10)
@@ -100,7 +100,7 @@ final class HeldConnection: EventSource {
         if pause < Self.maxPause { tryAgain() }
     }
 
-    /// Gives up.
+    /// Stops dialling, and closes the connection to the program.
     func cancel() { finish(nil) }
 
     private func finish(_ socket: consuming FileDescriptor?) {

@@ -1,7 +1,7 @@
 import Basics
 import WireModel
 
-/// What the connections that have closed say about the links between programs.
+/// Decides whether a link between two programs survives the end of its connection, and explains the links that were lost.
 ///
 /// Some programs make a connection for each request; their link outlasts it. Others keep one WebSocket connection, and
 /// have lost the link until they dial again.
@@ -41,7 +41,7 @@ struct LinkHistory {
 
     /// How long a link outlasts a request.
     static let linger = Duration.seconds(10)
-    /// How long a program may take to dial again before that is remarked on.
+    /// How long a program may take to dial again before `status` reports the lost link.
     static let timeout = Duration.seconds(2)
     /// Events within this time belong together: a connection's start and end, or an exit and the connections it closes.
     private static let moment = Duration.seconds(1)

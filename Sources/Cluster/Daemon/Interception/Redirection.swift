@@ -2,9 +2,9 @@ import Basics
 import EventLoop
 import Posix
 
-/// Leads the sockets of programs to this process instead of to where they wanted to connect.
+/// Connects the sockets of programs to the daemon, instead of to the address that they have dialled.
 final class Redirection {
-    /// How long a connection may take to arrive here, which on the loopback takes no time.
+    /// How long to wait for a redirected connection. On the loopback it normally arrives at once.
     private static let timeout: Duration = .seconds(2)
     /// The pause after accepting has failed.
     private static let pause: Duration = .milliseconds(100)
@@ -90,7 +90,7 @@ final class Redirection {
         let result = try socket.connectInstead(to: listener.address.mapped(like: wanted))
         let port = try socket.localAddress().port
         answer(result)
-        // The kernel wakes the program on this processor, where it would wait for all of the following work.
+        // The kernel wakes the program on this processor. Yielding lets it run before the daemon's remaining work.
         CurrentProcess.yieldProcessor()
         if let port { listener.accept(from: port, accepted) }
     }

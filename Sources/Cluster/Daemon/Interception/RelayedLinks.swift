@@ -67,7 +67,7 @@ final class RelayedLinks {
         for id in connections.keys { closed(id, by: .exitOfWire) }
     }
 
-    /// Notes who still reaches a peer without a connection of its own.
+    /// Notes the nodes that have lost their own connection to a peer, and send over the one that the peer has dialled.
     func noteSenders(in batch: UnsafeRawBufferPointer) throws(DamagedMessageBatch) {
         if history.lost.isEmpty { return }
         var reader = MessageBatchReader(batch)

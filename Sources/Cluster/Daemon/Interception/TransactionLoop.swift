@@ -30,7 +30,7 @@ final class TransactionLoop {
         for note in notes { cluster.events.record(.warning, node: self.senders.first, message: note) }
     }
 
-    /// What `status` says: during the loop, and afterwards if a node may have failed of its pool.
+    /// What `status` says: during the loop, and afterwards if a node may have failed because of its pool.
     var notes: [String] {
         guard !senders.isEmpty else {
             let failed = cluster.nodes.filter { $0.lifecycle.state == .failed }.map(\.name)
@@ -44,7 +44,8 @@ final class TransactionLoop {
         return finding + (savedNodes.isEmpty ? [] : ["fix the program, then \(Self.advice)"])
     }
 
-    /// Whether the file was cut short. A copy may be old, and the node may have failed of something else.
+    /// Whether the pool's file is truncated. A saved copy alone proves nothing: it may be old, and the node may have failed
+    /// for another reason.
     private func hasDamagedPool(_ node: String) -> Bool {
         let path = "\(cluster.layout.nodePath(node))/transactions.json"
         guard let pool = try? File.read(path, limitInBytes: PoolHistory.maxBytes) else { return true }
@@ -58,7 +59,7 @@ final class TransactionLoop {
     }
 
     private func savePools() {
-        // Until they are restored, the pools hold what the previous loop has left.
+        // Keeps the copies from an earlier loop: until the user restores them, the live pools are damaged.
         let kept = hasSaved ? savedNodes : []
         for node in cluster.nodes where !kept.contains(node.name) {
             guard let pool = cluster.observer?[node.name]?.pool?.history.earlier(now: cluster.loop.now) else {

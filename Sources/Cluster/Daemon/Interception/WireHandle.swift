@@ -16,8 +16,8 @@ final class WireHandle {
     private let exited: () -> Void
     private var channel: PacketChannel?
     private var exit: ChildExitSource?
-    /// Whether the process speaks another ``WireReport/version``. Of its messages, only those have to keep
-    /// their form that return the nodes' calls. Nodes whose calls do not arrive are restarted.
+    /// Whether the process speaks another ``WireReport/version``. Only the reports that return the nodes' calls
+    /// have to keep their form across versions. The daemon restarts nodes whose calls do not arrive.
     private(set) var isOfOtherVersion = false
     /// Whether an upgrade has kept a process with a lower ``WireReport/revision``.
     private(set) var isOutdated = false
@@ -67,7 +67,7 @@ final class WireHandle {
             if case .hello(let version, let pid, let revision) = report {
                 isOutdated = revision < WireReport.revision
                 isOfOtherVersion = version != WireReport.version
-                hold(Int32(pid))
+                watchAdopted(Int32(pid))
             }
             deliver(report, &descriptors)
         } catch {
@@ -76,7 +76,7 @@ final class WireHandle {
     }
 
     /// Watches the process of an earlier daemon, which is not a child of this one.
-    private func hold(_ pid: Int32) {
+    private func watchAdopted(_ pid: Int32) {
         guard exit == nil else { return }
         DaemonLog.noting { () throws(SystemCallError) in
             guard let identity = try ProcessIdentity.of(pid: pid), let handle = try ProcessHandle.adopt(identity) else {
@@ -88,7 +88,7 @@ final class WireHandle {
 
     // MARK: Start
 
-    /// Starts the process, and finds out with its first call whether the system allows what the calls of nodes need.
+    /// Starts the process with the same filter as a node. Its first call tests whether the system permits interception.
     func start() throws(WireObstacle) {
         do throws(SystemCallError) {
             try File.remove(socketPath)
@@ -123,7 +123,7 @@ final class WireHandle {
         }
     }
 
-    /// Looks at the first call as at any other, and returns what went wrong.
+    /// Reads the address and the socket of the first call, as for a node's call, and returns the error if that fails.
     private static func tryOut(_ calls: borrowing InterceptedCalls) -> SystemCallError? {
         do throws(SystemCallError) {
             let deadline = MonotonicClock.now() + timeout
@@ -144,7 +144,7 @@ final class WireHandle {
 
     private func channelEnded() {
         channel = nil
-        // The process of an earlier daemon was killed before it said which one it is.
+        // An earlier daemon's wire process was killed before it reported its pid, so no pidfd reports its exit.
         if exit == nil { exited() }
     }
 

@@ -97,7 +97,7 @@ extension Node {
         }
     }
 
-    /// Returns why no process may run in the folder: it would write to files of somebody else.
+    /// Returns an error message if a foreign folder has replaced the node's, whose files the process would overwrite.
     private func folderProblem() throws(SpawnError) -> String? {
         do {
             guard try cluster.folders.isReplaced(name, folder) else { return nil }
@@ -177,7 +177,8 @@ extension Node {
         }
     }
 
-    /// If the leader exited unseen, its group id may have been reused, so each member has to carry the node's marker.
+    /// Returns a watcher for the rest of the group. If the leader exited while no daemon ran, its group id may have been
+    /// reused, so only members with the node's marker count.
     private func makeOrphans(of pid: Int32, _ id: SpawnID) -> Orphans {
         let marker = lost == nil ? nil : cluster.layout.marker(of: name)
         return Orphans(ofGroup: pid, marker: marker, loop: loop) { [weak self] in self?.verifyGroupEmpty(id) }

@@ -80,7 +80,7 @@ extension Node {
             lastExit: recordedExit,
             keepsFolder: keepsFolder
         )
-        // Without hooks there is nothing to remember, and nothing to write when the nodes are ready.
+        // Membership matters only to hooks. Without them, a constant saves a write when the nodes get ready.
         record.membership = cluster.setup.plan.hooks.commands.isEmpty ? .member : membership
         return record
     }

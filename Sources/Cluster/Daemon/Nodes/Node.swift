@@ -5,6 +5,7 @@ import ControlAPI
 import EventLoop
 import Posix
 import Supervision
+
 /// Carries out what a node's ``NodeLifecycle`` decides, and tells it what happens.
 final class Node {
     unowned let cluster: Cluster
@@ -91,7 +92,7 @@ final class Node {
         return refusal
     }
 
-    /// Makes a node that is at rest like one that has never run.
+    /// Forgets the restarts, exits and membership of a stopped node, as if it had never run.
     func resetHistory() {
         var policy = lifecycle.policy
         if !cluster.options.killsUnresponsiveNodes { policy.health = nil }
@@ -101,7 +102,7 @@ final class Node {
         disk.delay = .zero
     }
 
-    /// The process gave a sign of life. This is the most frequent event and causes no actions.
+    /// Passes on a heartbeat of the process. This is the most frequent event and causes no actions.
     func heartbeat() {
         guard let process else { return }
         lifecycle.heartbeat(process.spawn, at: loop.now)

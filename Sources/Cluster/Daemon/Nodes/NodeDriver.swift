@@ -8,7 +8,7 @@ import Supervision
 /// A ``ReportingNode`` asks the program over its link. An ``ObservedNode`` finds out from outside: from the port, the wire
 /// and the files. The node, the cluster and the API do not know which of them they talk to.
 ///
-/// A driver lives as long as its node, through all of the node's processes. It announces readiness with
+/// A node keeps its driver through all of its processes. It announces readiness with
 /// ``Node/readinessChanged(_:)``, pools with ``Node/poolChanged(_:)``, links in ``Cluster/formation`` and messages in
 /// ``Cluster/messages``.
 protocol NodeDriver: AnyObject {
@@ -36,7 +36,7 @@ protocol NodeDriver: AnyObject {
     /// Fills in peers, pool and problems.
     func describe(in status: inout NodeStatus)
     func memoryBytes(of pid: Int32) throws(SystemCallError) -> Int?
-    /// Asks for everything that has happened so far to be announced. Requests have growing numbers.
+    /// Asks the driver to announce everything that has happened so far. Each request has a higher number than the last.
     func sync(request: Int)
     func hasSynced(_ request: Int) -> Bool
 
@@ -45,7 +45,7 @@ protocol NodeDriver: AnyObject {
     var intake: Intake { get }
     /// Passes on a TRANSACTION message, and answers with the transaction's identity.
     func submit(_ message: String, answer: @escaping Answer) throws(APIError)
-    /// Whether the process reports no messages and knows only cuts, delay and loss, as the nodes of b6388ec do.
+    /// Whether the process reports no messages and knows only cuts, delay and loss, as in the first release.
     var isOutdated: Bool { get }
     /// Sends ``Cluster/faults`` to a program that applies them itself.
     func applyFaults()

@@ -3,16 +3,16 @@ import EventLoop
 import Posix
 import Supervision
 
-/// Delays the start of nodes until what they need is there.
+/// Delays the start of a node that depends on a hook, a port or another node.
 ///
 /// - An added node waits for the hook `adding`.
 /// - A program that has failed to start waits until old connections have left its port.
 /// - With `mesh: {start: in turn}`, a node starts when the previous one is ready.
-/// - Without the wire, programs of the user's own wait for the first known peer. A node of the teaching network dials its known peers
-///   only once, when it starts. If all nodes started at the same time, none would be listening yet, and they would stay alone
-///   for ever. They wait only until it listens, because it may need them to get ready, as for a quorum.
+/// - Without the wire, programs of the user's own wait for the first known peer. A node of the teaching network dials its
+///   known peers only once, so nodes that started at the same time would never link. The wait ends as soon as the peer
+///   listens, because the peer may need the others to get ready, as for a quorum.
 final class StartGate {
-    /// No event tells that a program listens.
+    /// How often to check whether a known peer listens. Without the wire, no event reports that.
     private static let portCheckInterval: Duration = .milliseconds(20)
     private static let portTimeout: Duration = .seconds(10)
 
@@ -71,7 +71,8 @@ final class StartGate {
         return !coming.contains(where: seemsToListen)
     }
 
-    /// A program may use no TCP port, and a kernel may not tell, so having had the time counts, too.
+    /// Whether the node listens, or has had ``portTimeout`` to do so: a program may use no TCP port, and some kernels hide
+    /// their listeners.
     private func seemsToListen(_ node: Node) -> Bool {
         guard node.lifecycle.state == .starting, let uptime = node.lifecycle.uptime(at: cluster.loop.now) else {
             return false

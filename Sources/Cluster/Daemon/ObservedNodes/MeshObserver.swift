@@ -4,7 +4,7 @@ import EventLoop
 import Posix
 import Supervision
 
-/// What all ``ObservedNode``s share: it finds the links and messages between them.
+/// Finds the links and messages between all ``ObservedNode``s.
 ///
 /// A link has two ends, and two sources would contradict each other while links come and go. So if any node is observed,
 /// the links of all are: on the wire, or in the kernel's table where there is no wire.
@@ -20,7 +20,7 @@ final class MeshObserver {
     private var readyCount = 0
     /// Whether any two nodes have ever been linked; some programs make no links.
     private(set) var isMesh = false
-    /// Whether a first link has had its time to appear.
+    /// Whether the wait for the first link has timed out.
     var isQuiet = false { didSet { cluster.meshChanged() } }
     var isLinkless: Bool { isQuiet && !isMesh }
 

@@ -3,6 +3,16 @@ import ControlAPI
 import Posix
 import Supervision
 
+// An observed node runs a program that reports nothing, so the daemon learns everything from outside.
+//
+//     PortProbe       tells whether the program serves its port; with `health.ready`, a ReadinessCheck runs a command instead
+//     WrongListener   says where a program listens instead; ProbeHarm, whether the probe has broken the program
+//     ProgramPool     reads the pool from the program's transactions.json
+//     ProgramClient   submits transactions as any client would
+//     MeshObserver    gets the links and messages of all nodes from the wire, or only the links from KernelLinks
+//
+// ObservedNode puts these behind the NodeDriver protocol. OwnProgram explains why a process has ended.
+
 /// Drives a program that knows nothing of the supervisor. Readiness comes from its port, its pool from its folder, and
 /// links and messages from the ``MeshObserver``.
 final class ObservedNode: NodeDriver {
@@ -165,7 +175,7 @@ final class ObservedNode: NodeDriver {
         }
     }
 
-    /// Checks where a program listens that does not get ready. Without the kernel's tables there is nothing to tell.
+    /// Warns if a program that does not get ready listens in the wrong place. This needs the kernel's tables of sockets.
     private func lookForWrongListener() {
         guard !hasFoundPorts, let pid = node.process?.pid,
             node.lifecycle.uptime(at: node.loop.now) ?? .zero >= OwnProgram.timeToListen,
@@ -179,7 +189,7 @@ final class ObservedNode: NodeDriver {
         wrongListener = found
     }
 
-    /// Another node has dialled an address in vain. If the program listens on ::1 only, it is ready but out of reach.
+    /// Warns if a peer's dial was refused because the program listens on ::1 only: it is then ready, but out of reach.
     func refusedDial(at address: SocketAddress, from peer: String) {
         guard let spawn = node.process?.spawn, !hasRefusedDial, address.ipFamily == .ipv4, address.port == port,
             (try? AcceptQueue.count(at: .loopbackIPv6(port: port))) != nil, (try? AcceptQueue.count(at: address)) == nil

@@ -11,8 +11,8 @@ import WebSocket
 /// speaks only HTTP.
 ///
 /// Over WebSocket, a ping follows the transactions. Its pong shows that the program's end of the connection has received
-/// them. Some programs also answer with SUCCESS or ERROR, which may come later. Whether this one does shows after its
-/// first transaction.
+/// them. Some programs also answer with SUCCESS or ERROR, which may come later. The first transaction on a
+/// connection shows whether this program does.
 final class ProgramClient: ConnectionOwner {
     /// How long the first answer may take before the program counts as one that does not answer.
     private static let firstAnswerTime: Duration = .milliseconds(100)
@@ -77,7 +77,7 @@ final class ProgramClient: ConnectionOwner {
 
     private var speaksWebSocket: Bool { url.scheme == .webSocket }
 
-    /// Sends what waits, or dials first. While the connection is closing, the next one has to wait for its end.
+    /// Sends the waiting submissions, or dials first. If the connection is closing, they wait until it has ended.
     private func sendWaiting() {
         guard !waiting.isEmpty else { return }
         guard let connection else {
@@ -130,7 +130,7 @@ final class ProgramClient: ConnectionOwner {
         ping()
     }
 
-    /// Settles what a silent program has received; of others an answer is awaited.
+    /// Confirms the submissions that a silent program has received. Other programs confirm them with their answers.
     private func settleReceived() {
         if answerStyle == .isSilent {
             let received = sent.prefix(while: \.isReceived)
@@ -197,7 +197,7 @@ final class ProgramClient: ConnectionOwner {
             answerStyle = .isSilent
             settleReceived()
         } else {
-            // What is unanswered is settled when the connection has ended.
+            // The end of the connection settles the unanswered submissions.
             connection?.close(.normal)
         }
     }
@@ -227,8 +227,8 @@ final class ProgramClient: ConnectionOwner {
 }
 
 extension ConnectionEnd {
-    /// Whether the program lives on, as far as the end of the connection tells. One that dies of a transaction may have
-    /// answered the ping before.
+    /// Whether the end of the connection suggests that the program still runs. A program may answer the ping, and then
+    /// crash on the transaction.
     fileprivate var isOrderly: Bool {
         switch self {
         case .session(.closed(let code, _)): code == nil || code == .normal || code == .goingAway

@@ -65,13 +65,13 @@ final class ProgramPool {
         wantedSync = sync
     }
 
-    /// Reads the file again, because its current content is asked for.
+    /// Reads the file again for a sync request.
     func sync(request: Int) {
         wantedSync = request
         if file == nil { begin() }
     }
 
-    /// Whether ``transactionReceived(after:)`` would tell something new.
+    /// Whether it is still unknown if the program stores transactions in the file, and no test of that is running.
     var isUnproven: Bool { !isUsed && !unusedTimer.isSet && !pools.unused.contains(folder) }
 
     /// The program has received a transaction, which should soon be in the file.
@@ -109,7 +109,7 @@ final class ProgramPool {
         do throws(SystemCallError) {
             file = try File.open(path, .reading)
         } catch {
-            // Programs that keep no such file are nothing special.
+            // Many programs keep no such file, so its absence is no error.
             return error.code == ENOENT ? finish(nil) : failed("\(error)")
         }
         continueReading()

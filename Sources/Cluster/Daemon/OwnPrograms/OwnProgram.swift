@@ -33,7 +33,7 @@ final class OwnProgram {
 
     // MARK: Start
 
-    /// The wire holds a dial that comes too early.
+    /// With the wire, a program need not wait for its known peers: the wire holds a dial that comes too early.
     var startCondition: StartCondition? {
         if blockedPort != nil { return .freePort }
         return cluster.wire.isActive || cluster.setup.plan.mesh.start == .independent ? nil : .knownPeer
@@ -79,7 +79,7 @@ final class OwnProgram {
         if state == .ready { hasAwaitedPortInVain = false }
         guard node.missedDeadline == nil else { return }
         node.explanation = nil
-        // The log says nothing about an end that came from outside.
+        // The log cannot explain an exit that a stop or a signal from outside has caused.
         guard state != .stopping, ![.unknown, .signal(.kill), .signal(.terminate)].contains(status) else { return }
         // Without health checks a program is ready from its start.
         let isEarly = state == .starting || node.lifecycle.uptime(at: node.loop.now) ?? .zero < Self.timeToListen
@@ -88,7 +88,7 @@ final class OwnProgram {
             return
         }
         if isEarly { awaitPortIfBlocked() }
-        // After the probe, the probe's own connection may be the one that blocks the port.
+        // A blocked port explains the exit, unless the probe is a suspect: its own connection may be the one that blocks.
         guard blockedPort == nil || suspect != nil else { return }
         let log = lines(from: logStart)
         if !status.isSuccess {
@@ -134,7 +134,7 @@ final class OwnProgram {
         log.lines(from: position, atMostBytes: Self.searchedLogBytes).map(\.text)
     }
 
-    /// The daemon must not wait for a rotation.
+    /// The node's log, without a timeout: the daemon must not wait for a rotation.
     private var log: LogFile { LogFile(of: node.name, at: cluster.layout.logPath(of: node.name), timeout: .zero) }
 
     // MARK: Old connections

@@ -33,7 +33,7 @@ final class BorrowedPort: EventSource {
         listener = nil
     }
 
-    /// Makes the page of another cluster leave a port. Returns whether there was one that did.
+    /// Asks the page of another cluster to leave a port. Returns whether a page has left it.
     @discardableResult
     static func claim(_ port: Int) -> Bool {
         guard let socket = try? StreamSocket.connectBlocking(toPath: name(of: port), pausingAfter: timeout) else {

@@ -1,7 +1,7 @@
 import Glibc
 import Posix
 
-/// What lies between this process and the user's browser, as far as the process can tell.
+/// Detects a container or a codespace between the daemon and the user's browser.
 enum HostEnvironment {
     /// Whether Docker or Podman has left its mark in the root folder.
     static var isContainer: Bool { access("/.dockerenv", F_OK) == 0 || access("/run/.containerenv", F_OK) == 0 }

@@ -7,6 +7,14 @@ import PageFiles
 import Posix
 import Transport
 
+// The daemon serves the page on a TCP port, where other users and other sites' pages can reach it, too.
+//
+//     PageListener      chooses the port, serves the files, and passes permitted API requests back to ControlServer
+//     PageRules         decides about each request from its host, origin, key and cookie; makes no system calls
+//     PagePass          lets an open page continue with the next daemon, which has another key
+//     BorrowedPort      moves the page when a node of another cluster needs its port
+//     HostEnvironment   detects a container or a codespace, which changes the address for the browser
+
 /// The listener for browsers: serves the page that shows the mesh, by default on the loopback only.
 ///
 /// The page uses the same control API as the commands, by the rules of ``PageRules``. Whatever goes wrong here, the mesh
@@ -107,7 +115,7 @@ final class PageListener {
             do throws(SystemCallError) {
                 let address = try transport.listen(on: host(port), at: listener)
                 port = address.port ?? port
-                // Some sandboxes hide whose a socket is. There the key alone protects the page.
+                // Some sandboxes hide the owner of a socket. There the key alone protects the page.
                 let user = try? FileDescriptor.user(listeningOn: address)
                 if user == CurrentProcess.uid { listener.refusal = { [unowned self] in refusal(of: $0) } }
                 count += 1
@@ -129,14 +137,14 @@ final class PageListener {
 
     /// Whether the client is a process of this user or of root, as at the control socket.
     private static func isOurs(_ client: borrowing FileDescriptor) -> Bool {
-        // Without an answer the client has gone.
+        // The kernel knows no user if the client has disconnected.
         guard let user = try? client.peerUser() else { return false }
         return user == CurrentProcess.uid || user == 0
     }
 
     private func readPass() {
         pass = nil
-        // From other machines the key alone lets in, so `down` has to lock out whoever has seen it.
+        // A page for other machines gets no pass: only its key protects it, and `down` has to revoke that access.
         guard access.isLocal else { return }
         DaemonLog.noting { () throws(SystemCallError) in
             guard let address, let secret = try PageSecret.read() else { return }

@@ -89,7 +89,7 @@ struct PageRules {
     /// Whether the page is served under a host name. The port does not count, because `ssh -L` and proxies change it.
     private func isOwn(_ name: String) -> Bool {
         if ["localhost", "127.0.0.1", "[::1]"].contains(name) { return true }
-        // Only a name can be rebound.
+        // DNS rebinding needs a name, so a literal address is safe.
         if access.listen == .all, SocketAddress(literal: name, port: 0) != nil { return true }
         return access.origins.contains { $0.split(separator: "/").last.flatMap(Self.parts)?.name == name }
     }

@@ -9,7 +9,7 @@ final class NodeLink: ConnectionOwner {
     private static let registrationTimeout: Duration = .seconds(5)
     /// The built-in node closes its link after a larger message, and the transactions behind that one would be lost.
     private static let maxOrderBytes = 1 << 20
-    /// A little longer than a node of b6388ec holds back the report of its pool.
+    /// A little longer than a node of the first release holds back the report of its pool.
     private static let poolReportDelay: Duration = .milliseconds(25)
     /// How long a ready program may take to answer its first `sync`, for which commands wait.
     private static let syncTimeout: Duration = .seconds(5)
@@ -27,8 +27,8 @@ final class NodeLink: ConnectionOwner {
     private lazy var syncTimer = DeadlineTimer(cluster.loop) { [unowned self] in
         if lastSynced == 0, driver?.mayIgnoreSync == true { refuse("sync was not answered with synced") }
     }
-    /// Whether the node is of b6388ec, and has outlived an upgrade. It does not answer `sync`, and shows itself by
-    /// confirming the faults of its welcome.
+    /// Whether the node is of the first release, and has outlived an upgrade. Such a node does not answer `sync`, and
+    /// only such a node confirms the faults of its welcome.
     private(set) var isOfFirstRelease = false
 
     /// - Parameter pid: the process at the other end, according to the kernel.

@@ -5,6 +5,16 @@ import ControlAPI
 import Glibc
 import Posix
 
+// The daemon checks a start before it changes anything, and the command only prints the result.
+//
+//     ClusterSetup         loads cluster.yaml and the template; ConfigurationCheck notices later edits
+//     NodesToAdd           selects the nodes' numbers, and refuses foreign folders that are in the way
+//     DescriptorNeed       compares the open files that the cluster needs with the limit
+//     WorkerProgram        finds the programs of nodes, hooks and readiness checks
+//     PortCheck            tries each port, and names the process that holds it
+//
+// Preflight runs the last four for each request, and returns the plan that Cluster+Adding carries out.
+
 /// Checks everything that can prevent nodes from starting, without changing anything on the disk.
 struct Preflight {
     /// The plan for a request that passed the checks.

@@ -69,7 +69,7 @@ final class FolderWatch: EventSource {
             deleted.insert(node.number)
             let message = "\(node.name): its folder was deleted; `supervisor up` makes it again"
             cluster.events.record(.nodeState, node: node.name, message: message)
-            // Whatever has the folder's name by then is not the node's.
+            // The removal must not delete a new folder that has taken the name meanwhile.
             node.keepsFolder = true
             node.handle { $0.removeRequested(at: cluster.loop.now) }
         }

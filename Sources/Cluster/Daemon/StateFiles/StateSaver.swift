@@ -20,12 +20,12 @@ final class StateSaver {
     private var timer: TimerID?
     /// The state on the disk; nil if unknown.
     private var saved: ClusterRecord?
-    /// Whether the last write failed; a row of failures is reported only once.
+    /// Whether the last write failed; a series of failures is reported only once.
     private var hasFailed = false
 
     /// - Parameters:
     ///   - record: returns the current state.
-    ///   - report: called once for a row of failures.
+    ///   - report: called once for a series of failures.
     init(_ layout: Layout, loop: EventLoop, record: @escaping () -> ClusterRecord, report: @escaping (String) -> Void) {
         self.layout = layout
         self.loop = loop

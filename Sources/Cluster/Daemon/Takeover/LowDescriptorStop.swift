@@ -3,7 +3,7 @@ import ClusterFiles
 import Posix
 import Supervision
 
-/// Stops the nodes of an earlier daemon while it opens only one file at a time.
+/// Stops the nodes of an earlier daemon with only one open file at a time.
 ///
 /// Usually the daemon holds a few files for each node, so that it can restart it. `down` must also work in a shell whose
 /// limit on open files is too low for that.

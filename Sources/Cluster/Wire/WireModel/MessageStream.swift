@@ -4,7 +4,17 @@ import HTTP1
 import JSON
 import WebSocket
 
-/// What one program says to another over a connection: finds the messages, reports them, and applies the link's faults.
+// The wire's model decides what happens to the bytes between two programs, and makes no system calls.
+//
+//     MessageStream     splits one direction of a connection into messages, with WebSocketStream or TextBoundary
+//     StreamContext     gives the stream the time, and the three parts that connections share:
+//       LinkDirection     the faults from one node to another; its LinkConditions decide about loss and delay
+//       ArmedTraps        the traps that wait for a message
+//       MessageRecorder   gathers the reports for the daemon
+//     Repetitions       finds and slows an endless loop of transactions
+//     WireMessages      the orders and reports between the daemon and the wire process
+
+/// Finds the messages in one direction of a connection, reports them, and applies the link's faults.
 ///
 /// The programs know nothing of the supervisor, so the stream guesses their protocol, and forwards unchanged whatever it
 /// does not understand. Only WebSocket loses whole messages by chance. In other protocols a gap could corrupt all that
@@ -171,7 +181,7 @@ package struct MessageStream {
 
     /// Settles the protocol if the opening and these bytes are enough to tell it.
     private mutating func open(with bytes: UnsafeRawBufferPointer, _ context: StreamContext) {
-        let start = opening + Array(bytes.prefix(Self.tellingBytes - opening.count))
+        let start = opening + Array(bytes.prefix(Self.sniffedBytes - opening.count))
         // A method and " /" tell a request. A shorter message must not wait for bytes that may never come.
         let isEnough = start.count >= Self.maxMethodLength + 2 || start.contains(where: "\n}]".utf8.contains)
         if isEnough { begin(Self.form(of: start, from: side), context) }
@@ -189,7 +199,7 @@ package struct MessageStream {
     }
 
     /// How many of the first bytes have to be text.
-    private static let tellingBytes = 64
+    private static let sniffedBytes = 64
     /// The longest method of a request: `OPTIONS`.
     private static let maxMethodLength = 7
 

@@ -3,7 +3,7 @@ import Basics
 /// How far the repetition of transactions on a connection has gone.
 package enum RepetitionStage: Comparable, Sendable {
     case none
-    /// Many copies in a short time, which a right program may send, too.
+    /// Many copies in a short time, which a correct program may send, too.
     case burst
     /// Copies keep coming although they are thinned out.
     case endless
@@ -20,7 +20,7 @@ package struct Repetitions {
         case isDropped
     }
 
-    /// So many copies within ``period`` are more than a program sends that repeats its pool by a timer.
+    /// How many copies within ``period`` make a burst. A program that resends its pool on a timer sends fewer.
     static let copies = 16
     static let period = Duration.milliseconds(500)
     /// How long a copy waits.
@@ -90,8 +90,8 @@ package struct Repetitions {
 }
 
 extension LinkDirection {
-    /// Returns the senders that a circle of these directions feeds. Without a circle, repetitions come from a client and
-    /// end when it stops.
+    /// Returns the senders that are in a cycle of these directions, or behind one. Without a cycle, repetitions come
+    /// from a client and end when it stops.
     package static func sendersInLoop(_ repeating: [LinkDirection]) -> Set<String> {
         var rest = repeating
         while true {

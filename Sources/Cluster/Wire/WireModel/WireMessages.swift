@@ -89,7 +89,7 @@ package enum WireReport: Equatable, Sendable {
     case synced(request: Int)
     /// A connection has ended.
     case closed(id: Int)
-    /// The protocol of a connection has shown.
+    /// The wire process has recognised the protocol of a connection.
     case speaks(id: Int, StreamProtocol)
     /// A trap holds a message.
     case sprung(trap: Int, from: String, to: String, type: String)

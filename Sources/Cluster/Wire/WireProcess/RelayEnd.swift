@@ -42,7 +42,7 @@ final class RelayEnd: EventSource {
     private var hasFinished = false
     /// Whether the end of the connection waits for ``freePortSoon()``.
     private var isFreeingPort = false
-    /// Whether the end looks like a crash to the program.
+    /// Whether the program gets a reset instead of an orderly end.
     private var endsByReset = false
 
     init(_ side: MessageStream.Side, _ socket: consuming FileDescriptor, _ link: LinkDirection, _ wire: WireProcess) {

@@ -14,14 +14,14 @@ enum RelayLimits {
     static let cutTimeout: Duration = .seconds(2)
     /// How often to look whether a loop of transactions has ended.
     static let loopCheckInterval: Duration = .seconds(1)
-    /// How long after the end of its stream a program is taken to have closed its socket, if it does so at all.
+    /// How long to wait after the end of a stream before checking whether the program has closed its socket.
     static let timeToClose: Duration = .milliseconds(5)
     /// How long the process stays awake after it has relayed something, because an answer often follows.
     static let wakefulness: Duration = .microseconds(50)
     /// How long messages are gathered before they are reported.
     static let reportPause: Duration = .milliseconds(10)
-    /// How many calls behind the last announced one a daemon may have received: those that it announces together, and
-    /// as many that signals have interrupted.
+    /// How many calls a daemon may have received after the last announced one. The factor allows for calls that signals
+    /// have interrupted, which use up numbers, too.
     static let unannouncedCalls: UInt64 = 2 * WireOrder.callsPerAnnouncement
     /// How much the daemon may leave unread before messages are only counted.
     static let unreadBytes = 4 << 20

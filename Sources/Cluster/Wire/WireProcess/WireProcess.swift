@@ -4,6 +4,15 @@ import EventLoop
 import Posix
 import WireModel
 
+// The wire process is a proxy between nodes. The daemon sends it WireOrders and sockets, and gets WireReports back.
+//
+//     WireProcess         follows the orders, and hands everything that it holds to the next daemon
+//     RelayedConnection   one connection between two programs; cuts it when a fault demands
+//     RelayEnd            one socket of a connection: reads into a MessageStream, and writes each piece when it is due
+//     KeptCalls           answers a node's intercepted calls while no daemon runs
+//
+// This target makes the system calls. WireModel decides about the bytes, and Daemon/Interception supplies the sockets.
+
 /// The wire process: carries the connections between nodes that run programs of the user's own.
 ///
 /// It outlives the daemon, so that connections go on when the daemon is killed. It also keeps duplicates of the
@@ -43,8 +52,7 @@ package final class WireProcess: EventSource {
 
     /// Relays until it is no longer needed.
     package func run() throws(SystemCallError) {
-        // The daemon has intercepted this call, too: it tries out on it what it does with the calls of nodes. No packet
-        // is sent.
+        // The daemon intercepts this call to test whether the system permits interception. No packet is sent.
         StreamSocket.connectDatagram(to: .loopbackIPv4(port: 9))
         // The daemon connects now, unless it was killed meanwhile.
         loop.schedule(after: RelayLimits.daemonTimeout) { [unowned self] in exitIfUseless() }
@@ -69,7 +77,7 @@ package final class WireProcess: EventSource {
             )
             handOver()
         } catch let error where error.isOutOfDescriptors && !connections.isEmpty {
-            // The daemon is needed more than any connection. It waits, and is accepted in the next turn.
+            // Frees descriptors for the daemon, which matters more than any connection. The next turn accepts it.
             connections.values.first?.reset()
         } catch {
             Self.log("cannot accept the daemon's connection: \(error)")
@@ -79,7 +87,7 @@ package final class WireProcess: EventSource {
     /// Tells a new daemon everything that the last one knew.
     private func handOver() {
         report(.hello(version: WireReport.version, pid: Int(CurrentProcess.pid)))
-        // Before the calls: the daemon numbers the connections that it makes on account of them after these.
+        // Connections come before calls, so that the daemon knows the ids in use when it answers the first call.
         for connection in connections.values {
             let link = connection.dialler.link
             report(.relaying(id: connection.id, from: link.from, to: link.to))
@@ -181,7 +189,7 @@ package final class WireProcess: EventSource {
         findLoop()
     }
 
-    /// Slows down a circle at once, before its nodes are flooded, and reports it when it has proved endless.
+    /// Slows down a cycle of repeating nodes at once, before they are flooded, and reports it when it has proved endless.
     private func findLoop() {
         let ends = repeating.values.flatMap(\.ends)
         let suspects = LinkDirection.sendersInLoop(ends.filter { $0.stream.repetitions.stage >= .burst }.map(\.link))
@@ -190,7 +198,7 @@ package final class WireProcess: EventSource {
         if senders != looping { report(.loop(senders: Array(senders))) }
         looping = senders
         guard !looping.isEmpty, loopCheck == nil else { return }
-        // No message tells that a loop has ended.
+        // The end of a loop causes no event, so a timer checks for it.
         loopCheck = loop.schedule(after: RelayLimits.loopCheckInterval) { [unowned self] in
             loopCheck = nil
             for end in repeating.values.flatMap(\.ends) { end.stream.repetitions.forgetIfOver(now: loop.now) }

@@ -2,7 +2,7 @@ import Basics
 import EventLoop
 import Posix
 
-/// Checks whether a program is ready that does not report to the supervisor.
+/// Checks the readiness of a program that does not report to the supervisor.
 protocol Probe: AnyObject {
     /// The reason why the program is not ready; nil if there is none, or if it is unknown.
     var complaint: String? { get }
@@ -29,7 +29,7 @@ protocol Probe: AnyObject {
 /// further one is added to the program's queue.
 final class PortProbe: EventSource, Probe {
     private static let firstPause: Duration = .milliseconds(10)
-    /// The same while the program is known to listen.
+    /// The first pause once the program is known to listen.
     private static let firstPauseWhileListening: Duration = .milliseconds(1)
     /// How long a program that listens may be busy before the probe connects.
     private static let timeout: Duration = .milliseconds(500)
@@ -175,7 +175,7 @@ final class PortProbe: EventSource, Probe {
         return nil
     }
 
-    /// Whether somebody listens where the probe has connected. If the kernel does not tell, it is taken for granted.
+    /// Whether the program still listens where the probe has connected; true if the kernel cannot tell.
     private var isListening: Bool {
         do throws(SystemCallError) {
             return try AcceptQueue.count(at: address) != nil

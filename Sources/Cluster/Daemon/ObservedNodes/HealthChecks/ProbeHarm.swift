@@ -3,7 +3,7 @@ import Supervision
 
 /// Decides whether the empty connection of the ``PortProbe`` may have ended a process or made it hang.
 ///
-/// Only the first connection that a process accepts is a suspect: a program that has survived one can take them.
+/// Only the first connection that a process accepts is a suspect: a program that has survived one will survive more.
 struct ProbeHarm {
     /// How soon after the connection an error or an exit counts as its consequence.
     static let reactionTime: Duration = .seconds(1)

@@ -33,7 +33,7 @@ final class ReadinessCheck: Probe {
     }
 
     func retrySoon() {
-        // Without a complaint the command runs for the first time soon, or has succeeded.
+        // Only a failed command needs a retry. Otherwise its first run is due soon, or it has succeeded.
         guard command == nil, complaint != nil else { return }
         pause = Self.firstPause
         timer.set(after: .zero)

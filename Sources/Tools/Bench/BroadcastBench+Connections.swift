@@ -129,7 +129,9 @@ extension BroadcastBench {
     package func findUnseen() {
         let missing = ledger.missing
         for (index, place) in places where missing[place] > 0 {
-            guard let pool = Self.get("/transactions", from: targets[index], timeout: Self.poolTimeout) else { continue }
+            guard let pool = Self.get("/transactions", from: targets[index], timeout: Self.poolTimeout) else {
+                continue
+            }
             for number in transactions.numbers(in: pool) { ledger.found(number, on: place) }
         }
     }

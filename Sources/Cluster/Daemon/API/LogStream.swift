@@ -141,7 +141,10 @@ final class LogStreams {
         let count = try request.count("lines") ?? 100
         let node = try request.head.query("node").map(name)
         guard streams.count < Self.maxStreams else {
-            throw APIError(.unavailable, "\(Self.maxStreams) clients are reading logs already; try again, or read the files")
+            throw APIError(
+                .unavailable,
+                "\(Self.maxStreams) clients are reading logs already; try again, or read the files"
+            )
         }
         let stream: LogStream
         do {

@@ -78,7 +78,9 @@ extension Cluster {
 
     /// Creates the folders, records them in the state file, then moves them into place, so that a crash never leaves a
     /// folder of unknown origin.
-    private func createNodes(_ outcome: Preflight.Outcome, _ setup: ClusterSetup, isPublic: Bool) throws(APIError) -> [Node] {
+    private func createNodes(_ outcome: Preflight.Outcome, _ setup: ClusterSetup, isPublic: Bool) throws(APIError)
+        -> [Node]
+    {
         if outcome.selection.new.isEmpty { return [] }
         do throws(SystemCallError) {
             var new: [Node] = []

@@ -16,7 +16,11 @@ struct SupervisionOptions {
 
     /// The options of a temporary copy from its first reset on. A hunt resets its copy before each life, lives have to
     /// be short, and the hunt's own faults make nodes late and silent.
-    static let hunt = SupervisionOptions(savesEachChange: false, killsUnresponsiveNodes: false, probeWaitsForIdle: false)
+    static let hunt = SupervisionOptions(
+        savesEachChange: false,
+        killsUnresponsiveNodes: false,
+        probeWaitsForIdle: false
+    )
 
     static func afterReset(isTemporaryCopy: Bool) -> SupervisionOptions { isTemporaryCopy ? .hunt : .standard }
 }

@@ -101,7 +101,8 @@ final class Connector {
 
     // MARK: What the rules ask
 
-    private func stepAfterRefusal(from: String, to: String, at address: SocketAddress) -> ConnectRules.StepAfterRefusal {
+    private func stepAfterRefusal(from: String, to: String, at address: SocketAddress) -> ConnectRules.StepAfterRefusal
+    {
         rules.targetRefused(
             isStarting: isStarting(to),
             isKnownPeer: isKnownPeer(to, of: from),

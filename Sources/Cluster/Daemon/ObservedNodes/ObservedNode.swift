@@ -133,7 +133,8 @@ final class ObservedNode: NodeDriver {
         }
         guard let health = plan.lifecycle.health, node.settings.isPublic else { return nil }
         let isIdle = { [waitsForIdle = node.cluster.options.probeWaitsForIdle] in
-            !waitsForIdle || ProcessTree.isIdle(under: pid) || ProcessTree.threads(under: pid).contains(where: \.isAccepting)
+            !waitsForIdle || ProcessTree.isIdle(under: pid)
+                || ProcessTree.threads(under: pid).contains(where: \.isAccepting)
         }
         let probe = PortProbe(port: port, interval: health.interval, loop: node.loop, isIdle: isIdle, report: report)
         probe.mayConnect = !isHarmedByProbe

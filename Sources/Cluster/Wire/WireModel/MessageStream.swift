@@ -301,7 +301,8 @@ package struct MessageStream {
 
     // MARK: WebSocket
 
-    private mutating func receiveFrames(_ bytes: UnsafeMutableRawBufferPointer, _ context: StreamContext, _ send: Send) {
+    private mutating func receiveFrames(_ bytes: UnsafeMutableRawBufferPointer, _ context: StreamContext, _ send: Send)
+    {
         var rest = bytes
         var passing = JoinedPieces()
         while !rest.isEmpty {

@@ -75,6 +75,9 @@ package final class ArmedTraps {
         let sprung = traps.filter { $0.nth == 0 }
         if sprung.isEmpty { return nil }
         traps.removeAll { $0.nth == 0 }
-        return TrappedMessage(traps: sprung, type: String(decoding: type.prefix(MessageBatch.maxNameLength), as: UTF8.self))
+        return TrappedMessage(
+            traps: sprung,
+            type: String(decoding: type.prefix(MessageBatch.maxNameLength), as: UTF8.self)
+        )
     }
 }

@@ -118,7 +118,12 @@ final class RelayEnd: EventSource {
         }
     }
 
-    private func pass(_ bytes: UnsafeRawBufferPointer, to peer: RelayEnd, at arrival: Instant, _ caught: TrappedMessage?) {
+    private func pass(
+        _ bytes: UnsafeRawBufferPointer,
+        to peer: RelayEnd,
+        at arrival: Instant,
+        _ caught: TrappedMessage?
+    ) {
         guard let caught else { return peer.send(bytes, at: arrival) }
         peer.send(bytes, at: arrival, heldBy: caught.traps.map(\.id))
         for trap in caught.traps {

@@ -7,7 +7,8 @@ import Testing
 @Suite struct ConnectRulesTests {
     private var rules = ConnectRules(start: .independent)
 
-    private mutating func dial(_ from: Int, _ to: Int, cut: LinkCut? = nil, ready: Int? = nil) -> ConnectRules.FirstStep {
+    private mutating func dial(_ from: Int, _ to: Int, cut: LinkCut? = nil, ready: Int? = nil) -> ConnectRules.FirstStep
+    {
         rules.connectCalled(from: "node-\(from)", to: "node-\(to)", cut: cut) { $0 != "node-\(ready ?? 0)" }
     }
 

@@ -9,7 +9,9 @@ import Testing
 
 @Suite struct LogRotatorTests {
     /// Begins a rotation that goes on until it is told to end; then it leaves a file behind.
-    private func withRotation(_ body: (LogRotator, EventLoop, _ log: String, _ letEnd: () throws -> Void) throws -> Void)
+    private func withRotation(
+        _ body: (LogRotator, EventLoop, _ log: String, _ letEnd: () throws -> Void) throws -> Void
+    )
         throws
     {
         try withTemporaryLayout { layout in

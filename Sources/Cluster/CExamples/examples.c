@@ -6,7 +6,7 @@
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
 // The paths start at entry.h, which embeds them.
-// The files of an example stand together, cluster.yaml first. A file that is missing here fails ExampleTests.
+// The files of an example stand together, cluster.yaml first. test_example_clusters.py finds a missing one.
 #define FOLDER "../../../../Examples"
 static const struct example_file files[] = {
 #define EMBEDDED "../../../../Examples/etcd/cluster.yaml"

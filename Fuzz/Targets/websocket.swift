@@ -40,7 +40,7 @@ private func read(_ pieces: [[UInt8]], side: WebSocketSide, limits: WebSocketLim
     var results: [Received] = []
     for piece in pieces {
         results += decoder.feed(piece)
-        let most = 2 * limits.messageBytes + 2 * FrameHeader.maximumControlBytes
+        let most = 2 * limits.messageBytes + 2 * FrameHeader.maxControlBytes
         require(decoder.allocatedBytes <= most, "the decoder holds \(decoder.allocatedBytes) bytes, over \(most)")
     }
     return results

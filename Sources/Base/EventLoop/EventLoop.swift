@@ -81,7 +81,7 @@ package final class EventLoop {
 
     /// Waits for events and returns how many there are.
     private func wait(until deadline: Instant) throws(SystemCallError) -> Int {
-        if wakefulness > .zero, let count = lookForEvents(until: min(deadline, now + wakefulness)) { return count }
+        if wakefulness > .zero, let count = busyPoll(until: min(deadline, now + wakefulness)) { return count }
         var count = precision == .nanoseconds ? waitExactly(until: deadline) : waitRoughly(until: deadline)
         // A sandbox may answer an unknown system call with EPERM.
         if count < 0, errno == ENOSYS || errno == EPERM, precision == .nanoseconds {
@@ -94,7 +94,7 @@ package final class EventLoop {
     }
 
     /// Returns the number of events as soon as there are any; nil if there are none until the deadline.
-    private func lookForEvents(until deadline: Instant) -> Int? {
+    private func busyPoll(until deadline: Instant) -> Int? {
         repeat {
             let count = epoll_wait(epoll.rawValue, events.baseAddress, Int32(Self.eventsPerTurn), 0)
             if count > 0 { return Int(count) }

@@ -25,9 +25,9 @@ struct KeyOrder {
     ///
     /// - Returns: false if they do not decide here.
     private mutating func sortByBeginnings(_ count: Int) -> Bool {
-        let most = 16
-        guard count <= most else { return false }
-        return withUnsafeTemporaryAllocation(of: UInt64.self, capacity: most) { sorted in
+        let maxKeys = 16
+        guard count <= maxKeys else { return false }
+        return withUnsafeTemporaryAllocation(of: UInt64.self, capacity: maxKeys) { sorted in
             var index = object + 1
             for number in 0..<count {
                 let key = entries[index]

@@ -23,7 +23,7 @@ extension YAMLParser {
     private func isBeforeKey(indent: Int) -> Bool {
         var ahead = self
         // The parser reports the errors of that line when it gets there.
-        return (try? ahead.isAtBlock(indent: indent)) == true && (try? ahead.blockKey(indent: indent)) != nil
+        return (try? ahead.advanceToBlock(indent: indent)) == true && (try? ahead.blockKey(indent: indent)) != nil
     }
 
     /// Parses a value on the line of its key: anything but a block collection.
@@ -60,7 +60,7 @@ extension YAMLParser {
             try count(at: key.position)
             cursor.advance()
             entries.append(key, try mappingValue(indent: indent))
-            guard try isAtBlock(indent: indent) else { break }
+            guard try advanceToBlock(indent: indent) else { break }
             key = try blockKey(indent: indent)
         }
         leave()
@@ -102,7 +102,7 @@ extension YAMLParser {
         repeat {
             cursor.advance()
             items.append(try sequenceItem(indent: start.indent))
-        } while try isAtBlock(indent: start.indent) && cursor.isAtIndicator("-")
+        } while try advanceToBlock(indent: start.indent) && cursor.isAtIndicator("-")
         leave()
         return YAMLNode(.sequence(items), at: start)
     }
@@ -130,7 +130,7 @@ extension YAMLParser {
     }
 
     /// Moves to the next line with content, and returns whether it belongs to the block with that indentation.
-    private mutating func isAtBlock(indent: Int) throws(YAMLError) -> Bool {
+    private mutating func advanceToBlock(indent: Int) throws(YAMLError) -> Bool {
         try skipBlankLines()
         guard isAtContent else { return false }
         let found = cursor.position.indent

@@ -26,7 +26,7 @@ extension YAMLParser {
         try enter(at: start)
         cursor.advance()
         var items: [YAMLNode] = []
-        while try !closes(with: "]", openedAt: start) {
+        while try !skipClosingBracket("]", openedAt: start) {
             items.append(try flowNode())
             try skipFlowBlanks()
             if cursor.byte == UInt8(ascii: ":"), quotingAdvice.isEmpty {
@@ -43,7 +43,7 @@ extension YAMLParser {
         try enter(at: start)
         cursor.advance()
         var entries = YAMLEntries()
-        while try !closes(with: "}", openedAt: start) {
+        while try !skipClosingBracket("}", openedAt: start) {
             let key = try flowKey()
             try entries.reserve(key)
             try count(at: key.position)
@@ -71,8 +71,8 @@ extension YAMLParser {
     }
 
     /// Moves to the next item; at the closing bracket, skips it and returns true.
-    private mutating func closes(
-        with bracket: Unicode.Scalar,
+    private mutating func skipClosingBracket(
+        _ bracket: Unicode.Scalar,
         openedAt start: YAMLPosition
     ) throws(YAMLError) -> Bool {
         try skipFlowBlanks()

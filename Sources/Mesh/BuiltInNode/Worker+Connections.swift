@@ -16,7 +16,7 @@ extension Worker: ConnectionDelegate {
         }
         let link = LinkID(number: connection.id)
         guard connection.isDialled else {
-            node.accepted(link, standing(of: connection))
+            node.accepted(link, privilege(of: connection))
             return
         }
         connection.pausesWhenCongested = false
@@ -31,13 +31,13 @@ extension Worker: ConnectionDelegate {
         if connection.carriesRequests {
             openedHTTPLink(attempt.dial, to: attempt.address, over: connection)
         } else {
-            opened(attempt.dial, as: link, standing(of: connection), isGreeted: attempt.greeting != nil)
+            opened(attempt.dial, as: link, privilege(of: connection), isGreeted: attempt.greeting != nil)
             if reports != nil, let greeting = attempt.greeting { report(greeting, on: link, sentAt: attempt.begunAt) }
         }
     }
 
     /// Returns what the other side may do. In a mesh with a secret, that depends on its proof in the opening handshake.
-    private func standing(of connection: Connection) -> LinkTable.Standing {
+    private func privilege(of connection: Connection) -> LinkTable.Privilege {
         guard admission != nil else { return .member(name: nil) }
         if let name = connection.provenName { return .member(name: name) }
         return connection.isOverLoopback ? .local : .client
@@ -54,8 +54,8 @@ extension Worker: ConnectionDelegate {
     private static let failuresBeforeWarning = 5
 
     /// Tells the state machine that a dial has opened a link.
-    func opened(_ dial: DialID, as link: LinkID, _ standing: LinkTable.Standing, isGreeted: Bool = false) {
-        let actions = node.opened(dial, as: link, standing, isGreeted: isGreeted, now: loop.now)
+    func opened(_ dial: DialID, as link: LinkID, _ privilege: LinkTable.Privilege, isGreeted: Bool = false) {
+        let actions = node.opened(dial, as: link, privilege, isGreeted: isGreeted, now: loop.now)
         if faults != nil, endIfCut(link) { return }
         execute(actions)
     }

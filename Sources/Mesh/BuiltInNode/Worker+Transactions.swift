@@ -20,7 +20,7 @@ extension Worker: BatchShell {
         supervisor?.poolChanged()
     }
 
-    func storeBatch() -> BatchFate {
+    func storeBatch() -> StoreResult {
         do {
             return .stored(try poolFile.append(node.batch, settings.durability))
         } catch {
@@ -130,7 +130,7 @@ extension Worker {
         do throws(SystemCallError) {
             try poolFile.recover()
             log.write(.info, "transactions.json can be written again")
-            node.storingIsPossible(now: loop.now)
+            node.poolBecameWritable(now: loop.now)
         } catch {
             poolFailed(error, after: earlier)
         }
@@ -210,7 +210,7 @@ struct SharedFrames {
     }
 
     private func encode(_ texts: [Range<Int>], of batch: borrowing TransactionBatch, isMasked: Bool) -> OutputChunk {
-        let framing = MessageEncoder.transactionHead.count + FrameHeader.maximumBytes + 1
+        let framing = MessageEncoder.transactionHead.count + FrameHeader.maxBytes + 1
         let chunk = OutputChunk(capacity: texts.reduce(0) { $0 + $1.count + framing })
         batch.bytes.withUnsafeBytes { bytes in
             for text in texts {

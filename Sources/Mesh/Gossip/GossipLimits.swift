@@ -8,20 +8,20 @@ package struct GossipLimits: Sendable {
     /// Nesting depth of a message's JSON.
     package var jsonDepth = 32
     /// Addresses in the address book. The same limit holds for addresses that wait to be tested.
-    package var maximumContacts = 4096
+    package var maxContacts = 4096
     /// Unproven addresses from one peer that the node dials at a time.
     package var testedPerSource = 32
     /// Bytes of all addresses in a HANDSHAKE, which may name each address twice.
     package var addressBytesPerMessage = 256 * 1024
     /// Dials in progress at a time.
-    package var maximumConcurrentDials = 128
+    package var maxConcurrentDials = 128
     /// Transaction identities in one HAVE, WANT, GRAFT or IDS message.
     package var idsPerMessage = 512
     /// Number of transaction identities up to which a range is listed rather than divided.
     package var listedRange = 48
     /// Requested transactions that are remembered until they arrive. In a partial mesh, the same limit holds for
     /// announced transactions and for pending announcements.
-    package var maximumWanted = 8192
+    package var maxWanted = 8192
     /// Transactions sent in answer to one message, in addition to as many as the message listed. The next round brings
     /// the rest.
     package var transactionsPerAnswer = 2048
@@ -39,7 +39,7 @@ package struct GossipLimits: Sendable {
     /// Random variation of a redial pause in both directions, as a share of the pause.
     package var redialJitter = 0.25
     /// A link that lasted this long is redialled after the shortest pause.
-    package var steadyLink: Duration = .seconds(1)
+    package var minStableLinkTime: Duration = .seconds(1)
     /// How long a learned address may fail before it is forgotten.
     package var forgetLearnedAfter: Duration = .seconds(60)
     /// How long the node waits to be dialled from an address that a native peer has mentioned, before it dials the
@@ -55,7 +55,7 @@ package struct GossipLimits: Sendable {
     package var maxGreetingPause: Duration = .seconds(5)
 
     /// Pause between the last change of the pool and a comparison with a peer.
-    package var quietBeforeDigest: Duration = .milliseconds(100)
+    package var digestDelay: Duration = .milliseconds(100)
     /// Longest time without a comparison while the pool keeps changing. Pools then always differ by what is on its way,
     /// so a comparison takes much work and finds nothing, unless transactions were lost.
     package var maxDigestInterval: Duration = .seconds(10)
@@ -71,11 +71,11 @@ package struct GossipLimits: Sendable {
     package var announceDelay: Duration = .milliseconds(20)
 
     /// Pause between the last change of a node's addresses and a reminder to its peers.
-    package var restBeforeReminder: Duration = .milliseconds(500)
+    package var reminderDelay: Duration = .milliseconds(500)
     /// Pause before the node sends all its addresses again to a peer that knows other ones.
-    package var restBeforeRepetition: Duration = .seconds(10)
+    package var addressRepeatInterval: Duration = .seconds(10)
     /// Tunnels to private nodes that are remembered for each node.
-    package var maximumTunnels = 512
+    package var maxTunnels = 512
     /// Names in one list of a TUNNELS or SHUFFLE message.
     package var namesPerMessage = 512
 
@@ -92,7 +92,7 @@ package struct GossipLimits: Sendable {
     package var walkingRoundTrips = 24
     package var walkingTime: Duration = .milliseconds(500)
     /// Neighbourhood requests in progress at a time.
-    package var maximumRequests = 128
+    package var maxRequests = 128
     /// Addresses in one SHUFFLE message, and pause between two such messages.
     package var shuffledAddresses = 8
     package var shuffleInterval: Duration = .seconds(10)
@@ -108,7 +108,7 @@ package struct GossipLimits: Sendable {
     /// How long the node waits for a neighbour to push an announced transaction before it requests the transaction.
     package var graftDelay: Duration = .milliseconds(150)
     /// A useful neighbour is pruned after it has pushed only known transactions for this long.
-    package var superfluousBeforePrune: Duration = .milliseconds(100)
+    package var pruneDelay: Duration = .milliseconds(100)
     /// Pushes that arrive within this time after PRUNE were probably on their way already.
     package var pruneSettling: Duration = .milliseconds(500)
     /// Transactions whose first sender is remembered, to recognise superfluous pushes.

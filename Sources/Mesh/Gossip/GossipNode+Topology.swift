@@ -99,12 +99,12 @@ extension GossipNode {
     /// Adds the addresses of a HANDSHAKE to those that this node knows.
     ///
     /// - Parameter source: the link or the HTTP connection that brought the HANDSHAKE.
-    mutating func learn(_ handshake: Handshake, from informant: Informant, on source: LinkID, now: Instant)
+    mutating func learn(_ handshake: Handshake, from senderKind: SenderKind, on source: LinkID, now: Instant)
         -> [GossipAction]
     {
         switch settings.topology {
-        case .full: scheduleDials(handshake, from: informant, on: source, now: now)
-        case .partial: noteCandidates(handshake, from: informant, on: source, now: now)
+        case .full: scheduleDials(handshake, from: senderKind, on: source, now: now)
+        case .partial: noteCandidates(handshake, from: senderKind, on: source, now: now)
         }
     }
 
@@ -131,8 +131,8 @@ extension GossipNode {
 
     /// Returns the HANDSHAKE for a peer that has not identified itself. Over HTTP, this message also answers a peer's
     /// HANDSHAKE.
-    package func handshake(for standing: LinkTable.Standing = .member(name: nil)) -> [UInt8] {
-        if standing == .local { return greeting(addresses.connectedAddresses.filter(\.isLoopback)) }
+    package func handshake(for privilege: LinkTable.Privilege = .member(name: nil)) -> [UInt8] {
+        if privilege == .local { return greeting(addresses.connectedAddresses.filter(\.isLoopback)) }
         return switch settings.topology {
         case .full: handshakeWithAllAddresses()
         case .partial: greeting(addressesForNaive)
@@ -164,7 +164,7 @@ extension GossipNode {
     mutating func receivedNew(_ id: TransactionID, from source: TransactionBatch.Source, now: Instant) {
         switch (settings.topology, source) {
         case (.partial, .native(let link)): receivedPush(id, on: link, now: now)
-        case (.partial, .submitter), (.partial, .naive): tree.settled(id)
+        case (.partial, .submitter), (.partial, .naive): tree.stopAwaiting(id)
         // A comparison of pools says nothing about the tree.
         case (.partial, .reconciled), (.full, _): break
         }
@@ -223,13 +223,13 @@ extension GossipNode {
 
     /// Returns the peers to compare pools with next.
     ///
-    /// - Parameter hasFoundSome: whether the last comparisons have brought transactions.
-    mutating func peersToCompareWith(hasFoundSome: Bool) -> [NodeIdentity] {
+    /// - Parameter hasFoundMissing: whether the last comparisons have brought transactions.
+    mutating func peersToCompareWith(hasFoundMissing: Bool) -> [NodeIdentity] {
         switch settings.topology {
         // If every node equals its successor, all pools are equal. The random peer spreads differences faster.
         case .full: [ringSuccessor, randomPeer].compactMap(\.self)
         // Reconciled transactions are not pushed, so every neighbour has to be compared with.
-        case .partial: hasFoundSome ? nativeNeighbours : [randomPeer, randomPeer].compactMap(\.self)
+        case .partial: hasFoundMissing ? nativeNeighbours : [randomPeer, randomPeer].compactMap(\.self)
         }
     }
 

@@ -129,8 +129,8 @@ package struct GossipNode: Sendable {
     // MARK: Links
 
     /// Records a link that a peer or a client has opened to this node.
-    package mutating func accepted(_ link: LinkID, _ standing: LinkTable.Standing = .member(name: nil)) {
-        links.add(link, .accepted, standing)
+    package mutating func accepted(_ link: LinkID, _ privilege: LinkTable.Privilege = .member(name: nil)) {
+        links.add(link, .accepted, privilege)
     }
 
     /// Records a successful dial, and sends HANDSHAKE as the dialling side.
@@ -139,7 +139,7 @@ package struct GossipNode: Sendable {
     package mutating func opened(
         _ dial: DialID,
         as link: LinkID,
-        _ standing: LinkTable.Standing = .member(name: nil),
+        _ privilege: LinkTable.Privilege = .member(name: nil),
         isGreeted: Bool = false,
         now: Instant
     ) -> [GossipAction] {
@@ -149,12 +149,12 @@ package struct GossipNode: Sendable {
             return [.close(link, .duplicate)]
         }
         addressProved(address)
-        links.add(link, .dialled(address), standing)
+        links.add(link, .dialled(address), privilege)
         links[link]?.addresses = [address]
         // A native node would have proved that it knows the mesh's secret, so a peer that is merely local is naive.
-        guard standing != .local, !links.isNaive(address) else {
+        guard privilege != .local, !links.isNaive(address) else {
             links.recognise(link, as: .naive)
-            return [.send(link, handshake(for: standing)), .peersChanged]
+            return [.send(link, handshake(for: privilege)), .peersChanged]
         }
         greetings.greeted(link, pause: limits.firstGreetingPause, now: now)
         return isGreeted ? [] : greet(address, on: link, isRepeated: false, hadFailed: hadFailed, now: now)

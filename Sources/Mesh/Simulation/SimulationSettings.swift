@@ -58,7 +58,7 @@ package enum Latency: Equatable, Sendable {
     }
 
     /// The latency of the slowest messages.
-    var longest: Duration {
+    var upperBound: Duration {
         switch self {
         case .uniform(let range): range.upperBound
         case .longTailed(let median): median * 100

@@ -28,7 +28,7 @@ extension Simulator {
         case .process:
             stop(index)
         case .whileWriting where !hosts[index].isNaive:
-            hosts[index].diesWriting = true
+            hosts[index].crashesOnNextWrite = true
         case .whileWriting:
             stop(index)
         case .power:
@@ -64,7 +64,7 @@ extension Simulator {
     package mutating func pause(_ number: Int, for duration: Duration) {
         guard hosts[number - 1].isUp else { return }
         hosts[number - 1].pausedUntil = max(hosts[number - 1].pausedUntil, now + duration)
-        longestPause = max(longestPause, now + duration)
+        lastPauseEnd = max(lastPauseEnd, now + duration)
         record?.froze(number, until: now + duration, at: now)
     }
 
@@ -145,7 +145,7 @@ extension Simulator {
     /// Breaks the link between two nodes, if there is one. Messages in transit are lost, and both nodes are notified.
     package mutating func breakLink(between first: Int, and second: Int) {
         guard let endPoint = link(from: first, to: second) else { return }
-        breakUp(endPoint.connection)
+        sever(endPoint.connection)
         record?.note(.trouble("the link between node-\(first) and node-\(second) breaks"), at: now)
     }
 
@@ -169,8 +169,8 @@ extension Simulator {
     }
 
     /// Cancels the crash of every node that was to be killed during its next write.
-    package mutating func spareAll() {
-        for index in hosts.indices { hosts[index].diesWriting = false }
+    package mutating func cancelWriteCrashes() {
+        for index in hosts.indices { hosts[index].crashesOnNextWrite = false }
     }
 
     private func link(from first: Int, to second: Int) -> EndPoint? {

@@ -18,7 +18,7 @@ package struct Simulator: Sendable {
         /// The response to a dial reaches the dialling node.
         case answered(connection: Int)
         case refused(connection: Int)
-        case message(EndPoint, Parcel)
+        case message(EndPoint, MessageInFlight)
         case closed(EndPoint)
         /// A congested link has room again.
         case drained(EndPoint)
@@ -28,7 +28,7 @@ package struct Simulator: Sendable {
     }
 
     /// A message in transit.
-    struct Parcel: Sendable {
+    struct MessageInFlight: Sendable {
         let bytes: [UInt8]
         /// Number of links that the transaction in the message has crossed on arrival; 0 for other messages.
         var hop = 0
@@ -52,7 +52,7 @@ package struct Simulator: Sendable {
     /// The HANDSHAKEs in the requests that open connections, by number of the connection.
     var earlyGreetings: [Int: [UInt8]] = [:]
     /// The instant from which no node is frozen any more.
-    var longestPause = Instant.origin
+    var lastPauseEnd = Instant.origin
     var partitions: [Int: SimulatedPartition] = [:]
     var nextPartition = 1
     var queue = EventQueue<Event>()
@@ -114,7 +114,7 @@ package struct Simulator: Sendable {
         case .arrived(let connection): try arrived(connection)
         case .answered(let connection): try answered(connection)
         case .refused(let connection): try refused(connection)
-        case .message(let endPoint, let parcel): try deliver(parcel, to: endPoint)
+        case .message(let endPoint, let inFlight): try deliver(inFlight, to: endPoint)
         case .closed(let endPoint): try end(endPoint)
         case .drained(let endPoint): try drain(endPoint)
         case .wake(let host): try wake(host)
@@ -126,7 +126,7 @@ package struct Simulator: Sendable {
 
     /// Returns when a frozen node can handle the event; nil if the node is not frozen.
     private func delay(of event: Event) -> Instant? {
-        guard now < longestPause else { return nil }
+        guard now < lastPauseEnd else { return nil }
         let index: Int
         switch event {
         case .wake(let host): index = host
@@ -160,7 +160,7 @@ package struct Simulator: Sendable {
 
     mutating func latency() -> Duration { settings.latency.draw(using: &random) }
 
-    mutating func happens(_ share: Double) -> Bool {
+    mutating func drawChance(_ share: Double) -> Bool {
         share > 0 && Double.random(in: 0..<1, using: &random) < share
     }
 

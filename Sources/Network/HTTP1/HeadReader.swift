@@ -65,7 +65,7 @@ struct HeadScanner {
                 position = end
             } else {
                 position += 1
-                if try isPartOfHead(input[position - 1]) {
+                if try consume(input[position - 1]) {
                     byteCount += 1
                 } else {
                     start = position
@@ -85,7 +85,7 @@ struct HeadScanner {
     }
 
     /// Advances by one byte; false for the bytes of the one empty line allowed before a head.
-    private mutating func isPartOfHead(_ byte: UInt8) throws(HTTPError) -> Bool {
+    private mutating func consume(_ byte: UInt8) throws(HTTPError) -> Bool {
         switch state {
         case .start where byte == .carriageReturn && !hasSkippedLine:
             state = .leadingLineFeed

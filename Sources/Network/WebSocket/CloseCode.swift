@@ -60,7 +60,7 @@ struct ClosePayload {
         var bytes = [UInt8(code.rawValue >> 8), UInt8(code.rawValue & 0xFF)]
         for scalar in reason.unicodeScalars {
             let encoded = UTF8.encode(scalar)
-            guard let encoded, bytes.count + encoded.count <= FrameHeader.maximumControlBytes else { break }
+            guard let encoded, bytes.count + encoded.count <= FrameHeader.maxControlBytes else { break }
             bytes.append(contentsOf: encoded)
         }
         return bytes

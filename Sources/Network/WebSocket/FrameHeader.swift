@@ -43,10 +43,10 @@ package enum MessageKind: UInt8, Sendable {
 /// The header of one frame (RFC 6455, section 5.2).
 package struct FrameHeader: Equatable, Sendable {
     /// The longest header: two bytes, eight of length, four of mask.
-    package static let maximumBytes = 14
+    package static let maxBytes = 14
 
     /// The longest payload of a control frame (section 5.5).
-    package static let maximumControlBytes = 125
+    package static let maxControlBytes = 125
 
     /// Whether the frame is the last of its message.
     package var isFinal: Bool
@@ -102,7 +102,7 @@ extension FrameHeader {
         if opcode.isControl {
             // A control frame may interrupt a fragmented message, so it must be whole and short (section 5.5).
             guard first & 0x80 != 0 else { throw .fragmentedControl }
-            guard second & 0x7F <= maximumControlBytes else { throw .controlTooLong }
+            guard second & 0x7F <= maxControlBytes else { throw .controlTooLong }
         }
         return opcode
     }

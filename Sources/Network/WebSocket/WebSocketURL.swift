@@ -10,7 +10,7 @@ package struct WebSocketURL: Sendable {
     }
 
     /// The longest address, in bytes.
-    package static let maximumBytes = 2_048
+    package static let maxBytes = 2_048
 
     /// The port of both schemes where none is written.
     package static let defaultPort: UInt16 = 80
@@ -47,7 +47,7 @@ package struct WebSocketURL: Sendable {
             parts = plain
             return
         }
-        guard text.utf8.count <= Self.maximumBytes else { throw .tooLong(bytes: text.utf8.count) }
+        guard text.utf8.count <= Self.maxBytes else { throw .tooLong(bytes: text.utf8.count) }
         if let byte = text.utf8.first(where: { $0 <= 0x20 || $0 >= 0x7F }) { throw .invalidByte(byte) }
         let (scheme, rest) = try Self.splitScheme(text)
         guard !rest.utf8.contains(UInt8(ascii: "#")) else { throw .fragment(text) }
@@ -77,7 +77,7 @@ package struct WebSocketURL: Sendable {
         /// addresses while a mesh forms. Returns nil for any other form.
         init?(plain text: String) {
             let (start, bytes) = ("ws://".utf8, text.utf8)
-            guard bytes.count <= maximumBytes, bytes.starts(with: start) else { return nil }
+            guard bytes.count <= maxBytes, bytes.starts(with: start) else { return nil }
             let authority = bytes.dropFirst(start.count)
             let host = authority.prefix(while: Authority.isNameByte)
             let digits = authority.dropFirst(host.count + 1)
@@ -211,7 +211,7 @@ extension WebSocketURL {
 
 /// Why a text is not a valid address.
 package enum WebSocketURLError: Error, Equatable {
-    /// The text is longer than ``WebSocketURL/maximumBytes``.
+    /// The text is longer than ``WebSocketURL/maxBytes``.
     case tooLong(bytes: Int)
     /// The text has a space, a control character or a byte that is not ASCII.
     case invalidByte(UInt8)
@@ -236,7 +236,7 @@ package enum WebSocketURLError: Error, Equatable {
 extension WebSocketURLError: CustomStringConvertible {
     package var description: String {
         switch self {
-        case .tooLong(let bytes): "address has \(bytes) bytes, the limit is \(WebSocketURL.maximumBytes)"
+        case .tooLong(let bytes): "address has \(bytes) bytes, the limit is \(WebSocketURL.maxBytes)"
         case .invalidByte(let byte): "address has the byte \(byte), expected visible ASCII characters"
         case .noScheme(let text): "\"\(text)\" has no scheme, expected ws://host:port or http://host:port"
         case .encrypted(let text): "\"\(text)\" wants TLS, which is not supported; expected ws:// or http://"

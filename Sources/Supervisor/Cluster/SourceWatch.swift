@@ -29,7 +29,7 @@ package struct SourceWatch {
             throw Failure(error)
         }
         watch = try reporting(FileWatch())
-        files = try look()
+        files = try scan()
         if files.isEmpty {
             throw Failure(
                 .failed,
@@ -52,13 +52,13 @@ package struct SourceWatch {
                 break
             }
         }
-        let now = try look()
+        let now = try scan()
         defer { files = now }
         return now.filter { $0.value != files[$0.key] }.keys.sorted()
     }
 
     /// Returns what there is, and watches new folders.
-    private func look() throws(Failure) -> [String: FileInfo] {
+    private func scan() throws(Failure) -> [String: FileInfo] {
         var found: [String: FileInfo] = [:]
         try reporting(read(layout.path(of: plan.template), as: "", level: 0, into: &found))
         for path in namedFiles {

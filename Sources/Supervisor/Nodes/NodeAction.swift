@@ -23,7 +23,7 @@ struct NodeAction: Sendable {
     let operation: Route.Operation
     var parameters: APICall.Parameters = [:]
     /// The past participle for reports, such as `stopped`.
-    let deed: String
+    let participle: String
     /// Compares a node's status before the operation with the present one.
     let outcome: @Sendable (_ before: NodeStatus?, _ now: NodeStatus) -> Outcome
 
@@ -37,7 +37,7 @@ struct NodeAction: Sendable {
 
     /// Returns the same start or restart, after which the nodes have the template's changes if `updates` is set.
     func updating(_ updates: Bool) -> NodeAction {
-        NodeAction(operation: operation, parameters: ["update": updates], deed: deed, outcome: outcome)
+        NodeAction(operation: operation, parameters: ["update": updates], participle: participle, outcome: outcome)
     }
 
     func perform(
@@ -62,7 +62,7 @@ struct NodeAction: Sendable {
         _ client: ControlClient,
         until deadline: Instant
     ) throws(Failure) -> NodeReport {
-        var report = NodeReport([], deed)
+        var report = NodeReport([], participle)
         for start in stride(from: 0, to: names.count, by: Self.batchSize) {
             let batch = names[start...].prefix(Self.batchSize)
             try request(for: batch, client.layout, client.waiter.until(deadline), &report)
@@ -85,7 +85,7 @@ struct NodeAction: Sendable {
         for (name, client) in requests {
             try report.note(name) { () throws(Failure) in
                 do throws(Failure) {
-                    try client.answer(lacking: "\(name) is not \(deed)")
+                    try client.answer(lacking: "\(name) is not \(participle)")
                 } catch {
                     // After a timeout `wait` reports the node's state, which tells more.
                     if error.exitCode != .timedOut { throw error }
@@ -147,16 +147,16 @@ extension NodeAction.Outcome {
 /// The result of a command for each of several nodes.
 struct NodeReport {
     /// The past participle for the report, such as `stopped`.
-    private let deed: String
+    private let participle: String
     private(set) var done: [String]
     private(set) var failures: [(node: String, failure: Failure)] = []
     var template = TemplateNews()
     /// The edit of cluster.yaml without which the nodes were started.
     var unapplied: UnappliedConfiguration?
 
-    init(_ done: [String], _ deed: String) {
+    init(_ done: [String], _ participle: String) {
         self.done = done
-        self.deed = deed
+        self.participle = participle
     }
 
     /// Runs `body` and records its result for the node; rethrows only if there is no daemon any more.
@@ -181,7 +181,7 @@ struct NodeReport {
         if invocation.wantsJSON {
             try invocation.console.print(json)
         } else if !done.isEmpty {
-            invocation.console.note("\(deed) \(ReadableText.list(done))\(news)")
+            invocation.console.note("\(participle) \(ReadableText.list(done))\(news)")
         }
         if let hint = template.hint { invocation.console.note(hint) }
         if let unapplied { invocation.console.note(unapplied.note) }

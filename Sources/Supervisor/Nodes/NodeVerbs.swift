@@ -42,14 +42,14 @@ extension Verb {
     )
 
     static let pause = forNodes(
-        NodeAction(operation: .pause, deed: "paused") { _, now in .when(now.state == .paused) },
+        NodeAction(operation: .pause, participle: "paused") { _, now in .when(now.state == .paused) },
         "suspend the processes of nodes",
         details: "A paused node keeps its connections, but answers nobody until `resume`.",
         examples: [("pause node-2", "make node-2 hang")]
     )
 
     static let resume = forNodes(
-        NodeAction(operation: .resume, deed: "resumed") { _, now in .when(now.state != .paused) },
+        NodeAction(operation: .resume, participle: "resumed") { _, now in .when(now.state != .paused) },
         "resume paused nodes",
         examples: [("resume node-2", "resume node-2"), ("resume all", "resume all paused nodes")]
     )
@@ -88,25 +88,25 @@ extension Verb {
 }
 
 extension NodeAction {
-    static let start = NodeAction(operation: .start, deed: "started") { _, now in .whenReady(now) }
-    static let stop = NodeAction(operation: .stop, deed: "stopped") { _, now in
+    static let start = NodeAction(operation: .start, participle: "started") { _, now in .whenReady(now) }
+    static let stop = NodeAction(operation: .stop, participle: "stopped") { _, now in
         .when(now.pid == nil && [.stopped, .failed, .created].contains(now.state))
     }
 }
 
 enum Kill {
     static let time = CommandOption("for", value: "TIME", "keep the nodes dead for this time, such as 10s; up to 24h")
-    private static let longest: Duration = .seconds(86_400)
+    private static let maxDuration: Duration = .seconds(86_400)
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         guard let time = try invocation.arguments.duration(Self.time, of: invocation.verb) else {
-            return try NodeAction(operation: .kill, deed: "killed") { before, now in .when(now.pid != before?.pid) }
+            return try NodeAction(operation: .kill, participle: "killed") { before, now in .when(now.pid != before?.pid) }
                 .run(invocation)
         }
-        if time > longest { throw .usage("--for takes a time up to 24h", of: invocation.verb) }
+        if time > maxDuration { throw .usage("--for takes a time up to 24h", of: invocation.verb) }
         try ControlClient(invocation).requireLaterRelease()
         // A node that had no process has none now either.
-        try NodeAction(operation: .kill, parameters: ["for": time.seconds], deed: "killed") { before, now in
+        try NodeAction(operation: .kill, parameters: ["for": time.seconds], participle: "killed") { before, now in
             .when(now.pid == nil || now.pid != before?.pid)
         }.run(invocation)
     }
@@ -115,7 +115,7 @@ enum Kill {
 enum Restart {
     static let rolling = CommandOption("rolling", "one node after the other, each once the mesh has formed again")
 
-    static let action = NodeAction(operation: .restart, deed: "restarted") { before, now in
+    static let action = NodeAction(operation: .restart, participle: "restarted") { before, now in
         // With the old process id the restart has not begun.
         before?.pid != nil && now.pid == before?.pid ? .waiting : .whenReady(now)
     }
@@ -125,7 +125,7 @@ enum Restart {
         guard invocation.arguments.has(rolling) else { return try action.run(invocation) }
         let selection = try NodeSelection(invocation)
         let client = try ControlClient(invocation)
-        var all = NodeReport([], action.deed)
+        var all = NodeReport([], action.participle)
         for name in try selection.names(in: client) {
             let deadline = invocation.deadlineForNodes()
             let one = try action.perform(on: [name], client, invocation.console, until: deadline)

@@ -38,10 +38,10 @@ struct MeshCheck {
         // Whether the node runs at all, greets, and runs without its peers decides which other rules can be judged.
         let basics = Rule.running.union([Rule.greeting])
         let first = rules.filter { basics.contains($0.number) }
-        let others = rules.filter { [.node, .ownNode].contains($0.scene) && !basics.contains($0.number) }
+        let others = rules.filter { [.node, .ownNode].contains($0.setup) && !basics.contains($0.number) }
         try startNodes(1)
-        try examine(1, first + others + rules.filter { $0.scene == .restart }, &verdicts)
-        let together = rules.filter { $0.scene == .mesh }
+        try examine(1, first + others + rules.filter { $0.setup == .restart }, &verdicts)
+        let together = rules.filter { $0.setup == .mesh }
         if together.contains(where: { $0.obstacle(verdicts) == nil }) {
             // The folder of the first node is no longer as the template has it.
             try client.remove(mesh.node(1).name, keepsFolder: false, isForced: false)
@@ -116,7 +116,7 @@ struct MeshCheck {
             // The temporary folder is gone by the time that the user reads its path.
             let folder = mesh.layout.nodePath(log.node)
             crash = crash ?? CrashReason(log: lines.map { $0.text.replacing(folder, with: ".") })
-            return CrashDiagnosis.telling(lines).suffix(Self.logLineCount).map { line in
+            return CrashDiagnosis.relevantLines(lines).suffix(Self.logLineCount).map { line in
                 (logs.count > 1 ? "\(log.node)  \(line)" : line).shortened(to: Self.maxLogLineLength)
             }
         }

@@ -37,7 +37,7 @@ enum Messages {
     static let grep = CommandOption("grep", value: "EXPRESSION", "only messages whose text matches, as with grep -E")
 
     /// How long to collect new messages, to show them in the order in which they were sent. Nodes report every 5 ms.
-    private static let gathering: Duration = .milliseconds(10)
+    private static let reorderWindow: Duration = .milliseconds(10)
     /// The most messages to collect.
     private static let maxGathered = 1_000
 
@@ -123,7 +123,7 @@ enum Messages {
             do throws(Failure) {
                 switch try stream.next(until: deadline) {
                 case .event(let event):
-                    if events.isEmpty { deadline = min(end, MonotonicClock.now() + gathering) }
+                    if events.isEmpty { deadline = min(end, MonotonicClock.now() + reorderWindow) }
                     events.append(event)
                 case .timeUp:
                     break gathering

@@ -176,8 +176,8 @@ extension SimulateOptions {
         let isPartial = try arguments.choice(Self.topology, of: verb) == TopologyName.partial
         let degree = try arguments.number(Self.degree, in: Topology.degrees, of: verb)
         if degree != nil, !isPartial { throw .usage("--degree needs --topology partial", of: verb) }
-        let most = isPartial ? Self.maxPartialMeshNodes : Self.maxFullMeshNodes
-        var settings = SimulationSettings(natives: try arguments.number(Self.nodes, in: 1...most, of: verb) ?? 100)
+        let maxNodes = isPartial ? Self.maxPartialMeshNodes : Self.maxFullMeshNodes
+        var settings = SimulationSettings(natives: try arguments.number(Self.nodes, in: 1...maxNodes, of: verb) ?? 100)
         settings.topology = isPartial ? .partial(degree: degree ?? 8) : .full
         settings.transactionBytes = 200
         settings.latency = try Self.latency(arguments, verb)

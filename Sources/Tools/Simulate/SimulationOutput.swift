@@ -57,7 +57,7 @@ struct SimulationFigures {
 
     private func text(_ style: Style) -> String {
         var times = Table([("REACHED", .left), ("MEDIAN", .right), ("SLOWEST", .right)])
-        for (name, spread) in [("half of the nodes", report.half), ("99 %", report.most), ("all", report.all)] {
+        for (name, spread) in [("half of the nodes", report.half), ("99 %", report.ninetyNinePercent), ("all", report.all)] {
             guard let spread else { continue }
             times.append([
                 .init(name), .init(ReadableText.span(spread.median)), .init(ReadableText.span(spread.longest)),
@@ -82,10 +82,10 @@ struct SimulationFigures {
             ("last hop", "\(ReadableText.decimal(report.meanLastHop, places: 1)), at most \(report.longestLastHop)"),
             (
                 "sent by a node",
-                "\(ReadableText.byteCount(report.meanBytes)), at most \(ReadableText.byteCount(report.mostBytes))"
+                "\(ReadableText.byteCount(report.meanBytes)), at most \(ReadableText.byteCount(report.peakBytes))"
             ),
             ("messages", "\(report.traffic.messages), of these \(report.traffic.lost) lost"),
-            ("all pools equal", "\(ReadableText.span(report.settlement)) after the faults ended"),
+            ("all pools equal", "\(ReadableText.span(report.convergenceTime)) after the faults ended"),
         ]
         if report.forgotten > 0 { rows.append(("lost in power cuts", "\(report.forgotten)")) }
         rows.append(("simulated", "\(ReadableText.span(report.length)) in \(ReadableText.span(took))"))
@@ -101,7 +101,7 @@ struct SimulationSummary {
     private var deliveries = 0
     private var copies = 0
     private var steps = 0
-    private var longestSettlement = Duration.zero
+    private var longestConvergence = Duration.zero
     private var slowestSeed: UInt64 = 0
 
     mutating func add(_ report: SimulationReport) {
@@ -110,8 +110,8 @@ struct SimulationSummary {
         deliveries += report.deliveries
         copies += report.traffic.copiesToNatives
         steps += report.steps
-        guard report.settlement >= longestSettlement else { return }
-        longestSettlement = report.settlement
+        guard report.convergenceTime >= longestConvergence else { return }
+        longestConvergence = report.convergenceTime
         slowestSeed = report.seed
     }
 
@@ -120,7 +120,7 @@ struct SimulationSummary {
         let lines = [
             "\(ReadableText.count(runs, "run")) without failure, \(ReadableText.count(transactions, "transaction")), "
                 + "\(steps) events, in \(ReadableText.span(took))",
-            "all pools equal within \(ReadableText.span(longestSettlement)) after the faults ended (slowest: seed \(slowestSeed))",
+            "all pools equal within \(ReadableText.span(longestConvergence)) after the faults ended (slowest: seed \(slowestSeed))",
         ]
         try invocation.console.print(lines.joined(separator: "\n"))
     }
@@ -134,7 +134,7 @@ struct SimulationSummary {
             "copies": .count(copies),
             "events": .count(steps),
             "settlement_most": [
-                "seconds": .seconds(longestSettlement), "seed": .count(Int(truncatingIfNeeded: slowestSeed)),
+                "seconds": .seconds(longestConvergence), "seed": .count(Int(truncatingIfNeeded: slowestSeed)),
             ],
         ]
     }
@@ -157,12 +157,12 @@ extension SimulationReport {
             "deliveries": .count(deliveries),
             "copies_per_delivery": copiesPerDelivery.map(JSONValue.decimal) ?? .null,
             "half_seconds": half.map(\.json) ?? .null,
-            "most_seconds": most.map(\.json) ?? .null,
+            "most_seconds": ninetyNinePercent.map(\.json) ?? .null,
             "all_seconds": all.map(\.json) ?? .null,
             "last_hop": ["mean": .decimal(meanLastHop), "most": .count(longestLastHop)],
-            "bytes_per_node": ["mean": .count(meanBytes), "most": .count(mostBytes)],
+            "bytes_per_node": ["mean": .count(meanBytes), "most": .count(peakBytes)],
             "messages": messages,
-            "settlement_seconds": .seconds(settlement),
+            "settlement_seconds": .seconds(convergenceTime),
             "simulated_seconds": .seconds(length),
             "events": .count(steps),
         ]

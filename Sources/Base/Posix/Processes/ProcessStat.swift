@@ -143,13 +143,13 @@ extension ProcessPlace: CustomStringConvertible {
 /// Finds the descendants of a process.
 package enum ProcessTree {
     /// The most processes that are returned: more than any node has.
-    private static let most = 1_000
+    private static let maxProcesses = 1_000
 
     /// Returns the process and its descendants. Those whose parent has exited are not found.
     package static func members(under pid: Int32) -> [Int32] {
         var found = [pid]
         var next = 0
-        while next < found.count, found.count < most {
+        while next < found.count, found.count < maxProcesses {
             found += children(of: found[next])
             next += 1
         }

@@ -400,7 +400,7 @@ extension ConfigSection {
 /// The rule for names of ports and lists. Placeholders contain them, and environment variables those of ports.
 private enum PlaceholderName {
     static let expectation = "letters a-z, digits and '_', beginning with a letter"
-    private static let longest = 32
+    private static let maxLength = 32
 
     static func isValid(_ name: String) -> Bool {
         let isAllowed = name.unicodeScalars.allSatisfy { scalar in
@@ -409,7 +409,7 @@ private enum PlaceholderName {
             default: false
             }
         }
-        return isAllowed && name.count <= longest && name.first?.isLetter == true
+        return isAllowed && name.count <= maxLength && name.first?.isLetter == true
     }
 }
 

@@ -128,9 +128,9 @@ private struct TimeReader {
     }
 
     /// Moves behind a word and the blanks and punctuation that follow it; false if a digit does not come next.
-    mutating func skipWord(atMost longest: Int) -> Bool {
-        while let byte, position < longest, byte.isWord || position == 0 { position += 1 }
-        while let byte, position < longest, !byte.isWord { position += 1 }
+    mutating func skipWord(atMost maxLength: Int) -> Bool {
+        while let byte, position < maxLength, byte.isWord || position == 0 { position += 1 }
+        while let byte, position < maxLength, !byte.isWord { position += 1 }
         return byte?.isDigit ?? false
     }
 

@@ -10,7 +10,7 @@ package final class LogFollower {
     private var files: [String: LogFile] = [:]
     private var watch: FileWatch?
     /// False until the logs were read once: no event tells of the lines that are older than the watch.
-    private var hasLooked = false
+    private var hasReadOnce = false
 
     package init(_ layout: Layout, nodes wanted: Set<String>?) throws(SystemCallError) {
         self.layout = layout
@@ -50,14 +50,14 @@ package final class LogFollower {
         before deadline: Instant = .distantFuture
     ) throws(SystemCallError) -> [LogLine]? {
         guard let watch else { preconditionFailure("follow() comes first") }
-        let readable = try Readable.which(of: ends + [watch.rawValue], until: min(nextLook, deadline))
+        let readable = try Readable.which(of: ends + [watch.rawValue], until: min(nextPoll, deadline))
         if readable.contains(where: ends.contains) { return nil }
         return try whatIsNew()
     }
 
     /// When to read again even without a notification.
-    private var nextLook: Instant {
-        if !hasLooked { return .origin }
+    private var nextPoll: Instant {
+        if !hasReadOnce { return .origin }
         let unread = files.values.filter(\.hasMore)
         if unread.isEmpty { return .distantFuture }
         return unread.allSatisfy(\.isUnsettled) ? MonotonicClock.now() + Self.rotationPause : .origin
@@ -77,8 +77,8 @@ package final class LogFollower {
         guard let watch else { preconditionFailure("follow() comes first") }
         let changed = try watch.changes()
         let contents = changed.intersection(files.values.map(\.path))
-        let hasNewNames = contents.count < changed.count || !hasLooked
-        hasLooked = true
+        let hasNewNames = contents.count < changed.count || !hasReadOnce
+        hasReadOnce = true
         if hasNewNames { try namesAppeared() }
         return nodes.compactMap { files[$0] }.filter { hasNewNames || $0.hasMore || contents.contains($0.path) }
             .flatMap { $0.readNew() }.merged()

@@ -53,7 +53,7 @@ struct LogGrowth {
 /// Notes how a log grows, in a hidden file beside it. The daemon does this for programs, whose lines may have no time.
 package struct LogGrowthNotes {
     /// The most steps in a file. Then those that follow each other closest are joined.
-    static let most = 2_000
+    static let maxSteps = 2_000
     private static let stepBytes = 3 * MemoryLayout<Int64>.size
 
     private let path: String
@@ -102,14 +102,14 @@ package struct LogGrowthNotes {
         guard end > latest?.end ?? 0 else { return false }
         let from = isSudden ? now : latest?.at ?? live.modifiedMilliseconds
         let step = LogStep(end: end, from: from, to: max(from, min(live.modifiedMilliseconds, now)))
-        if count >= Self.most { try join() }
+        if count >= Self.maxSteps { try compact() }
         try File.open(path, .appending).writeAll(Self.bytes(of: [step]))
         count += 1
         return true
     }
 
     /// Joins steps, so that at least a quarter of them disappears.
-    private mutating func join() throws(SystemCallError) {
+    private mutating func compact() throws(SystemCallError) {
         let steps = Self.joined(Self.steps(at: path))
         try File.replace(path, with: Self.bytes(of: steps), isDurable: false)
         count = steps.count
@@ -137,7 +137,7 @@ package struct LogGrowthNotes {
     static func steps(ofLog path: String) -> [LogStep] { steps(at: self.path(ofLog: path)) }
 
     private static func steps(at path: String) -> [LogStep] {
-        guard let bytes = try? File.read(path, limitInBytes: 2 * most * stepBytes) else { return [] }
+        guard let bytes = try? File.read(path, limitInBytes: 2 * maxSteps * stepBytes) else { return [] }
         var steps: [LogStep] = []
         bytes.withUnsafeBytes { bytes in
             for start in stride(from: 0, through: bytes.count - stepBytes, by: stepBytes) {

@@ -35,7 +35,7 @@ extension Sequence<LogLine> {
 /// Splits a log's bytes, which arrive in pieces of any size, into lines.
 struct LineSplitter {
     /// Longer lines are split.
-    static let longest = 64 << 10
+    static let maxLineBytes = 64 << 10
 
     private let node: String
     private var partial: [UInt8] = []
@@ -71,7 +71,7 @@ struct LineSplitter {
             }
             partial += piece.element
             self.position += Int64(piece.element.count)
-            if partial.count > Self.longest { lines.append(end()) }
+            if partial.count > Self.maxLineBytes { lines.append(end()) }
         }
         return lines
     }
@@ -96,7 +96,7 @@ struct LineSplitter {
 struct LineClock {
     /// A line without a time that follows one with a time this soon, in milliseconds, belongs to it, like the lines of a
     /// stack trace.
-    private static let togetherness: Int64 = 20
+    private static let maxContinuationGap: Int64 = 20
 
     var reader = LineTime()
     var growth = LogGrowth()
@@ -117,7 +117,7 @@ struct LineClock {
             stamp = (own, found?.step.to ?? .max)
             latest = own
         } else if let stamp,
-            found.map({ $0.step.from == .min || $0.step.from - stamp.written <= Self.togetherness }) ?? true
+            found.map({ $0.step.from == .min || $0.step.from - stamp.written <= Self.maxContinuationGap }) ?? true
         {
             latest = stamp.time
         } else if let found {

@@ -121,7 +121,7 @@ struct LogTail {
 
     /// Returns where the last lines begin, or the beginning of the log if there are fewer.
     ///
-    /// A line longer than ``LineSplitter/longest`` counts as several.
+    /// A line longer than ``LineSplitter/maxLineBytes`` counts as several.
     func start(ofLast count: Int) -> Int64 {
         let first = segments.first?.range.lowerBound ?? 0
         if count == .max { return first }
@@ -135,7 +135,7 @@ struct LogTail {
             while upper > segment.range.lowerBound {
                 let lower = max(segment.range.lowerBound, upper - Self.blockBytes)
                 guard let block = Self.read(lower..<upper, of: file, at: start) else { return search.lineStart }
-                if let found = search.look(through: block, at: lower) { return found }
+                if let found = search.scan(through: block, at: lower) { return found }
                 upper = lower
             }
         }
@@ -162,11 +162,11 @@ struct LogTail {
         }
 
         /// Searches the block before the previous one. Returns the position of the first wanted line, once found.
-        mutating func look(through block: [UInt8], at position: Int64) -> Int64? {
+        mutating func scan(through block: [UInt8], at position: Int64) -> Int64? {
             for index in block.indices.reversed() {
                 let next = position + Int64(index) + 1
                 let isLineStart = block[index] == UInt8(ascii: "\n") && next < end
-                guard isLineStart || lineStart - next >= Int64(LineSplitter.longest) else { continue }
+                guard isLineStart || lineStart - next >= Int64(LineSplitter.maxLineBytes) else { continue }
                 lineStart = next
                 left -= 1
                 if left == 0 { return next }

@@ -66,11 +66,11 @@ extension OpenAPI {
     }
 
     private static var faultyLink: JSONValue {
-        let longest = Int64(LinkImpairment.maxDelayMilliseconds / 1_000)
+        let maxSeconds = Int64(LinkImpairment.maxDelayMilliseconds / 1_000)
         return object(
             [
                 "from": text, "to": text,
-                "delay_seconds": ["type": "number", "minimum": 0, "maximum": .integer(longest)],
+                "delay_seconds": ["type": "number", "minimum": 0, "maximum": .integer(maxSeconds)],
                 "loss": ["type": "number", "minimum": 0, "maximum": 1],
                 "retransmits": flag, "bytes_per_second": optional("integer"),
                 "drop": list(object(["type": text, "first": optional("integer")], optional: ["first"])),

@@ -33,11 +33,11 @@ package struct ClusterFormation: Sendable {
 
     /// The number of pairs of ready nodes that should be linked. In a partial mesh this visits all links.
     package var linksExpected: Int {
-        isPartial ? links + max(0, partCount - 1) : pairsExpected
+        isPartial ? links + max(0, componentCount - 1) : pairsExpected
     }
 
     /// Whether all ready nodes are connected through each other.
-    package var isConnected: Bool { partCount == 1 }
+    package var isConnected: Bool { componentCount == 1 }
 
     /// The number of pairs of ready nodes that can be linked.
     package var pairsExpected: Int {
@@ -199,25 +199,27 @@ extension ClusterFormation {
     /// Returns the nodes linked to this one, ready or not, in the order of addition.
     package func peers(of name: String) -> [String] {
         guard let member = member(name) else { return [] }
-        return acquaintances(of: member).filter { isLinked(member, $0) }.map(\.name)
+        return reportedPeers(of: member).filter { isLinked(member, $0) }.map(\.name)
     }
 
     /// The number of connected components that the ready nodes form.
-    var partCount: Int {
+    var componentCount: Int {
         var seen: Set<Ordinal> = []
-        return members.values.count { member in
-            guard member.isReady, seen.insert(member.ordinal).inserted else { return false }
+        var count = 0
+        for member in members.values where member.isReady && !seen.contains(member.ordinal) {
+            seen.insert(member.ordinal)
+            count += 1
             var pending = [member]
             while let next = pending.popLast() {
-                let peers = acquaintances(of: next).filter { $0.isReady && isLinked(next, $0) }
+                let peers = reportedPeers(of: next).filter { $0.isReady && isLinked(next, $0) }
                 pending += peers.filter { seen.insert($0.ordinal).inserted }
             }
-            return true
         }
+        return count
     }
 
     /// Returns the nodes that this one reports a link to, or that report one to it, in the order of addition.
-    private func acquaintances(of member: Member) -> [Member] {
+    private func reportedPeers(of member: Member) -> [Member] {
         member.peers.union(member.reportedBy).elements.compactMap { members[$0] }
     }
 

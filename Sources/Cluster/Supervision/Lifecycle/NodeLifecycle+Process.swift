@@ -6,8 +6,8 @@ extension NodeLifecycle {
     package mutating func spawned(_ id: SpawnID, at now: Instant) -> [LifecycleAction] {
         guard case .spawning(id, let goal) = phase else { return [] }
         let incarnation = Incarnation(id, startedAt: now, at: now)
-        guard let goal else { return watch(incarnation, from: now) + [.report(.started(id))] }
-        return [.report(.started(id))] + ask(incarnation, towards: goal, at: now)
+        guard let goal else { return enterRunning(incarnation, from: now) + [.report(.started(id))] }
+        return [.report(.started(id))] + beginGracefulStop(of: incarnation, then: goal, at: now)
     }
 
     /// The requested process could not be started.
@@ -20,11 +20,11 @@ extension NodeLifecycle {
         using random: inout some RandomNumberGenerator
     ) -> [LifecycleAction] {
         guard case .spawning(id, let goal) = phase else { return [] }
-        if let aftermath = goal?.aftermath { return settle(aftermath, at: now) }
-        row.skipFirst()
-        let aftermath = plan(after: failure, at: now, using: &random)
-        guard case .restart(let next) = aftermath else {
-            return [.report(.spawnFailed(failure, nextTry: nil))] + settle(aftermath, at: now)
+        if let nextStep = goal?.nextStep { return proceed(to: nextStep, at: now) }
+        delays.skipFirst()
+        let nextStep = plan(after: failure, at: now, using: &random)
+        guard case .restart(let next) = nextStep else {
+            return [.report(.spawnFailed(failure, nextTry: nil))] + proceed(to: nextStep, at: now)
         }
         // Always through the deadline, however near: otherwise the shell would be called from within its own call.
         return enter(.backoff(until: next), until: Deadline(.restart, at: next))
@@ -46,7 +46,7 @@ extension NodeLifecycle {
         guard isAtRest, !isRemoved else { return [] }
         lastSpawn = max(lastSpawn, id)
         let incarnation = Incarnation(id, startedAt: startedAt, at: now)
-        return (paused ? enter(.paused(incarnation)) : watch(incarnation, from: now)) + [.report(.adopted(id))]
+        return (paused ? enter(.paused(incarnation)) : enterRunning(incarnation, from: now)) + [.report(.adopted(id))]
     }
 
     /// The process has exited; other members of its group may remain.
@@ -58,19 +58,19 @@ extension NodeLifecycle {
     ) -> [LifecycleAction] {
         guard var incarnation, incarnation.id == id else { return [] }
         lastExit = Exit(status: status, at: now)
-        if case .stopping(_, let goal, _) = phase, let aftermath = goal.aftermath {
-            let report = aftermath.restartInstant.map { LifecycleReport.exited(status, nextTry: $0) }
-            return clear(id, before: aftermath, at: now, reporting: report)
+        if case .stopping(_, let goal, _) = phase, let nextStep = goal.nextStep {
+            let report = nextStep.restartInstant.map { LifecycleReport.exited(status, nextTry: $0) }
+            return beginCleanup(of: id, before: nextStep, at: now, reporting: report)
         }
-        creditHealth(of: &incarnation, at: now)
-        let aftermath = plan(after: status, at: now, using: &random)
-        return clear(id, before: aftermath, at: now, reporting: .exited(status, nextTry: aftermath.restartInstant))
+        endReadyPeriod(of: &incarnation, at: now)
+        let nextStep = plan(after: status, at: now, using: &random)
+        return beginCleanup(of: id, before: nextStep, at: now, reporting: .exited(status, nextTry: nextStep.restartInstant))
     }
 
     /// The group of the exited process is empty.
     package mutating func groupEmptied(_ id: SpawnID, at now: Instant) -> [LifecycleAction] {
-        guard case .clearing(let clearing) = phase, clearing.id == id else { return [] }
-        return settle(clearing.aftermath, at: now)
+        guard case .cleanup(let cleanup) = phase, cleanup.id == id else { return [] }
+        return proceed(to: cleanup.nextStep, at: now)
     }
 
     /// The group of the exited process still has members, although it was killed.
@@ -78,25 +78,25 @@ extension NodeLifecycle {
     /// Keeps checking until the group is empty. Otherwise the next process would run beside its predecessor's children,
     /// with the same port and files.
     package mutating func groupNotEmpty(_ id: SpawnID, at now: Instant) -> [LifecycleAction] {
-        guard case .clearing(var clearing) = phase, clearing.id == id else { return [] }
-        let next = Deadline(.groupCheck, at: now + clearing.pause)
-        clearing.pause = min(clearing.pause * 2, Limits.maxGroupCheckInterval)
-        let lingering = now - clearing.since
-        guard lingering >= Limits.groupTimeout, !clearing.isReported else {
-            return enter(.clearing(clearing), until: next)
+        guard case .cleanup(var cleanup) = phase, cleanup.id == id else { return [] }
+        let next = Deadline(.groupCheck, at: now + cleanup.pause)
+        cleanup.pause = min(cleanup.pause * 2, Limits.maxGroupCheckInterval)
+        let lingering = now - cleanup.since
+        guard lingering >= Limits.groupTimeout, !cleanup.isReported else {
+            return enter(.cleanup(cleanup), until: next)
         }
-        clearing.isReported = true
-        return enter(.clearing(clearing), until: next) + [.report(.groupLingers(id, for: lingering))]
+        cleanup.isReported = true
+        return enter(.cleanup(cleanup), until: next) + [.report(.groupLingers(id, for: lingering))]
     }
 
-    private mutating func clear(
-        _ id: SpawnID,
-        before aftermath: Aftermath,
+    private mutating func beginCleanup(
+        of id: SpawnID,
+        before nextStep: NextStep,
         at now: Instant,
         reporting report: LifecycleReport? = nil
     ) -> [LifecycleAction] {
         var actions: [LifecycleAction] = [.killGroup(id)]
-        actions += enter(.clearing(Clearing(id: id, aftermath: aftermath, since: now)))
+        actions += enter(.cleanup(GroupCleanup(id: id, nextStep: nextStep, since: now)))
         if let report { actions.append(.report(report)) }
         actions.append(.verifyGroupEmpty(id))
         return actions
@@ -108,7 +108,7 @@ extension NodeLifecycle {
     /// Asks a process and its group to exit, and arms the timeout.
     ///
     /// CONT follows the signal, because a stopped process receives no other signal except KILL.
-    mutating func ask(_ incarnation: Incarnation, towards goal: Goal, at now: Instant) -> [LifecycleAction] {
+    mutating func beginGracefulStop(of incarnation: Incarnation, then goal: Goal, at now: Instant) -> [LifecycleAction] {
         let end = Deadline(.stop, at: now + policy.stop.timeout)
         return [.signal(policy.stop.signal, incarnation.id), .signal(.resume, incarnation.id)]
             + enter(.stopping(incarnation, goal, .asked), until: end)
@@ -116,7 +116,7 @@ extension NodeLifecycle {
     }
 
     /// Kills a process and its group. No timeout is needed: KILL cannot be ignored.
-    mutating func kill(_ incarnation: Incarnation, towards goal: Goal, because reason: KillReason) -> [LifecycleAction]
+    mutating func kill(_ incarnation: Incarnation, then goal: Goal, because reason: KillReason) -> [LifecycleAction]
     {
         [.killGroup(incarnation.id)] + enter(.stopping(incarnation, goal, .killed)) + [
             .report(.killing(incarnation.id, reason))
@@ -124,17 +124,17 @@ extension NodeLifecycle {
     }
 
     /// Changes what happens after a start or stop that is already in progress.
-    mutating func redirect(towards goal: Goal) -> [LifecycleAction] {
+    mutating func changeGoal(to goal: Goal) -> [LifecycleAction] {
         if isBeingRemoved { return goal == .restart ? [.refuse(.removed)] : [] }
-        if goal == .restart { forgetCrashes() }
+        if goal == .restart { resetBackoffAndLimit() }
         switch phase {
         case .spawning(let id, _):
             phase = .spawning(id, goal == .restart ? nil : goal)
         case .stopping(let incarnation, _, let stage):
             phase = .stopping(incarnation, goal, stage)
-        case .clearing(var clearing):
-            clearing.aftermath = goal.aftermath ?? clearing.aftermath
-            phase = .clearing(clearing)
+        case .cleanup(var cleanup):
+            cleanup.nextStep = goal.nextStep ?? cleanup.nextStep
+            phase = .cleanup(cleanup)
         case .created, .running, .paused, .backoff, .stopped, .failed, .removed:
             break
         }
@@ -148,7 +148,7 @@ extension NodeLifecycle {
 
 extension NodeLifecycle.Goal {
     /// What follows the exit, or nil if the restart policy decides.
-    var aftermath: NodeLifecycle.Aftermath? {
+    var nextStep: NodeLifecycle.NextStep? {
         switch self {
         case .stop: .stop
         case .restart: .start
@@ -162,7 +162,7 @@ extension NodeLifecycle.Goal {
 /// Decides whether and when a process is restarted.
 extension NodeLifecycle {
     /// Returns what follows an unrequested exit, or nil for a restart.
-    func verdict(on status: ExitStatus) -> Aftermath? {
+    func outcomeWithoutRestart(after status: ExitStatus) -> NextStep? {
         if policy.restart.restarts(after: status) { return nil }
         return status.isSuccess ? .stop : .fail(.exited(status))
     }
@@ -172,8 +172,8 @@ extension NodeLifecycle {
         after status: ExitStatus,
         at now: Instant,
         using random: inout some RandomNumberGenerator
-    ) -> Aftermath {
-        verdict(on: status) ?? planRestart(at: now, using: &random)
+    ) -> NextStep {
+        outcomeWithoutRestart(after: status) ?? planRestart(at: now, using: &random)
     }
 
     /// Returns what follows a failed start.
@@ -181,20 +181,20 @@ extension NodeLifecycle {
         after failure: SpawnFailure,
         at now: Instant,
         using random: inout some RandomNumberGenerator
-    ) -> Aftermath {
+    ) -> NextStep {
         if case .transient = failure, policy.restart != .never { return planRestart(at: now, using: &random) }
         return .fail(.cannotStart(failure.message))
     }
 
-    private mutating func planRestart(at now: Instant, using random: inout some RandomNumberGenerator) -> Aftermath {
-        let due = now + row.advance(using: &random)
+    private mutating func planRestart(at now: Instant, using random: inout some RandomNumberGenerator) -> NextStep {
+        let due = now + delays.advance(using: &random)
         guard let broken = window.limitBroken(byRestartAt: due) else { return .restart(at: due) }
         return .fail(.crashLoop(restarts: broken.count, within: broken.within))
     }
 
     /// Carries out what follows, now that the node has no process.
-    mutating func settle(_ aftermath: Aftermath, at now: Instant) -> [LifecycleAction] {
-        switch aftermath {
+    mutating func proceed(to nextStep: NextStep, at now: Instant) -> [LifecycleAction] {
+        switch nextStep {
         case .start:
             return spawn()
         case .restart(let due) where due <= now:
@@ -211,26 +211,26 @@ extension NodeLifecycle {
     }
 
     /// Starts the node by request, and resets its backoff and restart limit.
-    mutating func startByHand() -> [LifecycleAction] {
-        forgetCrashes()
+    mutating func startOnRequest() -> [LifecycleAction] {
+        resetBackoffAndLimit()
         return spawn()
     }
 
-    /// Restarts the node by policy, which counts towards the limit.
+    /// Restarts the node by policy, which counts then the limit.
     mutating func respawn(at now: Instant) -> [LifecycleAction] {
         if restarts < .max { restarts += 1 }
         window.restarted(at: now)
         return spawn()
     }
 
-    mutating func forgetCrashes() {
-        row.reset()
+    mutating func resetBackoffAndLimit() {
+        delays.reset()
         window.clear()
     }
 
     /// Ends a period of readiness. Resets the backoff if it was long enough.
-    mutating func creditHealth(of incarnation: inout Incarnation, at now: Instant) {
-        if let since = incarnation.readySince, now - since >= policy.backoff.resetAfter { row.reset() }
+    mutating func endReadyPeriod(of incarnation: inout Incarnation, at now: Instant) {
+        if let since = incarnation.readySince, now - since >= policy.backoff.resetAfter { delays.reset() }
         incarnation.readySince = nil
     }
 
@@ -240,7 +240,7 @@ extension NodeLifecycle {
     }
 }
 
-extension NodeLifecycle.Aftermath {
+extension NodeLifecycle.NextStep {
     var restartInstant: Instant? {
         if case .restart(let instant) = self { instant } else { nil }
     }

@@ -9,7 +9,7 @@ extension NodeLifecycle {
         case .running(let incarnation): incarnation.condition.shown
         case .paused: .paused
         case .stopping: .stopping
-        case .clearing(let clearing): clearing.aftermath.shown
+        case .cleanup(let cleanup): cleanup.nextStep.shown
         case .backoff: .backoff
         case .stopped, .removed: .stopped
         case .failed: .failed
@@ -29,7 +29,7 @@ extension NodeLifecycle {
     package var isAtRest: Bool {
         switch phase {
         case .created, .stopped, .failed, .removed: true
-        case .spawning, .running, .paused, .stopping, .clearing, .backoff: false
+        case .spawning, .running, .paused, .stopping, .cleanup, .backoff: false
         }
     }
 
@@ -37,7 +37,7 @@ extension NodeLifecycle {
     package var nextRestart: Instant? {
         switch phase {
         case .backoff(let instant): instant
-        case .clearing(let clearing): clearing.aftermath.restartInstant
+        case .cleanup(let cleanup): cleanup.nextStep.restartInstant
         case .created, .spawning, .running, .paused, .stopping, .stopped, .failed, .removed: nil
         }
     }
@@ -58,7 +58,7 @@ extension NodeLifecycle {
     var incarnation: Incarnation? {
         switch phase {
         case .running(let incarnation), .paused(let incarnation), .stopping(let incarnation, _, _): incarnation
-        case .created, .spawning, .clearing, .backoff, .stopped, .failed, .removed: nil
+        case .created, .spawning, .cleanup, .backoff, .stopped, .failed, .removed: nil
         }
     }
 
@@ -68,7 +68,7 @@ extension NodeLifecycle {
         case .running, .backoff, .spawning(_, nil): .running
         case .paused: .paused
         case .spawning(_, let goal?), .stopping(_, let goal, _): goal.intent
-        case .clearing(let clearing): clearing.aftermath.intent
+        case .cleanup(let cleanup): cleanup.nextStep.intent
         case .stopped: .stopped
         case .failed(let reason): .failed(reason)
         case .removed: .removed
@@ -96,7 +96,7 @@ extension NodeLifecycle.Goal {
     }
 }
 
-extension NodeLifecycle.Aftermath {
+extension NodeLifecycle.NextStep {
     fileprivate var shown: NodeState {
         switch self {
         case .start, .restart: .backoff

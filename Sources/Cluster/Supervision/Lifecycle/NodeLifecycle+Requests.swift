@@ -6,13 +6,13 @@ extension NodeLifecycle {
     package mutating func startRequested(at now: Instant) -> [LifecycleAction] {
         switch phase {
         case .created, .backoff, .stopped, .failed:
-            return startByHand()
+            return startOnRequest()
         case .running:
             return []
         case .paused:
             return [.refuse(.paused)]
-        case .spawning, .stopping, .clearing:
-            return redirect(towards: .restart)
+        case .spawning, .stopping, .cleanup:
+            return changeGoal(to: .restart)
         case .removed:
             return [.refuse(.removed)]
         }
@@ -24,9 +24,9 @@ extension NodeLifecycle {
         case .created, .stopped, .failed:
             return []
         case .running(let incarnation), .paused(let incarnation):
-            return ask(incarnation, towards: .stop, at: now)
-        case .spawning, .stopping, .clearing:
-            return redirect(towards: .stop)
+            return beginGracefulStop(of: incarnation, then: .stop, at: now)
+        case .spawning, .stopping, .cleanup:
+            return changeGoal(to: .stop)
         case .backoff:
             return enter(.stopped) + [.report(.stopped(lastExit?.status))]
         case .removed:
@@ -38,12 +38,12 @@ extension NodeLifecycle {
     package mutating func restartRequested(at now: Instant) -> [LifecycleAction] {
         switch phase {
         case .created, .backoff, .stopped, .failed:
-            return startByHand()
+            return startOnRequest()
         case .running(let incarnation), .paused(let incarnation):
-            forgetCrashes()
-            return ask(incarnation, towards: .restart, at: now)
-        case .spawning, .stopping, .clearing:
-            return redirect(towards: .restart)
+            resetBackoffAndLimit()
+            return beginGracefulStop(of: incarnation, then: .restart, at: now)
+        case .spawning, .stopping, .cleanup:
+            return changeGoal(to: .restart)
         case .removed:
             return [.refuse(.removed)]
         }
@@ -54,12 +54,12 @@ extension NodeLifecycle {
     package mutating func killRequested(at now: Instant) -> [LifecycleAction] {
         switch phase {
         case .running(let incarnation), .paused(let incarnation):
-            return kill(incarnation, towards: .applyPolicy, because: .requested)
+            return kill(incarnation, then: .applyPolicy, because: .requested)
         case .stopping(let incarnation, let goal, .asked):
-            return kill(incarnation, towards: goal, because: .requested)
+            return kill(incarnation, then: goal, because: .requested)
         case .stopping(_, _, .killed):
             return []
-        case .spawning, .created, .clearing, .backoff, .stopped, .failed:
+        case .spawning, .created, .cleanup, .backoff, .stopped, .failed:
             return [.refuse(.notRunning)]
         case .removed:
             return [.refuse(.removed)]
@@ -71,21 +71,21 @@ extension NodeLifecycle {
     package mutating func killRequested(at now: Instant, restUntil end: Instant) -> [LifecycleAction] {
         switch phase {
         case .running(let incarnation), .paused(let incarnation):
-            forgetCrashes()
-            return kill(incarnation, towards: .rest(until: end), because: .requested)
+            resetBackoffAndLimit()
+            return kill(incarnation, then: .rest(until: end), because: .requested)
         case .stopping(let incarnation, .applyPolicy, .killed), .stopping(let incarnation, .rest, .killed):
-            forgetCrashes()
+            resetBackoffAndLimit()
             phase = .stopping(incarnation, .rest(until: end), .killed)
             return []
-        case .clearing(var clearing) where clearing.aftermath.restartInstant != nil:
-            forgetCrashes()
-            clearing.aftermath = .restart(at: end)
-            phase = .clearing(clearing)
+        case .cleanup(var cleanup) where cleanup.nextStep.restartInstant != nil:
+            resetBackoffAndLimit()
+            cleanup.nextStep = .restart(at: end)
+            phase = .cleanup(cleanup)
             return []
         case .backoff:
-            forgetCrashes()
+            resetBackoffAndLimit()
             return enter(.backoff(until: end), until: Deadline(.restart, at: end))
-        case .created, .spawning, .stopping, .clearing, .stopped, .failed, .removed:
+        case .created, .spawning, .stopping, .cleanup, .stopped, .failed, .removed:
             return killRequested(at: now)
         }
     }
@@ -94,13 +94,13 @@ extension NodeLifecycle {
     package mutating func pauseRequested(at now: Instant) -> [LifecycleAction] {
         switch phase {
         case .running(var incarnation):
-            creditHealth(of: &incarnation, at: now)
+            endReadyPeriod(of: &incarnation, at: now)
             return enter(.paused(incarnation)) + [.signal(.pause, incarnation.id), .report(.paused(incarnation.id))]
         case .paused:
             return []
         case .stopping:
             return [.refuse(.stopping)]
-        case .spawning, .created, .clearing, .backoff, .stopped, .failed:
+        case .spawning, .created, .cleanup, .backoff, .stopped, .failed:
             return [.refuse(.notRunning)]
         case .removed:
             return [.refuse(.removed)]
@@ -111,16 +111,16 @@ extension NodeLifecycle {
     package mutating func resumeRequested(at now: Instant) -> [LifecycleAction] {
         switch phase {
         case .paused(var incarnation):
-            incarnation.lastHeard = now
+            incarnation.lastHeartbeat = now
             if incarnation.condition == .ready { incarnation.readySince = now }
-            return watch(incarnation, from: now) + [
+            return enterRunning(incarnation, from: now) + [
                 .signal(.resume, incarnation.id), .report(.resumed(incarnation.id)),
             ]
         case .running:
             return [.refuse(.notPaused)]
         case .stopping:
             return [.refuse(.stopping)]
-        case .spawning, .created, .clearing, .backoff, .stopped, .failed:
+        case .spawning, .created, .cleanup, .backoff, .stopped, .failed:
             return [.refuse(.notRunning)]
         case .removed:
             return [.refuse(.removed)]
@@ -133,9 +133,9 @@ extension NodeLifecycle {
         case .created, .backoff, .stopped, .failed:
             return enter(.removed) + [.removed]
         case .running(let incarnation), .paused(let incarnation):
-            return ask(incarnation, towards: .remove, at: now)
-        case .spawning, .stopping, .clearing:
-            return redirect(towards: .remove)
+            return beginGracefulStop(of: incarnation, then: .remove, at: now)
+        case .spawning, .stopping, .cleanup:
+            return changeGoal(to: .remove)
         case .removed:
             return []
         }

@@ -53,7 +53,7 @@ package struct NodeLifecycle: Sendable {
 
     var phase: Phase
     var lastSpawn: SpawnID
-    var row: Backoff.Row
+    var delays: Backoff.Delays
     var window: RestartWindow
 
     /// Creates the lifecycle of a new node.
@@ -70,7 +70,7 @@ package struct NodeLifecycle: Sendable {
         self.restarts = record.restarts
         self.lastExit = record.lastExit
         self.lastSpawn = record.lastSpawn
-        self.row = Backoff.Row(policy.backoff)
+        self.delays = Backoff.Delays(policy.backoff)
         self.window = RestartWindow(policy.limit)
         self.phase =
             switch record.intent {
@@ -101,7 +101,7 @@ extension NodeLifecycle {
         /// The processes were asked to exit, or killed.
         case stopping(Incarnation, Goal, Stage)
         /// The leader has exited, but members of its group may remain.
-        case clearing(Clearing)
+        case cleanup(GroupCleanup)
         case backoff(until: Instant)
         case stopped
         case failed(FailureReason)
@@ -115,12 +115,12 @@ extension NodeLifecycle {
         /// The beginning of the current period of readiness.
         var readySince: Instant?
         /// The time of the last sign of life.
-        var lastHeard: Instant
+        var lastHeartbeat: Instant
 
         init(_ id: SpawnID, startedAt: Instant, at now: Instant) {
             self.id = id
             self.startedAt = startedAt
-            self.lastHeard = now
+            self.lastHeartbeat = now
         }
     }
 
@@ -147,18 +147,18 @@ extension NodeLifecycle {
     }
 
     /// A group that is killed and checked until it is empty.
-    struct Clearing: Sendable {
+    struct GroupCleanup: Sendable {
         let id: SpawnID
-        var aftermath: Aftermath
+        var nextStep: NextStep
         let since: Instant
         /// The pause before the next check.
-        var pause = Limits.firstGroupCheck
+        var pause = Limits.firstGroupCheckInterval
         /// Whether the delay has been reported.
         var isReported = false
     }
 
     /// What follows once the group is empty.
-    enum Aftermath: Sendable {
+    enum NextStep: Sendable {
         /// A start by request.
         case start
         /// A restart by policy, due at this instant or overdue.

@@ -28,7 +28,7 @@ package struct Backoff: Hashable, Sendable {
         self.max = max.bounded
         self.first = Swift.min(first.bounded, self.max)
         self.initial = Swift.min(initial.bounded, self.max)
-        self.factor = factor.isNaN ? 1 : Swift.min(Swift.max(factor, 1), Limits.backoffFactor)
+        self.factor = factor.isNaN ? 1 : Swift.min(Swift.max(factor, 1), Limits.maxBackoffFactor)
         self.jitter = jitter.isNaN ? 0 : Swift.min(Swift.max(jitter, 0), 1)
         self.resetAfter = resetAfter.bounded
     }
@@ -47,7 +47,7 @@ package struct Backoff: Hashable, Sendable {
 
 extension Backoff {
     /// A node's position in its row of restarts.
-    package struct Row: Sendable {
+    package struct Delays: Sendable {
         private let backoff: Backoff
         private var next: Step = .first
 

@@ -80,7 +80,7 @@ package struct IntensityLimit: Hashable, Sendable {
     package let within: Duration
 
     package init(count: Int = 5, within: Duration = .seconds(30)) {
-        self.count = min(max(count, 0), Limits.restartsRemembered)
+        self.count = min(max(count, 0), Limits.maxRememberedRestarts)
         self.within = within.bounded
     }
 }
@@ -120,13 +120,13 @@ enum Limits {
     static let maxDuration: Duration = .seconds(365 * 24 * 3600)
 
     /// The largest number of restarts that an intensity limit remembers.
-    static let restartsRemembered = 1_000
+    static let maxRememberedRestarts = 1_000
 
     /// The largest factor by which one backoff delay exceeds the one before.
-    static let backoffFactor = 1000.0
+    static let maxBackoffFactor = 1000.0
 
     /// The first and the longest pause between two checks of a process group that is not empty yet.
-    static let firstGroupCheck: Duration = .milliseconds(1)
+    static let firstGroupCheckInterval: Duration = .milliseconds(1)
     static let maxGroupCheckInterval: Duration = .seconds(1)
 
     /// When to report survivors of a killed process group. Only the kernel can delay their exit that long, for example
@@ -134,7 +134,7 @@ enum Limits {
     static let groupTimeout: Duration = .seconds(5)
 
     /// If a deadline is noticed later than this, the supervisor itself was suspended.
-    static let punctuality: Duration = .milliseconds(500)
+    static let maxTimerLateness: Duration = .milliseconds(500)
 }
 
 extension Duration {

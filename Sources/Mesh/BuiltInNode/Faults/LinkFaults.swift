@@ -10,7 +10,7 @@ import WireModel
 /// ``WireModel/LinkConditions`` decides about each message, as it does for programs of the user's own.
 struct LinkFaults {
     /// What happens to a message.
-    enum Fate: Equatable {
+    enum Outcome: Equatable {
         case passes
         case isLost
         /// The message is sent at this instant.
@@ -90,9 +90,9 @@ struct LinkFaults {
     // MARK: Messages
 
     /// Decides whether a message is sent, delayed or lost, and keeps the message if it is delayed.
-    mutating func send(_ message: [UInt8], on link: LinkTable.Link, now: Instant) -> Fate {
+    mutating func send(_ message: [UInt8], on link: LinkTable.Link, now: Instant) -> Outcome {
         let name = peer(of: link)?.name
-        if let name, conditions[name]?.loses(message) == true { return .isLost }
+        if let name, conditions[name]?.drawLoss(of: message) == true { return .isLost }
         // Ask for room first: a refused message must not use up the link's rate.
         if let line = lines[link.id], !line.hasRoom(for: message) {
             overfull.insert(link.id)
@@ -156,7 +156,7 @@ struct LinkFaults {
 }
 
 extension LinkConditions {
-    fileprivate mutating func loses(_ message: [UInt8]) -> Bool {
+    fileprivate mutating func drawLoss(of message: [UInt8]) -> Bool {
         message.withUnsafeBytes { text in
             loses(type: JSONPeek.string("type", in: text) ?? UnsafeRawBufferPointer(start: nil, count: 0))
         }

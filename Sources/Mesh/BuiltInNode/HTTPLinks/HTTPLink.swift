@@ -128,7 +128,7 @@ final class HTTPLink {
     func close() {
         guard !isClosing, !isOver else { return }
         isClosing = true
-        append(.farewell) { _ in }
+        append(.close) { _ in }
     }
 
     private func post(_ purpose: HTTPPost.Purpose, _ write: (inout [UInt8]) -> Void) {
@@ -137,14 +137,14 @@ final class HTTPLink {
     }
 
     private func append(_ purpose: HTTPPost.Purpose, _ write: (inout [UInt8]) -> Void) {
-        outbox.append(purpose, isGathered: isKept, write)
+        outbox.append(purpose, isBatched: isKept, write)
         sendNext()
     }
 
     func sendNext() {
         guard let post = outbox.next() else { return }
         // Only native peers keep links, so only they are notified.
-        if post.purpose == .farewell, !isKept { return end("closed by this side") }
+        if post.purpose == .close, !isKept { return end("closed by this side") }
         mayRetry = connection != nil && hasAnswered
         transmit(post)
     }
@@ -185,7 +185,7 @@ extension HTTPLink {
     func received(_ response: IncomingResponse) {
         hasAnswered = true
         if !response.head.keepsAlive { detach() }
-        guard let post = outbox.underWay else { return }
+        guard let post = outbox.inFlight else { return }
         guard isAccepted(response.head.status) else {
             end("\(post.method) \(post.path) was answered with \(response.head.status) \(response.head.reason)")
             return
@@ -194,7 +194,7 @@ extension HTTPLink {
         switch post.purpose {
         case .handshake: greeted(response)
         case .broadcast, .gossip: break
-        case .farewell: end("closed by this side")
+        case .close: end("closed by this side")
         }
         guard !isOver else { return }
         if outbox.delivered() { worker.execute(worker.node.drained(id)) }
@@ -206,7 +206,7 @@ extension HTTPLink {
     /// A native peer answers 204 once it has read the messages, which other programs hardly ever do. Another program
     /// may reject a transaction without ending the link.
     private func isAccepted(_ status: Int) -> Bool {
-        let purpose = outbox.underWay?.purpose
+        let purpose = outbox.inFlight?.purpose
         if isKept && purpose != .handshake { return status == 204 }
         let isRefusal = purpose == .broadcast && [400, 409, 413, 422].contains(status)
         return (200..<300).contains(status) || isRefusal
@@ -244,7 +244,7 @@ extension HTTPLink {
     /// retried.
     func connectionEnded(_ reason: ConnectionEnd) {
         detach()
-        guard let post = outbox.underWay else {
+        guard let post = outbox.inFlight else {
             scheduleProbe(after: Self.pauseBeforeProbe)
             return
         }

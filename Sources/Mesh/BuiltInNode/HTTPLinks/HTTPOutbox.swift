@@ -11,7 +11,7 @@ struct HTTPOutbox {
     /// Backlog in bytes below which the link is no longer congested.
     let lowMark: Int
     /// The request that has been sent but not answered.
-    private(set) var underWay: HTTPPost?
+    private(set) var inFlight: HTTPPost?
     /// Bytes of all requests that are waiting or in progress.
     private(set) var backlog = 0
     /// Whether to hold back transactions: the backlog has reached ``highMark`` and not yet fallen below ``lowMark``.
@@ -19,7 +19,7 @@ struct HTTPOutbox {
     private var waiting = FIFOQueue<HTTPPost>()
 
     /// Size in bytes at which a request takes no further messages.
-    static let gatheredBytes = 256 * 1024
+    static let maxBatchBytes = 256 * 1024
 
     init(highMark: Int, lowMark: Int) {
         self.highMark = highMark
@@ -27,15 +27,15 @@ struct HTTPOutbox {
     }
 
     /// Whether no request is waiting or in progress.
-    var isIdle: Bool { underWay == nil && waiting.isEmpty }
+    var isIdle: Bool { inFlight == nil && waiting.isEmpty }
 
     /// Queues a message, whose bytes `write` appends to the body of a request.
     ///
-    /// - Parameter isGathered: whether the message may share a request with others. Only native peers accept several
+    /// - Parameter isBatched: whether the message may share a request with others. Only native peers accept several
     ///   messages in one request.
-    mutating func append(_ purpose: HTTPPost.Purpose, isGathered: Bool, _ write: (inout [UInt8]) -> Void) {
-        let hasRoom = waiting.last.map { $0.purpose == purpose && $0.body.count < Self.gatheredBytes } ?? false
-        let isShared = isGathered && hasRoom
+    mutating func append(_ purpose: HTTPPost.Purpose, isBatched: Bool, _ write: (inout [UInt8]) -> Void) {
+        let hasRoom = waiting.last.map { $0.purpose == purpose && $0.body.count < Self.maxBatchBytes } ?? false
+        let isShared = isBatched && hasRoom
         if !isShared { waiting.append(HTTPPost(purpose: purpose, body: [])) }
         var added = 0
         waiting.changeLast { post in
@@ -50,17 +50,17 @@ struct HTTPOutbox {
 
     /// Removes and returns the next request to send; nil if the queue is empty or a request is in progress.
     mutating func next() -> HTTPPost? {
-        guard underWay == nil else { return nil }
-        underWay = waiting.takeFirst()
-        return underWay
+        guard inFlight == nil else { return nil }
+        inFlight = waiting.takeFirst()
+        return inFlight
     }
 
     /// Records that the peer has answered the current request.
     ///
     /// - Returns: whether the link was congested and now accepts transactions again.
     mutating func delivered() -> Bool {
-        backlog -= underWay?.body.count ?? 0
-        underWay = nil
+        backlog -= inFlight?.body.count ?? 0
+        inFlight = nil
         guard isCongested, backlog < lowMark else { return false }
         isCongested = false
         return true
@@ -77,7 +77,7 @@ struct HTTPPost: Equatable {
         /// Messages for native peers only. An empty request checks that the peer is reachable.
         case gossip
         /// Tells a native peer that the link has ended.
-        case farewell
+        case close
     }
 
     var purpose: Purpose
@@ -86,7 +86,7 @@ struct HTTPPost: Equatable {
     var method: String {
         switch purpose {
         case .handshake, .broadcast, .gossip: "POST"
-        case .farewell: "DELETE"
+        case .close: "DELETE"
         }
     }
 
@@ -94,7 +94,7 @@ struct HTTPPost: Equatable {
         switch purpose {
         case .handshake: "/handshake"
         case .broadcast: "/broadcast"
-        case .gossip, .farewell: "/gossip"
+        case .gossip, .close: "/gossip"
         }
     }
 }

@@ -24,7 +24,7 @@ extension Worker {
     }
 
     /// What the sender of an HTTP request may do. In a mesh with a secret, only processes on this machine get this far.
-    private var standingOverHTTP: LinkTable.Standing { admission == nil ? .member(name: nil) : .local }
+    private var privilegeOverHTTP: LinkTable.Privilege { admission == nil ? .member(name: nil) : .local }
 
     /// Creates the link for a dial that has connected over HTTP. The state machine then sends HANDSHAKE.
     func openedHTTPLink(_ dial: DialID, to address: NodeAddress, over connection: Connection) {
@@ -32,7 +32,7 @@ extension Worker {
         let name = String(random.next() as UInt64, radix: 16) + String(random.next() as UInt64, radix: 16)
         let link = HTTPLink(dialled: address, name: name, over: connection, worker: self)
         httpLinks.add(link)
-        opened(dial, as: link.id, standingOverHTTP)
+        opened(dial, as: link.id, privilegeOverHTTP)
     }
 
     /// Removes an HTTP link that has ended, and rejects the peer's requests that still wait for a response.
@@ -60,14 +60,14 @@ extension Worker {
         }
         // If the name is already in use, this node has dialled itself. The response lets the dialling side find out.
         let link = name.flatMap { httpLinks[$0] == nil ? LinkID(number: transport.takeID()) : nil }
-        if let link { node.accepted(link, standingOverHTTP) }
+        if let link { node.accepted(link, privilegeOverHTTP) }
         do {
             let now = loop.now
             var actions = try request.body.withUnsafeBytes { body throws(MessageError) in
                 try node.receivedHandshake(
                     body,
                     on: link ?? LinkID(number: connection.id),
-                    standingOverHTTP,
+                    privilegeOverHTTP,
                     now: now
                 )
             }
@@ -117,7 +117,7 @@ extension Worker {
         var fields = HTTPFields.json
         if let link { fields.add(HTTPLink.field, link.name) }
         if reports != nil, let link, let greeting { report(greeting, on: link.id) }
-        connection.respond(fields, (greeting ?? node.handshake(for: standingOverHTTP)) + [0x0A])
+        connection.respond(fields, (greeting ?? node.handshake(for: privilegeOverHTTP)) + [0x0A])
         link?.probe()
     }
 

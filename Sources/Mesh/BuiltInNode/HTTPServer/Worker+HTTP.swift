@@ -18,11 +18,11 @@ extension Worker {
             return .refusal(status: status, code: "unauthorized", reason)
         }
         guard connection.isSurplus, !mayUseReservedConnection(request) else { return nil }
-        let most = connection.listener?.maxConnections ?? 0
+        let limit = connection.listener?.maxConnections ?? 0
         return .refusal(
             status: 503,
             code: "unavailable",
-            "\(most) connections are open, the most allowed; try again later"
+            "\(limit) connections are open, the most allowed; try again later"
         )
     }
 

@@ -74,7 +74,7 @@ struct PoolFile: ~Copyable {
         do throws(SystemCallError) {
             try writeRecent(from: start)
             if recent.count >= Self.maxRecentBytes { try finishRunning() }
-            if durability == .strict || recent.count >= Self.maxRecentBytes { try bringToDisk() }
+            if durability == .strict || recent.count >= Self.maxRecentBytes { try flushToDisk() }
         } catch {
             recent.removeSubrange(Int(start - synchronisedEnd)...)
             failed(error)
@@ -98,7 +98,7 @@ struct PoolFile: ~Copyable {
     mutating func synchronise() throws(SystemCallError) {
         guard !recent.isEmpty else { return }
         do throws(SystemCallError) {
-            try bringToDisk()
+            try flushToDisk()
         } catch {
             failed(error)
             throw error
@@ -127,7 +127,7 @@ struct PoolFile: ~Copyable {
             guard !recent.isEmpty else { return false }
             guard let synchronisation = try? FileSynchronisation(of: file) else {
                 // The system has no thread or descriptor left. So this thread writes to the disk, and the node waits.
-                try bringToDisk()
+                try flushToDisk()
                 return false
             }
             running = Running(synchronisation: synchronisation, end: end)
@@ -153,7 +153,7 @@ struct PoolFile: ~Copyable {
     }
 
     /// Brings every transaction to the disk, and rewrites those that a failed synchronisation may have lost.
-    private mutating func bringToDisk() throws(SystemCallError) {
+    private mutating func flushToDisk() throws(SystemCallError) {
         try finishRunning()
         if hasLostPages {
             // Without truncating first, ext4 would reuse the same blocks and treat them as never written.
@@ -217,7 +217,7 @@ struct PoolFile: ~Copyable {
 
     /// Repairs the end of a file that a crash has torn. The repair needs no space unless the last block is full. If the
     /// repair fails, the file starts with a ``failure``.
-    mutating func mendEnd() {
+    mutating func repairEnd() {
         do throws(SystemCallError) {
             try closeArray()
         } catch {
@@ -229,7 +229,7 @@ struct PoolFile: ~Copyable {
     /// check that there is room for more.
     mutating func recover() throws(SystemCallError) {
         do throws(SystemCallError) {
-            try bringToDisk()
+            try flushToDisk()
             try closeArray()
             let bracket = end == 0 ? Self.opening + [UInt8(ascii: "]")] : Self.closing.dropLast()
             let blanks = Array(repeating: UInt8(ascii: " "), count: Self.trialBytes)

@@ -74,10 +74,10 @@ struct PoolLoader {
         let size = try sizeWithoutZeros(info.sizeInBytes)
         // An empty array, whose first transactions were lost.
         if size == 1, size < info.sizeInBytes, try read(from: 0, to: 1) == [UInt8(ascii: "[")] {
-            return try mend(PoolLines(), bytes: size)
+            return try openAndRepair(PoolLines(), bytes: size)
         }
         do throws(WorkerFailure) {
-            return try mend(try readLines(bytes: size, into: &node), bytes: size)
+            return try openAndRepair(try readLines(bytes: size, into: &node), bytes: size)
         } catch {
             guard case .pool = error, info.sizeInBytes <= PoolRewrite.maxFileBytes else { throw error }
         }
@@ -182,12 +182,12 @@ struct PoolLoader {
     private static let restoredAtATime = 256
 
     /// Opens a file whose lines have been read, and repairs a torn end in place, since the disk may be full.
-    private func mend(_ lines: PoolLines, bytes size: Int64) throws(WorkerFailure) -> LoadedPool {
+    private func openAndRepair(_ lines: PoolLines, bytes size: Int64) throws(WorkerFailure) -> LoadedPool {
         var file = try open(end: lines.end)
         guard !lines.isClosed else { return LoadedPool(file: file, repair: nil) }
         let torn = try rest(after: lines, bytes: size)
         let repair = torn.isEmpty ? PoolRepair.wrongEnd : .tornEnd(bytes: torn.count, backup: keep(torn))
-        file.mendEnd()
+        file.repairEnd()
         return LoadedPool(file: file, repair: repair)
     }
 

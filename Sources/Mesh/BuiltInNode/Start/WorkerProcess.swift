@@ -65,7 +65,7 @@ private func runNode(_ options: CommandLineOptions) throws(WorkerFailure) {
     let loop = worker.loop
     let signals = try WorkerFailure.callingSystem(
         try SignalSource([.terminate, .interrupt, .hangUp, .resume], loop: loop) { signal in
-            if signal == .resume { worker.supervisor?.lookAgain() } else { worker.stop("\(signal)") }
+            if signal == .resume { worker.supervisor?.redialNow() } else { worker.stop("\(signal)") }
         }
     )
     try worker.start()

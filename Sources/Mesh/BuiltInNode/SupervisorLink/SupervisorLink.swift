@@ -48,7 +48,7 @@ final class SupervisorLink {
 
     /// Redials at once after SIGCONT. The signal means that a supervisor has started or that this process was
     /// suspended.
-    func lookAgain() {
+    func redialNow() {
         pause = Self.firstPause
         guard connection == nil else { return }
         if let redial { worker.loop.cancel(redial) }

@@ -35,7 +35,7 @@ extension AddressBook {
     /// - Parameter isDialled: whether this node has dialled the address, and so knows that it is right.
     mutating func reach(_ key: NodeAddress.Key, by link: LinkID, isDialled: Bool = false, now: Instant) {
         change(key) { $0.reached(by: link, isDialled: isDialled, now: now) }
-        log.append(key, limit: 2 * limits.maximumContacts)
+        log.append(key, limit: 2 * limits.maxContacts)
         endTest(of: key, now: now)
     }
 
@@ -54,13 +54,13 @@ extension AddressBook {
         }
         // Reset the pause only after a steady link. Otherwise a link that always breaks at once would be redialled at
         // the shortest pause for ever.
-        if now - contact.reachedAt >= limits.steadyLink {
+        if now - contact.reachedAt >= limits.minStableLinkTime {
             contacts[address.key]?.pause = limits.firstRedialPause
             contacts[address.key]?.failingSince = now
         }
         // A peer can claim to listen at any address. Until a dial has reached the address, the limit on untested
         // addresses applies.
-        if contact.wasReached || contact.retryPolicy == .known || entrust(address.key, to: .closedLinks) {
+        if contact.wasReached || contact.retryPolicy == .known || assign(address.key, to: .closedLinks) {
             scheduleRedial(address.key, now: now, using: &random)
         } else {
             forget(address.key, now: now)
@@ -104,10 +104,10 @@ extension AddressBook {
         switch contact.retryPolicy {
         case .once, .exhausted:
             contacts[key]?.retryPolicy = .exhausted
-            if let source = contact.source { _ = entrust(key, to: source) }
+            if let source = contact.source { _ = assign(key, to: source) }
             schedule(key, at: now + limits.forgetLearnedAfter)
         case .learned:
-            if giveWay(key, until: redialAt, isGivenUp: hasFailedForLong, now: now) { return }
+            if replaceFailed(key, until: redialAt, isGivenUp: hasFailedForLong, now: now) { return }
             if hasFailedForLong { forget(key, now: now) } else { schedule(key, at: redialAt) }
         case .known:
             schedule(key, at: redialAt)

@@ -45,7 +45,7 @@ extension AddressBook {
     ) {
         if isNative { contacts[key]?.isNative = true }
         if contacts[key]?.retryPolicy == .exhausted {
-            guard contacts[key]?.source != nil || entrust(key, to: source) else { return }
+            guard contacts[key]?.source != nil || assign(key, to: source) else { return }
             contacts[key]?.retryPolicy = .learned
         }
         hasten(key, to: instant)
@@ -55,7 +55,7 @@ extension AddressBook {
     ///
     /// Tests under way continue, as many as the limit for all closed links allows.
     mutating func sourceClosed(_ link: LinkID, now: Instant) {
-        for key in untested.remove(.link(link)) where !entrust(key, to: .closedLinks) {
+        for key in untested.remove(.link(link)) where !assign(key, to: .closedLinks) {
             contacts[key]?.source = nil
             if case .attempting = contacts[key]?.state {
                 contacts[key]?.retryPolicy = .once
@@ -67,7 +67,7 @@ extension AddressBook {
 
     /// Assigns an address to a source, whose limit on untested addresses then applies.
     /// - Returns: false if the source has too many already.
-    mutating func entrust(_ key: NodeAddress.Key, to source: AddressSource) -> Bool {
+    mutating func assign(_ key: NodeAddress.Key, to source: AddressSource) -> Bool {
         guard untested.hasRoom(for: source) else { return false }
         contacts[key]?.source = source
         untested.began(key, from: source)
@@ -103,7 +103,7 @@ extension AddressBook {
     ///   - instant: when the pause ends.
     ///   - isGivenUp: whether to forget the failed address, instead of putting it back in the queue.
     /// - Returns: whether another address was waiting.
-    mutating func giveWay(_ key: NodeAddress.Key, until instant: Instant, isGivenUp: Bool, now: Instant) -> Bool {
+    mutating func replaceFailed(_ key: NodeAddress.Key, until instant: Instant, isGivenUp: Bool, now: Instant) -> Bool {
         guard let contact = contacts[key], let source = contact.source else { return false }
         untested.ended(key, from: source)
         guard let next = testNext(from: source, at: instant, now: now) else {
@@ -148,7 +148,7 @@ extension AddressBook {
     /// - Returns: false if there was no address to forget.
     mutating func forgetUnreached() -> Bool {
         let unreached = contacts.all.filter(\.isUnreached).sorted { $0.sequence < $1.sequence }
-        for contact in unreached.prefix(max(1, limits.maximumContacts / 16)) {
+        for contact in unreached.prefix(max(1, limits.maxContacts / 16)) {
             if let source = contact.source { untested.ended(contact.address.key, from: source) }
             contacts[contact.address.key] = nil
         }
@@ -227,8 +227,8 @@ struct UntestedAddresses: Sendable {
     /// - Returns: whether the address is waiting now.
     mutating func wait(_ candidate: Candidate, from source: AddressSource) -> Bool {
         if shares[source]?.waitingTexts.contains(candidate.text) == true { return true }
-        if waitingCount >= limits.maximumContacts {
-            guard let longest = longestLine, longest != source else { return false }
+        if waitingCount >= limits.maxContacts {
+            guard let longest = sourceWithLongestQueue, longest != source else { return false }
             cut(longest)
         }
         shares[source, default: Share()].waiting.append(candidate)
@@ -265,7 +265,7 @@ struct UntestedAddresses: Sendable {
         forgetIfEmpty(source)
     }
 
-    private var longestLine: AddressSource? {
+    private var sourceWithLongestQueue: AddressSource? {
         shares.max { ($0.value.waiting.count, $0.key.rank) < ($1.value.waiting.count, $1.key.rank) }?.key
     }
 

@@ -183,7 +183,7 @@ package struct AddressBook: Sendable {
     ) -> Addition {
         let key = address.key
         guard contacts[key] == nil else { return .alreadyThere }
-        guard contacts.count < limits.maximumContacts || forgetUnreached() else { return .full }
+        guard contacts.count < limits.maxContacts || forgetUnreached() else { return .full }
         var contact = Contact(
             address: address,
             sequence: nextSequence,
@@ -211,7 +211,7 @@ package struct AddressBook: Sendable {
     private mutating func queue(_ key: NodeAddress.Key, sequence: Int, at instant: Instant) {
         guard instant != .distantFuture else { return }
         dialQueue.insert(ScheduledDial(instant: instant, sequence: sequence, key: key))
-        if dialQueue.count > 2 * limits.maximumContacts {
+        if dialQueue.count > 2 * limits.maxContacts {
             var queue = dialQueue
             queue.removeAll { !isCurrent($0) }
             dialQueue = queue
@@ -225,7 +225,7 @@ package struct AddressBook: Sendable {
     /// Starts every dial that is due, up to the limit on concurrent dials.
     package mutating func beginDueDials(now: Instant) -> [(DialID, NodeAddress)] {
         var dials: [(DialID, NodeAddress)] = []
-        while attempts.count < limits.maximumConcurrentDials, let entry = dialQueue.first, entry.instant <= now {
+        while attempts.count < limits.maxConcurrentDials, let entry = dialQueue.first, entry.instant <= now {
             dialQueue.popFirst()
             guard let contact = contacts[entry.key], contact.isWaiting(for: entry) else { continue }
             if contact.retryPolicy == .exhausted {
@@ -244,7 +244,7 @@ package struct AddressBook: Sendable {
     /// When to call ``beginDueDials(now:)`` next. There may be no dial due then, since the queue can hold outdated
     /// entries.
     package var nextDialDeadline: Instant {
-        guard attempts.count < limits.maximumConcurrentDials else { return .distantFuture }
+        guard attempts.count < limits.maxConcurrentDials else { return .distantFuture }
         return dialQueue.first?.instant ?? .distantFuture
     }
 

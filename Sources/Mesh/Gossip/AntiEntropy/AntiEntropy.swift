@@ -12,7 +12,7 @@ struct AntiEntropy: Sendable {
     private var changes: (first: Instant, last: Instant)?
     /// Whether something has happened since the latest comparison that may have cost transactions, such as the end of a
     /// link.
-    private var hasProbablyLostSome = false
+    private var suspectsLoss = false
     /// How many transactions comparisons have brought, less the duplicates that peers have pushed since. What is pushed
     /// after all was on its way, and not lost. Only counted in full meshes.
     private var foundCount = 0
@@ -29,12 +29,12 @@ struct AntiEntropy: Sendable {
     /// Links whose comparison was postponed or cut short, and has to start again.
     private var unfinished: Set<LinkID> = []
     /// Whether a comparison has brought new transactions since the last scheduled one.
-    private var hasFoundSome = false
+    private var hasFoundMissing = false
     /// The start of the current window, and the number of ranges answered in it.
     private var answers: (windowStart: Instant, count: Int) = (.origin, 0)
     /// Whether the pool file cannot be written. Comparisons wait until it can, since the node could not store what they
     /// bring.
-    private var isStoringImpossible = false
+    private var isPoolUnwritable = false
 
     init(limits: GossipLimits) {
         self.limits = limits
@@ -46,8 +46,8 @@ struct AntiEntropy: Sendable {
 
     private var comparisonDue: Instant {
         guard let changes else { return .distantFuture }
-        let longest = hasProbablyLostSome || foundCount > 0 ? limits.maxSuspectDigestInterval : limits.maxDigestInterval
-        return min(changes.last + limits.quietBeforeDigest, changes.first + longest)
+        let maxInterval = suspectsLoss || foundCount > 0 ? limits.maxSuspectDigestInterval : limits.maxDigestInterval
+        return min(changes.last + limits.digestDelay, changes.first + maxInterval)
     }
 
     // MARK: Events
@@ -67,22 +67,22 @@ struct AntiEntropy: Sendable {
     }
 
     /// Schedules a comparison soon, because transactions were probably lost.
-    mutating func lostSome(now: Instant) {
-        hasProbablyLostSome = true
+    mutating func lossSuspected(now: Instant) {
+        suspectsLoss = true
         poolChanged(now: now)
     }
 
     /// Records that transactions have been stored.
     mutating func stored(_ count: Int, now: Instant) {
         guard count > 0 else { return }
-        isStoringImpossible = false
+        isPoolUnwritable = false
         poolChanged(now: now)
     }
 
     /// Counts a new transaction, which a comparison over this link has brought.
     mutating func found(on link: LinkID, now: Instant) {
         progressed(link, now: now)
-        hasFoundSome = true
+        hasFoundMissing = true
         foundCount += 1
     }
 
@@ -93,13 +93,13 @@ struct AntiEntropy: Sendable {
 
     /// Schedules a comparison, which finds the transactions that were rejected while the pool file could not be
     /// written.
-    mutating func storingIsPossible(now: Instant) {
-        isStoringImpossible = false
-        lostSome(now: now)
+    mutating func poolBecameWritable(now: Instant) {
+        isPoolUnwritable = false
+        lossSuspected(now: now)
     }
 
     mutating func storingFailed() {
-        isStoringImpossible = true
+        isPoolUnwritable = true
     }
 
     mutating func received(_ id: TransactionID) {
@@ -125,7 +125,7 @@ struct AntiEntropy: Sendable {
     /// - Returns: false if the comparison has to wait, because another link has the session or the pool file cannot be
     ///   written.
     mutating func claimSession(_ link: LinkID, now: Instant) -> Bool {
-        if isStoringImpossible { return false }
+        if isPoolUnwritable { return false }
         if let session, session.link != link, now - session.lastProgress < limits.sessionTimeout { return false }
         session = (link, now)
         return true
@@ -142,13 +142,13 @@ struct AntiEntropy: Sendable {
 
     /// Schedules a new comparison over a link whose last one was postponed or cut short.
     mutating func leaveUnfinished(_ link: LinkID, now: Instant) {
-        guard !isStoringImpossible else { return }
+        guard !isPoolUnwritable else { return }
         unfinished.insert(link)
         poolChanged(now: now)
     }
 
     /// Returns whether the node may answer one more range now, and counts the answer.
-    mutating func mayAnswer(now: Instant) -> Bool {
+    mutating func claimAnswer(now: Instant) -> Bool {
         if now - answers.windowStart >= limits.answerWindow { answers = (now, 0) }
         guard answers.count < limits.answersPerWindow else { return false }
         answers.count += 1
@@ -168,7 +168,7 @@ struct AntiEntropy: Sendable {
     mutating func takeDueComparison(now: Instant) -> Bool {
         guard comparisonDue <= now else { return false }
         changes = nil
-        hasProbablyLostSome = false
+        suspectsLoss = false
         foundCount = 0
         nextIdleComparison = idleComparison(after: now)
         return true
@@ -176,14 +176,14 @@ struct AntiEntropy: Sendable {
 
     /// Returns whether comparisons have brought new transactions, and resets the answer. Neighbours may lack these
     /// transactions, since nobody pushes them on.
-    mutating func takeHasFoundSome() -> Bool {
-        defer { hasFoundSome = false }
-        return hasFoundSome
+    mutating func takeHasFoundMissing() -> Bool {
+        defer { hasFoundMissing = false }
+        return hasFoundMissing
     }
 
     mutating func takeDueIdleComparison(now: Instant) -> Bool {
         guard nextIdleComparison <= now else { return false }
-        isStoringImpossible = false
+        isPoolUnwritable = false
         nextIdleComparison = idleComparison(after: now)
         return true
     }
@@ -207,13 +207,13 @@ struct AntiEntropy: Sendable {
     /// Leaves out transactions that were requested a moment ago, and those beyond the number that the node can
     /// remember.
     mutating func newlyWanted(_ ids: [TransactionID], on link: LinkID, now: Instant) -> [TransactionID] {
-        if wanted.count + ids.count > limits.maximumWanted {
+        if wanted.count + ids.count > limits.maxWanted {
             wanted = wanted.filter { now - $0.value.askedAt < limits.wantTimeout }
         }
         return ids.filter { id in
             if let request = wanted[id] {
                 guard now - request.askedAt >= limits.wantTimeout else { return false }
-            } else if wanted.count >= limits.maximumWanted {
+            } else if wanted.count >= limits.maxWanted {
                 return false
             }
             wanted[id] = (link, now)

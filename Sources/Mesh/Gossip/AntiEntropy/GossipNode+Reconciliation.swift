@@ -35,7 +35,7 @@ extension GossipNode {
         on link: LinkID,
         now: Instant
     ) -> [GossipAction] {
-        guard prefix.depth < IDPrefix.maximumDepth else {
+        guard prefix.depth < IDPrefix.maxDepth else {
             return [.close(link, .protocolViolation("SUMMARIES below the deepest range"))]
         }
         antiEntropy.progressed(link, now: now)
@@ -44,7 +44,7 @@ extension GossipNode {
             let range = prefix.child(digit)
             guard summary != pool.summary(of: range) else { continue }
             // One message can cause sixteen answers, and each of those sixteen more.
-            guard antiEntropy.mayAnswer(now: now) else {
+            guard antiEntropy.claimAnswer(now: now) else {
                 antiEntropy.leaveUnfinished(link, now: now)
                 break
             }
@@ -58,7 +58,7 @@ extension GossipNode {
         let ours = pool.summary(of: range)
         // List the range if this node has nothing in it, or if both have little; otherwise divide it.
         let isListed =
-            ours.count == 0 || range.depth == IDPrefix.maximumDepth
+            ours.count == 0 || range.depth == IDPrefix.maxDepth
             || (ours.count <= limits.listedRange && theirs.count <= limits.listedRange)
         if isListed { return MessageEncoder.ids(range, pool.ids(in: range, limit: limits.idsPerMessage)) }
         return MessageEncoder.summaries(range, (0..<16).map { pool.summary(of: range.child($0)) })
@@ -90,7 +90,7 @@ extension GossipNode {
 
     mutating func dueComparisons(now: Instant) -> [GossipAction] {
         if antiEntropy.takeDueComparison(now: now) {
-            let peers = peersToCompareWith(hasFoundSome: antiEntropy.takeHasFoundSome())
+            let peers = peersToCompareWith(hasFoundMissing: antiEntropy.takeHasFoundMissing())
                 .compactMap(links.link(to:))
             let unfinished = antiEntropy.takeUnfinished().filter { links[$0]?.isNative == true }
             let message = MessageEncoder.digest(pool.summary)

@@ -121,7 +121,7 @@ extension GossipNode {
         if closed.isPeer { addressesChanged(now: now) }
         var actions: [GossipAction] = []
         // Transactions in flight on the closed link may have reached only some nodes.
-        if closed.isNative { antiEntropy.lostSome(now: now) }
+        if closed.isNative { antiEntropy.lossSuspected(now: now) }
         if let lost {
             actions = forgetTunnels(of: lost, reference: closed.reference)
             actions += [.notice(.peerLeft(lost.id)), .peersChanged]
@@ -134,18 +134,18 @@ extension GossipNode {
     // MARK: Learning
 
     /// Schedules dials of the addresses in a HANDSHAKE.
-    mutating func scheduleDials(_ handshake: Handshake, from informant: Informant, on source: LinkID, now: Instant)
+    mutating func scheduleDials(_ handshake: Handshake, from senderKind: SenderKind, on source: LinkID, now: Instant)
         -> [GossipAction]
     {
         // A newcomer dials every node that it is told of. Give it time to do so, instead of opening a second link.
-        let grace = informant == .native ? limits.dialGrace : .zero
+        let grace = senderKind == .native ? limits.dialGrace : .zero
         // If two nodes learn of each other at once, one of them waits, so that they open one link instead of two.
-        let own = informant == .naive ? nil : settings.address?.key
+        let own = senderKind == .naive ? nil : settings.address?.key
         let unproven = Set(handshake.node?.details.unproven ?? [])
         var problems = AddressProblems()
         for text in handshake.addresses {
             let wait = own.map { text < $0 } ?? false ? grace + limits.dialTieBreak : grace
-            let isNative = informant != .naive && !unproven.contains(text)
+            let isNative = senderKind != .naive && !unproven.contains(text)
             problems.note(
                 addresses.learn(text, from: .link(source), isNative: isNative, grace: wait, now: now),
                 of: text
@@ -165,7 +165,7 @@ extension GossipNode {
     /// Schedules a reminder after the addresses have changed, since some peers may not know the change yet.
     mutating func addressesChanged(now: Instant) {
         // Each change postpones the reminder, since fingerprints differ anyway while the mesh is forming.
-        reminderAt = now + limits.restBeforeReminder
+        reminderAt = now + limits.reminderDelay
     }
 
     /// Sends a reminder to two peers: the next one in the order of nodes, and a random one.
@@ -184,13 +184,13 @@ extension GossipNode {
     /// Sends a native peer the addresses that it has not been told on this link, if its fingerprint differs from this
     /// node's.
     ///
-    /// After ``GossipLimits/restBeforeRepetition`` the peer is told all addresses again, since it may have given some
+    /// After ``GossipLimits/addressRepeatInterval`` the peer is told all addresses again, since it may have given some
     /// up.
     mutating func tellAddresses(on link: LinkTable.Link, ifOtherThan fingerprint: UInt64?, now: Instant)
         -> [GossipAction]
     {
         guard let fingerprint, fingerprint != addressesFingerprint else { return [] }
-        let isLongAgo = now - link.toldAt >= limits.restBeforeRepetition
+        let isLongAgo = now - link.toldAt >= limits.addressRepeatInterval
         let (untold, position) = addresses.connected(since: isLongAgo ? 0 : link.toldAddresses)
         guard !untold.isEmpty else { return [] }
         links[link.id]?.toldAddresses = position

@@ -17,7 +17,7 @@ struct Relays: Sendable {
 
     init(own: NodeIdentity, limits: GossipLimits) {
         self.own = own
-        limit = limits.maximumTunnels
+        limit = limits.maxTunnels
     }
 
     // MARK: Tunnels

@@ -9,7 +9,7 @@ import WebSocket
 /// that two links lead to the same peer, or that a link leads back to this node.
 extension GossipNode {
     /// The kind of peer that has named addresses.
-    enum Informant {
+    enum SenderKind {
         case naive
         /// A native peer. The nodes at these addresses get time to dial this node first.
         case native
@@ -49,18 +49,18 @@ extension GossipNode {
     /// - Parameters:
     ///   - link: the link that the request belongs to. For a request without a link, pass the connection: the node then
     ///     dials the addresses, and does nothing else.
-    ///   - standing: what the sender of a request without a link may do.
+    ///   - privilege: what the sender of a request without a link may do.
     package mutating func receivedHandshake(
         _ bytes: UnsafeRawBufferPointer,
         on link: LinkID,
-        _ standing: LinkTable.Standing = .member(name: nil),
+        _ privilege: LinkTable.Privilege = .member(name: nil),
         now: Instant
     ) throws(MessageError) -> [GossipAction] {
         guard case .handshake(let handshake) = try reader.read(bytes) else {
             throw .unknownType("other than HANDSHAKE")
         }
         if links[link] != nil { return received(handshake, on: link, now: now) }
-        let named = Handshake(addresses: handshake.addresses).limited(to: standing)
+        let named = Handshake(addresses: handshake.addresses).limited(to: privilege)
         return learn(named, from: .naive, on: link, now: now) + dueDials(now: now)
     }
 
@@ -70,10 +70,10 @@ extension GossipNode {
     }
 
     mutating func received(_ handshake: Handshake, on link: LinkID, now: Instant) -> [GossipAction] {
-        guard let standing = links[link]?.standing else { return [] }
-        if let problem = standing.problem(with: handshake) { return [.close(link, .protocolViolation(problem))] }
+        guard let privilege = links[link]?.privilege else { return [] }
+        if let problem = privilege.problem(with: handshake) { return [.close(link, .protocolViolation(problem))] }
         guard let node = handshake.node else {
-            return receivedNaive(handshake, on: link, standing, now: now)
+            return receivedNaive(handshake, on: link, privilege, now: now)
         }
         return receivedNative(handshake, from: node, on: link, now: now)
     }
@@ -83,7 +83,7 @@ extension GossipNode {
     private mutating func receivedNaive(
         _ handshake: Handshake,
         on link: LinkID,
-        _ standing: LinkTable.Standing,
+        _ privilege: LinkTable.Privilege,
         now: Instant
     ) -> [GossipAction] {
         var actions: [GossipAction] = []
@@ -96,7 +96,7 @@ extension GossipNode {
             links[link]?.addresses = [own]
             actions += foundNaive(at: own)
         }
-        return actions + learn(handshake.limited(to: standing), from: .naive, on: link, now: now) + dueDials(now: now)
+        return actions + learn(handshake.limited(to: privilege), from: .naive, on: link, now: now) + dueDials(now: now)
     }
 
     /// Records that a naive node listens at this address. If the node was thought to be native, it has not received any
@@ -107,7 +107,7 @@ extension GossipNode {
         let found = links.recogniseNaive(at: address)
         guard !found.isEmpty else { return [] }
         let greetings: [GossipAction] = found.compactMap { id in
-            links[id].map { .send(id, handshake(for: $0.standing)) }
+            links[id].map { .send(id, handshake(for: $0.privilege)) }
         }
         return (wasNative ? greetings : []) + [.peersChanged]
     }
@@ -174,7 +174,7 @@ extension GossipNode {
 }
 
 /// What a HANDSHAKE may say in a mesh with a secret.
-extension LinkTable.Standing {
+extension LinkTable.Privilege {
     /// Returns why the sender may not take part in the mesh; nil if it may.
     fileprivate func problem(with handshake: Handshake) -> String? {
         switch (self, handshake.node?.identity.id) {
@@ -188,8 +188,8 @@ extension LinkTable.Standing {
 
 extension Handshake {
     /// Returns the message without the addresses that the sender may not name.
-    fileprivate func limited(to standing: LinkTable.Standing) -> Handshake {
-        guard standing == .local else { return self }
+    fileprivate func limited(to privilege: LinkTable.Privilege) -> Handshake {
+        guard privilege == .local else { return self }
         // A sender without the secret must not make this node dial other machines.
         var limited = self
         limited.addresses.removeAll { text in (try? NodeAddress(text))?.isLoopback != true }
@@ -218,7 +218,7 @@ struct AddressProblems {
             actions.append(.notice(.unusableAddress(first.prefix(120) + others)))
         }
         if ignored > 0 {
-            actions.append(.notice(.addressesIgnored(count: ignored, limit: limits.maximumContacts)))
+            actions.append(.notice(.addressesIgnored(count: ignored, limit: limits.maxContacts)))
         }
         return actions
     }

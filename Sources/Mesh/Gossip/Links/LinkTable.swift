@@ -20,7 +20,7 @@ package struct LinkTable: Sendable {
     }
 
     /// What the process at the other end may do.
-    package enum Standing: Equatable, Sendable {
+    package enum Privilege: Equatable, Sendable {
         /// Everything. Either the mesh has no secret, or the peer has proved that it knows the secret and has this name.
         case member(name: String?)
         /// A client or a naive node on this machine that has not proved the secret. It can exchange only loopback
@@ -34,7 +34,7 @@ package struct LinkTable: Sendable {
     package struct Link: Sendable {
         package let id: LinkID
         package let direction: Direction
-        package let standing: Standing
+        package let privilege: Privilege
         package fileprivate(set) var peer = Peer.unknown
         /// How to reach a native peer; nil until the peer has said so.
         package var reference: PeerReference?
@@ -92,8 +92,8 @@ package struct LinkTable: Sendable {
     /// Returns the native peer after `identity` in the order of identities. The first peer follows the last.
     func nativePeer(after identity: NodeIdentity) -> NodeIdentity? { native.successor(of: identity) }
 
-    mutating func add(_ id: LinkID, _ direction: Direction, _ standing: Standing = .member(name: nil)) {
-        let link = Link(id: id, direction: direction, standing: standing)
+    mutating func add(_ id: LinkID, _ direction: Direction, _ privilege: Privilege = .member(name: nil)) {
+        let link = Link(id: id, direction: direction, privilege: privilege)
         links[id] = link
         guard link.isDialled else { return }
         unnamedDialled.insert(id)

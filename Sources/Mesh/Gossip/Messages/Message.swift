@@ -61,13 +61,13 @@ package struct NativeDetails: Equatable, Sendable {
     /// The private nodes that the sender has a tunnel to.
     package var tunnels: [String] = []
     /// In a partial mesh: the sender's request or answer about becoming neighbours.
-    package var neighbour: NeighbourWord?
+    package var neighbour: NeighbourSignal?
 
     package init() {}
 }
 
 /// What two nodes of a partial mesh say about becoming neighbours.
-package enum NeighbourWord: String, Sendable {
+package enum NeighbourSignal: String, Sendable {
     /// Requests a neighbourhood for a node that has none yet.
     case join
     /// Requests a neighbourhood if there is room.

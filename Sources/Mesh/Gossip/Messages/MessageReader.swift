@@ -116,10 +116,10 @@ struct MessageBody {
         details.fingerprint = tape.member("peers", of: node).flatMap(tape.string(of:)).flatMap { UInt64($0, radix: 16) }
         details.unproven = strings(tape.member("unproven", of: node))
         if let tunnels = tape.member("tunnels", of: node).flatMap(tape.elements(of:)) {
-            details.tunnels = tunnels.prefix(limits.maximumTunnels).compactMap(name(_:))
+            details.tunnels = tunnels.prefix(limits.maxTunnels).compactMap(name(_:))
         }
         details.neighbour = tape.member("neighbour", of: node).flatMap(tape.string(of:)).flatMap(
-            NeighbourWord.init(rawValue:)
+            NeighbourSignal.init(rawValue:)
         )
         return details
     }
@@ -182,7 +182,7 @@ struct MessageBody {
 
     func prefix() throws(MessageError) -> IDPrefix {
         guard let digits = member("prefix").flatMap(tape.string(of:)), let prefix = IDPrefix(digits) else {
-            throw bad("data.prefix", "up to \(IDPrefix.maximumDepth) lower-case hexadecimal digits")
+            throw bad("data.prefix", "up to \(IDPrefix.maxDepth) lower-case hexadecimal digits")
         }
         return prefix
     }

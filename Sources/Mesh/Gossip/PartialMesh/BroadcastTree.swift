@@ -29,7 +29,7 @@ struct BroadcastTree: Sendable {
     }
 
     /// Announcers remembered for each missing transaction.
-    private static let maximumAnnouncers = 4
+    private static let maxAnnouncers = 4
 
     private let limits: GossipLimits
     /// The link that delivered each transaction first. The oldest entries are forgotten.
@@ -68,13 +68,13 @@ struct BroadcastTree: Sendable {
             oldestSender = (oldestSender + 1) % senderOrder.count
         }
         senders[id] = link
-        settled(id)
+        stopAwaiting(id)
     }
 
     /// Stops waiting for a transaction that has arrived, by whatever route.
     /// - Returns: whether a neighbour had announced the transaction.
     @discardableResult
-    mutating func settled(_ id: TransactionID) -> Bool {
+    mutating func stopAwaiting(_ id: TransactionID) -> Bool {
         !missing.isEmpty && missing.removeValue(forKey: id) != nil
     }
 
@@ -89,7 +89,7 @@ struct BroadcastTree: Sendable {
     /// Queues an announcement.
     /// - Returns: false if the queue is full. Peers then learn of the transaction by comparing pools.
     mutating func announce(_ announcement: Announcement, now: Instant) -> Bool {
-        guard announcements.count < limits.maximumWanted else { return false }
+        guard announcements.count < limits.maxWanted else { return false }
         announcements.append(announcement)
         announceAt = min(announceAt, now + limits.lazyDelay)
         return true
@@ -111,12 +111,12 @@ struct BroadcastTree: Sendable {
     /// - Returns: false if too many transactions are missing already.
     mutating func missed(_ id: TransactionID, announcedBy identity: NodeIdentity, now: Instant) -> Bool {
         if let announcers = missing[id]?.announcers {
-            if announcers.count < Self.maximumAnnouncers, !announcers.contains(identity) {
+            if announcers.count < Self.maxAnnouncers, !announcers.contains(identity) {
                 missing[id]?.announcers.append(identity)
             }
             return true
         }
-        guard missing.count < limits.maximumWanted else { return false }
+        guard missing.count < limits.maxWanted else { return false }
         missing[id] = Missing(announcers: [identity], due: now + limits.graftDelay)
         deadlines.append((now + limits.graftDelay, id))
         return true
@@ -145,7 +145,7 @@ struct BroadcastTree: Sendable {
                 overdue.isAnyGivenUp = true
                 continue
             }
-            overdue.requests.append((announcer, ask(announcer, also: due, now: now)))
+            overdue.requests.append((announcer, request(from: announcer, also: due, now: now)))
         }
         return overdue
     }
@@ -169,7 +169,7 @@ struct BroadcastTree: Sendable {
     /// Requesting all of them from one neighbour avoids grafting other neighbours for the rest.
     /// - Parameter due: transactions whose deadline has just passed, which may be requested again.
     /// - Returns: the transactions to request.
-    mutating func ask(_ announcer: NodeIdentity, also due: [TransactionID] = [], now: Instant) -> [TransactionID] {
+    mutating func request(from announcer: NodeIdentity, also due: [TransactionID] = [], now: Instant) -> [TransactionID] {
         let candidates = due + deadlines[nextInLine...].map(\.id)
         return candidates.filter { id in
             guard var entry = missing[id], !entry.isAsked || entry.due <= now,
@@ -189,7 +189,7 @@ struct BroadcastTree: Sendable {
 ///
 /// Several transactions travel at once, each along the links that were eager when it passed. If every duplicate could
 /// prune a link, two transactions might cut the same cycle in two places and disconnect the nodes in between. So a push
-/// over a recently pruned link never causes another PRUNE; see ``isStraggling(now:)``. A link that has proved useful is
+/// over a recently pruned link never causes another PRUNE; see ``mayHavePushesInFlight(now:)``. A link that has proved useful is
 /// not pruned for a single duplicate either.
 struct Branch: Sendable {
     /// Whether transactions are pushed to the neighbour. A lazy neighbour only gets announcements.
@@ -199,9 +199,9 @@ struct Branch: Sendable {
     /// Whether the neighbour has delivered a new transaction, or was grafted.
     private var isProven = false
     /// When a proven neighbour began to push only duplicates.
-    private var superfluousSince: Instant?
+    private var redundantSince: Instant?
     /// When this node pruned the neighbour, and the link that had delivered the same transaction first.
-    private var pruned: (at: Instant, keeper: LinkID)?
+    private var pruned: (at: Instant, preferredLink: LinkID)?
     private let limits: GossipLimits
 
     init(limits: GossipLimits) {
@@ -210,43 +210,43 @@ struct Branch: Sendable {
 
     /// The link in whose favour the neighbour was pruned. The peer on that link gets the pruned neighbour's late pushes
     /// without this node's help.
-    var keeper: LinkID? { isEager ? nil : pruned?.keeper }
+    var preferredLink: LinkID? { isEager ? nil : pruned?.preferredLink }
 
     /// Whether the neighbour may have sent its latest pushes before it received PRUNE.
-    func isStraggling(now: Instant) -> Bool {
+    func mayHavePushesInFlight(now: Instant) -> Bool {
         guard !isEager, let pruned else { return false }
         return now - pruned.at < limits.pruneSettling
     }
 
     /// Records that the neighbour was the first to push a transaction. A neighbour that still pushes long after it was
     /// pruned has missed the PRUNE, and becomes eager again.
-    mutating func broughtNew(now: Instant) {
-        superfluousSince = nil
+    mutating func pushedNew(now: Instant) {
+        redundantSince = nil
         isProven = true
-        if !isStraggling(now: now) { becomeEager() }
+        if !mayHavePushesInFlight(now: now) { becomeEager() }
     }
 
     /// Records that the neighbour has pushed a duplicate.
-    /// - Parameter keeper: the link that delivered the transaction first. It must not have been pruned recently.
+    /// - Parameter preferredLink: the link that delivered the transaction first. It must not have been pruned recently.
     /// - Returns: whether to send PRUNE to the neighbour.
-    mutating func broughtKnown(after keeper: LinkID, now: Instant) -> Bool {
-        guard !isStraggling(now: now) else { return false }
+    mutating func pushedDuplicate(after preferredLink: LinkID, now: Instant) -> Bool {
+        guard !mayHavePushesInFlight(now: now) else { return false }
         if isProven {
-            guard let since = superfluousSince else {
-                superfluousSince = now
+            guard let since = redundantSince else {
+                redundantSince = now
                 return false
             }
-            guard now - since >= limits.superfluousBeforePrune else { return false }
+            guard now - since >= limits.pruneDelay else { return false }
         }
         isEager = false
-        superfluousSince = nil
-        pruned = (now, keeper)
+        redundantSince = nil
+        pruned = (now, preferredLink)
         return true
     }
 
     /// Makes the neighbour eager, because one of the two nodes needs the link to be part of the tree.
     mutating func grafted() {
-        superfluousSince = nil
+        redundantSince = nil
         isProven = true
         becomeEager()
     }

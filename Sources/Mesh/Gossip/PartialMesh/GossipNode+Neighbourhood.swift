@@ -5,7 +5,7 @@ import WebSocket
 /// HANDSHAKE.
 ///
 /// Both ends have to agree, because a link takes one of the few places at each. But if full nodes always refused, a
-/// node without neighbours could never get back in. So a request states its urgency (``NeighbourWord``), as in
+/// node without neighbours could never get back in. So a request states its urgency (``NeighbourSignal``), as in
 /// HyParView; see ``Neighbourhood``.
 ///
 /// In a full mesh `neighbourhood` is nil, and messages that only a partial mesh uses have no effect.
@@ -33,7 +33,7 @@ extension GossipNode {
         -> [GossipAction]
     {
         guard let place = neighbourhood else { return [] }
-        let word: NeighbourWord
+        let word: NeighbourSignal
         switch place.requests[address.key] {
         case .neighbour(let wanted): word = wanted
         case .place: word = .want
@@ -45,7 +45,7 @@ extension GossipNode {
             let joins = place.publicCount == 0 && !place.awaitsWalks
             if joins { neighbourhood?.awaitWalks(now: now) }
             word = joins ? .join : hasRoom ? .want : mayHaveSplit ? .need : .meet
-            _ = neighbourhood?.note(.neighbour(word), to: address)
+            _ = neighbourhood?.recordRequest(.neighbour(word), to: address)
         }
         neighbourhood?.startSettling(link, now: now)
         let named = addresses.isNative(address) ? sampledAddresses() : addressesForNaive
@@ -73,7 +73,7 @@ extension GossipNode {
 
     /// Schedules a dial of an address, and records the request to send when the link opens.
     /// - Parameter source: the link to the peer that named the address; nil if this node chose the address itself.
-    mutating func ask(
+    mutating func scheduleRequest(
         _ address: NodeAddress,
         for request: Neighbourhood.Request,
         from source: LinkID? = nil,
@@ -81,7 +81,7 @@ extension GossipNode {
     ) {
         guard address.key != settings.address?.key, neighbourhood?.requests[address.key] == nil,
             neighbourhood?.isNeighbour(address) == false,
-            neighbourhood?.note(request, to: address) == true
+            neighbourhood?.recordRequest(request, to: address) == true
         else { return }
         guard !addresses.request(address, from: source.map(AddressSource.link), now: now) else { return }
         // If a neighbour has named too many addresses, this one may still be good: keep it in the passive view.
@@ -159,9 +159,9 @@ extension GossipNode {
         if node.details.neighbour != .no {
             return becomeNeighbour(of: node, on: link, now: now) + compare(with: node.pool, on: link, now: now)
         }
-        if mustReunite(with: node, at: address, after: request, now: now) {
-            neighbourhood?.reunitedAt = now
-            _ = neighbourhood?.note(.neighbour(.need), to: address)
+        if suspectsSplit(with: node, at: address, after: request, now: now) {
+            neighbourhood?.insistedAt = now
+            _ = neighbourhood?.recordRequest(.neighbour(.need), to: address)
             return [.send(link, greeting([]) { $0.neighbour = .need })]
         }
         neighbourhood?.wasRefused(by: address)
@@ -175,7 +175,7 @@ extension GossipNode {
     /// Two peers suggest a split: a lost neighbour that is still running, and a known peer whose pool differs from this
     /// node's. The known peer counts also if this node has room and asked for a neighbourhood: when everybody on its own
     /// side is full, it always has room.
-    private func mustReunite(
+    private func suspectsSplit(
         with node: Handshake.NativeNode,
         at address: NodeAddress,
         after request: Neighbourhood.Request?,
@@ -183,7 +183,7 @@ extension GossipNode {
     ) -> Bool {
         guard let place = neighbourhood, !place.isPrivate else { return false }
         // Insisting displaces a neighbour, and pools also differ under load, so a node insists only seldom.
-        if let last = place.reunitedAt, now - last < limits.visitInterval { return false }
+        if let last = place.insistedAt, now - last < limits.visitInterval { return false }
         if place.lost[address.key] == node.identity { return true }
         switch request {
         case .neighbour(.meet), .neighbour(.want): return addresses.isKnownPeer(address) && node.pool != pool.summary
@@ -247,7 +247,7 @@ extension GossipNode {
         let actions = dismiss(identity)
         neighbourhood?.startSettling(link, now: now)
         if let address = instead.flatMap(NodeAddress.init(named:)), let place = neighbourhood, place.missing > 0 {
-            ask(address, for: .neighbour(.want), from: link, now: now)
+            scheduleRequest(address, for: .neighbour(.want), from: link, now: now)
         }
         healNeighbourhood(now: now)
         return actions + dueDials(now: now)
@@ -270,7 +270,7 @@ extension GossipNode {
             tree.left(neighbour.identity)
             neighbourhood?.rememberLost(neighbour)
             neighbourhood?.startOver()
-            antiEntropy.lostSome(now: now)
+            antiEntropy.lossSuspected(now: now)
             actions = [.notice(.peerLeft(neighbour.identity.id)), .peersChanged]
         } else if closed.isDialled && !closed.isNative {
             actions = [.peersChanged]

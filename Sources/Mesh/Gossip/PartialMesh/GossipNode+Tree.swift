@@ -19,8 +19,8 @@ extension GossipNode {
     /// If `sender` was pruned in favour of another link, its late pushes are not forwarded over that link. The peer
     /// there gets them anyway, and might prune this node because of the duplicates.
     func eagerLinks(after sender: LinkID) -> [LinkID] {
-        let keeper = branch(of: sender)?.keeper
-        return eagerLinks.filter { $0 != sender && $0 != keeper }
+        let preferredLink = branch(of: sender)?.preferredLink
+        return eagerLinks.filter { $0 != sender && $0 != preferredLink }
     }
 
     /// Makes a random neighbour eager if none is, so that this node can push its own transactions.
@@ -57,7 +57,7 @@ extension GossipNode {
         guard let identity = links[link]?.nativePeer else { return }
         var isEager = false
         neighbourhood?.change(identity) { neighbour in
-            neighbour.branch.broughtNew(now: now)
+            neighbour.branch.pushedNew(now: now)
             isEager = neighbour.branch.isEager
         }
         if isEager { tree.upstream = link }
@@ -69,10 +69,10 @@ extension GossipNode {
     mutating func receivedDuplicatePush(_ id: TransactionID, on link: LinkID, now: Instant) -> [GossipAction] {
         // A late push over a link that is already pruned must not prune this one too, or the node would lose both.
         guard let identity = links[link]?.nativePeer, let sender = tree.sender(of: id), sender != link,
-            branch(of: sender)?.isStraggling(now: now) != true
+            branch(of: sender)?.mayHavePushesInFlight(now: now) != true
         else { return [] }
         var isPruned = false
-        neighbourhood?.change(identity) { isPruned = $0.branch.broughtKnown(after: sender, now: now) }
+        neighbourhood?.change(identity) { isPruned = $0.branch.pushedDuplicate(after: sender, now: now) }
         return isPruned ? [.send(link, MessageEncoder.prune)] : []
     }
 
@@ -108,7 +108,7 @@ extension GossipNode {
             break
         }
         guard !lacking.isEmpty, isCutOff else { return [] }
-        return graft(identity, for: tree.ask(identity, now: now))
+        return graft(identity, for: tree.request(from: identity, now: now))
     }
 
     /// Whether the neighbour that last delivered new transactions has left or become lazy.
@@ -136,11 +136,11 @@ extension GossipNode {
         case .submitter, .naive: break
         case .native(let link): announcement.except = links[link]?.nativePeer
         case .reconciled(let link):
-            guard tree.settled(id) else { return }
+            guard tree.stopAwaiting(id) else { return }
             announcement.except = links[link]?.nativePeer
             announcement.isForAll = true
         }
-        if !tree.announce(announcement, now: now) { antiEntropy.lostSome(now: now) }
+        if !tree.announce(announcement, now: now) { antiEntropy.lossSuspected(now: now) }
     }
 
     /// Sends pending announcements at once. A neighbour that is about to get missing transactions can then announce the
@@ -173,7 +173,7 @@ extension GossipNode {
 
     private mutating func dueGrafts(now: Instant) -> [GossipAction] {
         let overdue = tree.takeOverdue(now: now)
-        if overdue.isAnyGivenUp { antiEntropy.lostSome(now: now) }
+        if overdue.isAnyGivenUp { antiEntropy.lossSuspected(now: now) }
         return overdue.requests.flatMap { graft($0.of, for: $0.ids) }
     }
 

@@ -37,7 +37,7 @@ extension GossipNode {
             noteCandidate(address)
             return [.send(onward, MessageEncoder.walk(text, steps: steps - 1))]
         }
-        ask(address, for: .place, from: link, now: now)
+        scheduleRequest(address, for: .place, from: link, now: now)
         return dueDials(now: now)
     }
 
@@ -63,13 +63,13 @@ extension GossipNode {
     ///
     /// Only a naive peer's own address is dialled at once, since a naive peer reads only from links that it has
     /// accepted.
-    mutating func noteCandidates(_ handshake: Handshake, from informant: Informant, on source: LinkID, now: Instant)
+    mutating func noteCandidates(_ handshake: Handshake, from senderKind: SenderKind, on source: LinkID, now: Instant)
         -> [GossipAction]
     {
         var problems = AddressProblems()
         // A sender lists its own address last, so that address is at position 0 here.
         for (position, text) in handshake.addresses.suffix(limits.addressesForNaive + 1).reversed().enumerated() {
-            if informant == .naive && position == 0 {
+            if senderKind == .naive && position == 0 {
                 problems.note(addresses.learn(text, from: .link(source), grace: .zero, now: now), of: text)
             } else if let address = NodeAddress(named: text) {
                 if position > 0 || handshake.node?.address == nil { noteCandidate(address) }
@@ -118,12 +118,12 @@ extension GossipNode {
         while missing > 0, !candidates.isEmpty {
             candidates.swapAt(Int.random(in: candidates.indices, using: &random), candidates.count - 1)
             guard let address = candidates.popLast() else { break }
-            ask(address, for: .neighbour(place.isDesperate ? .need : .want), now: now)
+            scheduleRequest(address, for: .neighbour(place.hasHighPriority ? .need : .want), now: now)
             // A full node that has to accept also hands a neighbour over, so one request can fill two places.
-            missing -= place.isDesperate ? 2 : 1
+            missing -= place.hasHighPriority ? 2 : 1
         }
         if let place = neighbourhood, place.missing > 0, place.requests.isEmpty {
-            neighbourhood?.rest(now: now, using: &random)
+            neighbourhood?.backOff(now: now, using: &random)
         }
     }
 
@@ -134,7 +134,7 @@ extension GossipNode {
         neighbourhood?.resume()
         guard place.publicCount == 0 || place.passive.addresses.isEmpty else { return }
         for address in addresses.waitingKnownPeers.shuffled(using: &random).prefix(limits.neighboursOfPrivateNode) {
-            ask(address, for: .neighbour(.join), now: now)
+            scheduleRequest(address, for: .neighbour(.join), now: now)
         }
     }
 

@@ -21,7 +21,7 @@ struct Neighbourhood: Sendable {
     }
 
     enum Request: Sendable {
-        case neighbour(NeighbourWord)
+        case neighbour(NeighbourSignal)
         /// Offers a place to a newcomer whose random walk has ended at this node. If necessary, another neighbour makes
         /// room.
         case place
@@ -46,7 +46,7 @@ struct Neighbourhood: Sendable {
     var healsAt = Instant.distantFuture
     var shufflesAt = Instant.distantFuture
     /// When this node last insisted on a neighbourhood after a refusal. One such link is enough to rejoin a split mesh.
-    var reunitedAt: Instant?
+    var insistedAt: Instant?
     /// The time at which this node sent `join`; nil unless the node is waiting for walks.
     private var askedToJoinAt: Instant?
 
@@ -72,7 +72,7 @@ struct Neighbourhood: Sendable {
 
     /// Returns whether a node can become a neighbour without replacing another.
     func hasRoom(forPrivate: Bool) -> Bool {
-        forPrivate ? neighbours.count - publicCount < limits.maximumTunnels : publicCount < wanted
+        forPrivate ? neighbours.count - publicCount < limits.maxTunnels : publicCount < wanted
     }
 
     func index(of identity: NodeIdentity) -> Int? { neighbours.firstIndex { $0.identity == identity } }
@@ -124,8 +124,8 @@ struct Neighbourhood: Sendable {
 
     /// Records a request.
     /// - Returns: false if too many requests are under way.
-    mutating func note(_ request: Request, to address: NodeAddress) -> Bool {
-        guard requests.count < limits.maximumRequests else { return false }
+    mutating func recordRequest(_ request: Request, to address: NodeAddress) -> Bool {
+        guard requests.count < limits.maxRequests else { return false }
         requests[address.key] = request
         return true
     }
@@ -147,7 +147,7 @@ struct Neighbourhood: Sendable {
     }
 
     /// Starts a pause, after which candidates that have refused are asked again.
-    mutating func rest(now: Instant, using random: inout some RandomNumberGenerator) {
+    mutating func backOff(now: Instant, using random: inout some RandomNumberGenerator) {
         guard healsAt == .distantFuture else { return }
         // A single missing neighbour does no harm, so the next attempt can wait.
         if missing <= 1 && publicCount > 1 { pause = limits.maxHealingPause }
@@ -184,7 +184,7 @@ struct Neighbourhood: Sendable {
     }
 
     /// Whether this node needs neighbours so urgently that others should make room for it.
-    var isDesperate: Bool { publicCount == 0 || (wanted - publicCount >= 2 && pause > limits.firstHealingPause) }
+    var hasHighPriority: Bool { publicCount == 0 || (wanted - publicCount >= 2 && pause > limits.firstHealingPause) }
 
     // MARK: Settling
 
@@ -234,12 +234,12 @@ struct PassiveView: Sendable {
 
     /// Returns at most `count` random addresses.
     func sample(_ count: Int, using random: inout some RandomNumberGenerator) -> [NodeAddress] {
-        var rest = addresses
+        var backOff = addresses
         var drawn: [NodeAddress] = []
-        while drawn.count < count, !rest.isEmpty {
-            let index = Int.random(in: rest.indices, using: &random)
-            rest.swapAt(index, rest.count - 1)
-            if let last = rest.popLast() { drawn.append(last) }
+        while drawn.count < count, !backOff.isEmpty {
+            let index = Int.random(in: backOff.indices, using: &random)
+            backOff.swapAt(index, backOff.count - 1)
+            if let last = backOff.popLast() { drawn.append(last) }
         }
         return drawn
     }

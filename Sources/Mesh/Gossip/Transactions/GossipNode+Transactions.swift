@@ -208,8 +208,8 @@ extension GossipNode {
 
     /// Schedules a comparison with peers to fetch missing transactions, now that the pool file can be written again
     /// after ``batchFailed()``.
-    package mutating func storingIsPossible(now: Instant) {
-        antiEntropy.storingIsPossible(now: now)
+    package mutating func poolBecameWritable(now: Instant) {
+        antiEntropy.poolBecameWritable(now: now)
     }
 }
 

@@ -229,11 +229,11 @@ package struct PoolSummary: Equatable, Sendable {
 package struct IDPrefix: Hashable, Sendable {
     /// Number of digits after which the tree is not divided further. 16 digits (64 bits) distinguish any two real
     /// identities.
-    package static let maximumDepth = 16
+    package static let maxDepth = 16
 
     /// The digits, left-aligned. The remaining bits are zero.
     private var digits: UInt64
-    /// Number of digits, 0 (every identity) to ``maximumDepth``.
+    /// Number of digits, 0 (every identity) to ``maxDepth``.
     package private(set) var depth: Int
 
     /// The prefix of every identity.
@@ -251,7 +251,7 @@ package struct IDPrefix: Hashable, Sendable {
         var prefix = IDPrefix.all
         for byte in text.utf8 {
             let isUpperCase = (UInt8(ascii: "A")...UInt8(ascii: "F")).contains(byte)
-            guard !isUpperCase, let digit = Hexadecimal.value(of: byte), prefix.depth < Self.maximumDepth else {
+            guard !isUpperCase, let digit = Hexadecimal.value(of: byte), prefix.depth < Self.maxDepth else {
                 return nil
             }
             prefix = prefix.child(Int(digit))
@@ -268,9 +268,9 @@ package struct IDPrefix: Hashable, Sendable {
         UInt8(truncatingIfNeeded: digits >> UInt64(60 - 4 * index)) & 15
     }
 
-    /// Returns the prefix with one more digit, 0 to 15. The prefix must be shorter than ``maximumDepth``.
+    /// Returns the prefix with one more digit, 0 to 15. The prefix must be shorter than ``maxDepth``.
     func child(_ digit: Int) -> IDPrefix {
-        precondition(depth < Self.maximumDepth)
+        precondition(depth < Self.maxDepth)
         return IDPrefix(digits: digits | UInt64(digit) << UInt64(60 - 4 * depth), depth: depth + 1)
     }
 

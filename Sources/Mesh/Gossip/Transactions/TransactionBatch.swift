@@ -152,7 +152,7 @@ package enum Rejection: Error, Equatable, Sendable, CustomStringConvertible {
 }
 
 /// The result of storing a batch.
-package enum BatchFate: Equatable, Sendable {
+package enum StoreResult: Equatable, Sendable {
     /// The pool file has the new transactions at these locations, in order.
     case stored([TextLocation])
     /// Nothing was written, for this reason.
@@ -170,7 +170,7 @@ package protocol BatchShell {
     var node: GossipNode { get set }
 
     /// Writes the new transactions of the node's batch to its pool file, all of them or none.
-    mutating func storeBatch() throws(Violation) -> BatchFate
+    mutating func storeBatch() throws(Violation) -> StoreResult
 
     /// Sends transactions of the node's batch to its peers.
     mutating func push(_ pushes: [Push]) throws(Violation)
@@ -186,7 +186,7 @@ package protocol BatchShell {
 extension BatchShell {
     /// Identifies and stores the transactions of a turn, then forwards them, then answers their submitters. In this
     /// order nobody learns of a transaction that a crash could still undo.
-    package mutating func finishBatch(now: Instant) throws(Violation) -> BatchFate {
+    package mutating func finishBatch(now: Instant) throws(Violation) -> StoreResult {
         try execute(node.identifyArrivals(now: now))
         let pushes = node.pushPlan()
         let fate = try storeBatch()

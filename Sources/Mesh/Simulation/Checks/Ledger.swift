@@ -25,7 +25,7 @@ package struct Ledger: Sendable {
         package internal(set) var lastHop = 0
         /// When half, 99 % and all of the native nodes that were up first had the transaction.
         package internal(set) var halfAt: Instant?
-        package internal(set) var mostAt: Instant?
+        package internal(set) var ninetyNinePercentAt: Instant?
         package internal(set) var allAt: Instant?
     }
 
@@ -106,7 +106,7 @@ package struct Ledger: Sendable {
         let live = entries[number].liveHolders
         guard nodes > 0, 2 * live >= nodes else { return }
         if entries[number].halfAt == nil { entries[number].halfAt = now }
-        if entries[number].mostAt == nil, 100 * live >= 99 * nodes { entries[number].mostAt = now }
+        if entries[number].ninetyNinePercentAt == nil, 100 * live >= 99 * nodes { entries[number].ninetyNinePercentAt = now }
         if entries[number].allAt == nil, live == nodes { entries[number].allAt = now }
     }
 }

@@ -10,8 +10,8 @@ extension Simulator {
         let (indexed, stored) = (hosts[index].node.pool.count, hosts[index].disk.count)
         if indexed != stored { throw .wrongIndex(node: hosts[index].name, indexed: indexed, stored: stored) }
         let links = hosts[index].node.links.count
-        try check(hosts[index].node.addresses.count, "addresses", settings.limits.maximumContacts, of: index)
-        try check(hosts[index].dials.count, "dial attempts", settings.limits.maximumConcurrentDials, of: index)
+        try check(hosts[index].node.addresses.count, "addresses", settings.limits.maxContacts, of: index)
+        try check(hosts[index].dials.count, "dial attempts", settings.limits.maxConcurrentDials, of: index)
         try check(links, "links in its table, and open ones", hosts[index].endPoints.count, of: index)
         if hosts[index].node.nextDeadline == .distantFuture { throw .noDeadline(node: hosts[index].name) }
     }

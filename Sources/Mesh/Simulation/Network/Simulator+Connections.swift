@@ -148,7 +148,7 @@ extension Simulator {
         traffic.count(.handshake, bytes: greeting.count, toNaive: false)
         hosts[sender].bytesSent += greeting.count
         record?.sent(greeting, from: sender + 1, to: receiver + 1, latency: .zero, at: now)
-        try deliver(Parcel(bytes: greeting), to: endPoint)
+        try deliver(MessageInFlight(bytes: greeting), to: endPoint)
     }
 
     /// Returns when a message that is sent now arrives, which is after all earlier ones.
@@ -163,7 +163,7 @@ extension Simulator {
     mutating func close(_ endPoint: EndPoint) {
         connections[endPoint.connection][endPoint.end].isReading = false
         queue.add(.closed(endPoint.other), at: orderedArrival(at: endPoint.other))
-        queue.add(.closed(endPoint), at: orderedArrival(at: endPoint) + settings.latency.longest)
+        queue.add(.closed(endPoint), at: orderedArrival(at: endPoint) + settings.latency.upperBound)
     }
 
     /// Removes one end, because its node has crashed or given up the dial.
@@ -177,7 +177,7 @@ extension Simulator {
     }
 
     /// Breaks a link. Messages in transit are lost, and both ends are notified.
-    mutating func breakUp(_ number: Int) {
+    mutating func sever(_ number: Int) {
         for end in [End.dialler, .acceptor] {
             connections[number][end].isReading = false
             queue.add(.closed(EndPoint(connection: number, end: end)), at: now + latency())
@@ -192,7 +192,7 @@ extension Simulator {
                 continue
             }
             let (dialler, acceptor) = (connection.host(at: .dialler), connection.host(at: .acceptor))
-            if partition.blocks(dialler, acceptor) || partition.blocks(acceptor, dialler) { breakUp(position) }
+            if partition.blocks(dialler, acceptor) || partition.blocks(acceptor, dialler) { sever(position) }
         }
     }
 

@@ -18,52 +18,52 @@ extension Simulator {
         try check(bytes, of: type, from: endPoint, of: index, to: receiver)
         traffic.count(type, bytes: bytes.count, toNaive: hosts[receiver].isNaive)
         hosts[index].bytesSent += bytes.count
-        guard !isBlocked(index, receiver), !happens(quality.loss) else {
+        guard !isBlocked(index, receiver), !drawChance(quality.loss) else {
             traffic.lost += 1
             record?.sent(bytes, from: index + 1, to: receiver + 1, latency: nil, at: now)
             return
         }
         let hop = number.map { hosts[index].disk.has($0) ? hosts[index].disk.hop(of: $0) + 1 : 1 } ?? 0
-        let arrival = pass(Parcel(bytes: bytes, hop: hop), to: endPoint.other)
+        let arrival = pass(MessageInFlight(bytes: bytes, hop: hop), to: endPoint.other)
         record?.sent(bytes, from: index + 1, to: receiver + 1, latency: arrival - now, at: now)
     }
 
     /// Returns when the message arrives.
-    private mutating func pass(_ parcel: Parcel, to endPoint: EndPoint) -> Instant {
-        if happens(quality.duplication) {
+    private mutating func pass(_ inFlight: MessageInFlight, to endPoint: EndPoint) -> Instant {
+        if drawChance(quality.duplication) {
             traffic.duplicated += 1
-            queue.add(.message(endPoint, parcel), at: now + latency() + latency())
+            queue.add(.message(endPoint, inFlight), at: now + latency() + latency())
         }
-        let isReordered = happens(quality.reordering)
+        let isReordered = drawChance(quality.reordering)
         if isReordered { traffic.reordered += 1 }
         let arrival = isReordered ? now + latency() + latency() : orderedArrival(at: endPoint)
-        queue.add(.message(endPoint, parcel), at: arrival)
+        queue.add(.message(endPoint, inFlight), at: arrival)
         return arrival
     }
 
-    mutating func deliver(_ parcel: Parcel, to endPoint: EndPoint) throws(SafetyViolation) {
+    mutating func deliver(_ inFlight: MessageInFlight, to endPoint: EndPoint) throws(SafetyViolation) {
         let side = connections[endPoint.connection][endPoint.end]
         guard side.isReading else { return }
         let index = Int(side.host)
-        hosts[index].bytesReceived += parcel.bytes.count
-        guard !hosts[index].isNaive else { return try deliverToNaive(parcel, endPoint, index) }
+        hosts[index].bytesReceived += inFlight.bytes.count
+        guard !hosts[index].isNaive else { return try deliverToNaive(inFlight, endPoint, index) }
         let time = clock(index)
-        let actions = parcel.bytes.withUnsafeBytes { hosts[index].node.received($0, on: endPoint.link, now: time) }
-        try finishTurn(of: index, actions, hop: parcel.hop)
+        let actions = inFlight.bytes.withUnsafeBytes { hosts[index].node.received($0, on: endPoint.link, now: time) }
+        try finishTurn(of: index, actions, hop: inFlight.hop)
     }
 
-    private mutating func deliverToNaive(_ parcel: Parcel, _ endPoint: EndPoint, _ index: Int) throws(SafetyViolation) {
+    private mutating func deliverToNaive(_ inFlight: MessageInFlight, _ endPoint: EndPoint, _ index: Int) throws(SafetyViolation) {
         // A naive node does not read from the links that it has dialled.
         guard endPoint.end == .acceptor else { return }
         let actions: [GossipAction]?
         do {
-            actions = try hosts[index].naive?.received(parcel.bytes)
+            actions = try hosts[index].naive?.received(inFlight.bytes)
         } catch {
             let sender = hosts[connections[endPoint.connection].host(at: .dialler)].name
             throw .unfitForNaiveNode(
                 sender: sender,
                 node: hosts[index].name,
-                message: String(decoding: parcel.bytes, as: UTF8.self)
+                message: String(decoding: inFlight.bytes, as: UTF8.self)
             )
         }
         try execute(actions ?? [], on: index)

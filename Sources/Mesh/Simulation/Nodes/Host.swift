@@ -26,7 +26,7 @@ struct Host: Sendable {
     /// How far the node's clock is ahead.
     var clockOffset = Duration.zero
     /// Whether the process is killed while it writes its next batch.
-    var diesWriting = false
+    var crashesOnNextWrite = false
     /// The connections that the node is dialling, by its own identifier for each dial.
     var dials: [DialID: Int] = [:]
     /// The node's ends of its open connections.
@@ -66,7 +66,7 @@ struct Host: Sendable {
         node = Self.idleNode
         naive = nil
         isUp = false
-        diesWriting = false
+        crashesOnNextWrite = false
         pausedUntil = .origin
         wakesAt = nil
         dials = [:]

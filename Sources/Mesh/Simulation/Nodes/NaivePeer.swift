@@ -66,7 +66,8 @@ struct NaivePeer: Sendable {
 
     /// Stores a new transaction and forwards it to every peer.
     mutating func apply(_ text: [UInt8]) -> [GossipAction] {
-        guard known.insert(text.withUnsafeBytes { SHA256.hash($0) }).inserted else { return [] }
+        let isNew = known.insert(text.withUnsafeBytes { SHA256.hash($0) }).inserted
+        guard isNew else { return [] }
         stored.append(text)
         let message = MessageEncoder.transactionHead + text + [MessageEncoder.transactionTail]
         return connected.map { .send($0.link, message) }

@@ -82,9 +82,9 @@ extension Simulator: BatchShell {
         try execute(actions, on: turn.host)
     }
 
-    package mutating func storeBatch() throws(SafetyViolation) -> BatchFate {
+    package mutating func storeBatch() throws(SafetyViolation) -> StoreResult {
         let batch = node.batch
-        let isKilled = hosts[turn.host].diesWriting
+        let isKilled = hosts[turn.host].crashesOnNextWrite
         let kept = isKilled ? Int.random(in: 0...batch.newCount, using: &random) : batch.newCount
         var locations: [TextLocation] = []
         for item in batch.items {

@@ -53,10 +53,10 @@ extension SimulationPlan {
     private static func limits(using random: inout SeededGenerator) -> GossipLimits {
         var limits = GossipLimits()
         guard Bool.random(using: &random) else { return limits }
-        limits.maximumConcurrentDials = Int.random(in: 1...4, using: &random)
+        limits.maxConcurrentDials = Int.random(in: 1...4, using: &random)
         limits.listedRange = Int.random(in: 2...8, using: &random)
         limits.idsPerMessage = Int.random(in: 16...64, using: &random)
-        limits.maximumWanted = Int.random(in: 8...64, using: &random)
+        limits.maxWanted = Int.random(in: 8...64, using: &random)
         limits.transactionsPerAnswer = Int.random(in: 16...64, using: &random)
         limits.answersPerWindow = Int.random(in: 64...256, using: &random)
         limits.forgetLearnedAfter = .seconds(Int.random(in: 1...5, using: &random))
@@ -93,8 +93,8 @@ extension SimulationPlan {
             let far = (1...nodeCount).filter { _ in Bool.random(using: &random) }
             orders.append((instant, .partition(far, isOneWay: Bool.random(using: &random))))
             // Some partitions last long enough for nodes to give up links and addresses.
-            let longest: Duration = Int.random(in: 0..<4, using: &random) == 0 ? .seconds(90) : .seconds(8)
-            orders.append((instant + Self.duration(upTo: longest, using: &random), .heal))
+            let maxDuration: Duration = Int.random(in: 0..<4, using: &random) == 0 ? .seconds(90) : .seconds(8)
+            orders.append((instant + Self.duration(upTo: maxDuration, using: &random), .heal))
         case 3:
             orders.append((instant, .pause(node(&random), for: Self.duration(upTo: .seconds(8), using: &random))))
         case 4:
@@ -111,8 +111,8 @@ extension SimulationPlan {
 
     /// Returns a clock jump of up to a second, a minute or a day.
     private static func jump(using random: inout SeededGenerator) -> Duration {
-        let longest: [Duration] = [.seconds(1), .seconds(60), .seconds(86_400)]
-        return duration(upTo: longest[Int.random(in: 0..<3, using: &random)], using: &random)
+        let maxDuration: [Duration] = [.seconds(1), .seconds(60), .seconds(86_400)]
+        return duration(upTo: maxDuration[Int.random(in: 0..<3, using: &random)], using: &random)
     }
 
     private static func duration(upTo limit: Duration, using random: inout SeededGenerator) -> Duration {

@@ -30,7 +30,7 @@ package struct SimulationReport: Equatable, Sendable {
     /// The time until 50 %, 99 % and all of the running native nodes have a submitted transaction; nil if no transaction
     /// got that far.
     package private(set) var half: Spread?
-    package private(set) var most: Spread?
+    package private(set) var ninetyNinePercent: Spread?
     package private(set) var all: Spread?
     /// The largest number of links that a copy of a transaction crossed: the mean over all transactions, and the
     /// maximum.
@@ -38,9 +38,9 @@ package struct SimulationReport: Equatable, Sendable {
     package private(set) var longestLastHop = 0
     /// Bytes that a node sent: the mean and the maximum.
     package private(set) var meanBytes = 0
-    package private(set) var mostBytes = 0
+    package private(set) var peakBytes = 0
     /// Time from the end of the faults until all pools were equal.
-    package private(set) var settlement = Duration.zero
+    package private(set) var convergenceTime = Duration.zero
     /// The simulated time, and the number of events in it.
     package private(set) var length = Duration.zero
     package private(set) var steps = 0
@@ -70,7 +70,7 @@ package struct SimulationReport: Equatable, Sendable {
         bytesBefore = simulator.bytesPerNode.map(\.sent)
     }
 
-    mutating func settled(after duration: Duration) { settlement = duration }
+    mutating func settled(after duration: Duration) { convergenceTime = duration }
 
     mutating func ended(_ simulator: Simulator) {
         nodes = simulator.liveNatives
@@ -89,12 +89,12 @@ package struct SimulationReport: Equatable, Sendable {
     private mutating func takeBytes(_ simulator: Simulator) {
         let bytes = zip(simulator.bytesPerNode, bytesBefore).map { $0.sent - $1 }
         meanBytes = bytes.reduce(0, +) / max(bytes.count, 1)
-        mostBytes = bytes.max() ?? 0
+        peakBytes = bytes.max() ?? 0
     }
 
     private mutating func takeTimes(_ entries: [Ledger.Entry]) {
         half = Self.spread(entries.compactMap { entry in entry.halfAt.map { $0 - entry.submittedAt } })
-        most = Self.spread(entries.compactMap { entry in entry.mostAt.map { $0 - entry.submittedAt } })
+        ninetyNinePercent = Self.spread(entries.compactMap { entry in entry.ninetyNinePercentAt.map { $0 - entry.submittedAt } })
         all = Self.spread(entries.compactMap { entry in entry.allAt.map { $0 - entry.submittedAt } })
         longestLastHop = entries.map(\.lastHop).max() ?? 0
         meanLastHop = Double(entries.reduce(0) { $0 + $1.lastHop }) / Double(max(entries.count, 1))

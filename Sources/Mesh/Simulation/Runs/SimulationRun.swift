@@ -152,7 +152,7 @@ package struct SimulationRun: Sendable {
         case .episodes: break
         case .allFaults:
             simulator.quality = .perfect
-            simulator.spareAll()
+            simulator.cancelWriteCrashes()
             for node in simulator.nodeNumbers where !simulator.isUp(node) { simulator.start(node) }
         }
     }

@@ -8,7 +8,7 @@ final class NameResolver {
     /// The most lookups at a time. Each has its own thread.
     private static let maxLookups = 8
 
-    private struct Question {
+    private struct Request {
         let host: String
         let port: UInt16
         /// Returns whether the answer is still needed.
@@ -17,7 +17,7 @@ final class NameResolver {
     }
 
     private let loop: EventLoop
-    private var waiting: ArraySlice<Question> = []
+    private var waiting: ArraySlice<Request> = []
     private var running = 0
 
     init(loop: EventLoop) {
@@ -28,7 +28,7 @@ final class NameResolver {
     ///   - isWanted: returns whether the answer is still needed. Called before the lookup starts.
     ///   - answer: called in a later turn of the loop.
     func find(_ host: String, port: UInt16, isWanted: @escaping () -> Bool, answer: @escaping (Answer) -> Void) {
-        waiting.append(Question(host: host, port: port, isWanted: isWanted, answer: answer))
+        waiting.append(Request(host: host, port: port, isWanted: isWanted, answer: answer))
         startNext()
     }
 
@@ -36,7 +36,7 @@ final class NameResolver {
         while running < Self.maxLookups, let question = waiting.popFirst() {
             if !question.isWanted() { continue }
             do throws(SystemCallError) {
-                let search = try Search(question.host, port: question.port, loop: loop) { [weak self] answer in
+                let search = try Lookup(question.host, port: question.port, loop: loop) { [weak self] answer in
                     self?.running -= 1
                     question.answer(answer)
                     self?.startNext()
@@ -51,7 +51,7 @@ final class NameResolver {
     }
 
     /// One lookup. The loop retains it until the answer has arrived.
-    private final class Search: EventSource {
+    private final class Lookup: EventSource {
         private let lookup: HostLookup
         private let port: UInt16
         private let loop: EventLoop

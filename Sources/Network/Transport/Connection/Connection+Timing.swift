@@ -8,16 +8,16 @@ extension Connection {
     /// Makes sure that the timer fires no later than the next deadline.
     func rearmTimer() {
         let deadline = deadline
-        guard deadline < alarm?.time ?? .distantFuture else { return }
+        guard deadline < timer?.time ?? .distantFuture else { return }
         cancelTimer()
         // A strong capture of self alone needs no allocation. The end of the connection cancels the timer.
         let id = transport.loop.schedule(at: deadline) { self.timerFired() }
-        alarm = (id, deadline)
+        timer = (id, deadline)
     }
 
     func cancelTimer() {
-        if let alarm { transport.loop.cancel(alarm.id) }
-        alarm = nil
+        if let timer { transport.loop.cancel(timer.id) }
+        timer = nil
     }
 
     /// When the current phase times out; the distant future if it does not.
@@ -41,7 +41,7 @@ extension Connection {
     }
 
     private func timerFired() {
-        alarm = nil
+        timer = nil
         let now = transport.loop.now
         guard deadline <= now else {
             rearmTimer()
@@ -70,7 +70,7 @@ extension Connection {
             return
         }
         // A broken socket shows when it is read.
-        if let unacknowledged = try? socket?.unacknowledgedBytes(), isReadingSlowly(unacknowledged: unacknowledged) {
+        if let unacknowledged = try? socket?.unacknowledgedBytes(), probeForSlowReader(unacknowledged: unacknowledged) {
             session?.pointee.heard(at: now)
         }
         switch session?.pointee.tick(now) {
@@ -85,8 +85,9 @@ extension Connection {
 
     /// Whether a missing pong is excused: the peer is still receiving the output before the last ping, or we are not
     /// reading from it. A peer that receives nothing at all has no excuse.
-    private func isReadingSlowly(unacknowledged: Int) -> Bool {
-        sendProgress.look(unacknowledged: unacknowledged) && (!sendProgress.pingHasArrived || !wantsToRead)
+    private func probeForSlowReader(unacknowledged: Int) -> Bool {
+        let hasProgressed = sendProgress.recordProgress(unacknowledged: unacknowledged)
+        return hasProgressed && (!sendProgress.pingHasArrived || !wantsToRead)
     }
 }
 
@@ -115,7 +116,7 @@ struct SendProgress {
     /// Notes how many bytes the other side's system has not acknowledged.
     ///
     /// - Returns: whether it has acknowledged any since the last look.
-    mutating func look(unacknowledged: Int) -> Bool {
+    mutating func recordProgress(unacknowledged: Int) -> Bool {
         let before = acknowledged
         acknowledged = written - unacknowledged
         return acknowledged > before

@@ -74,7 +74,7 @@ package final class Connection: EventSource {
 
     // Timeouts.
     /// The connection's only timer. It may fire early, and is then scheduled again.
-    var alarm: (id: TimerID, time: Instant)?
+    var timer: (id: TimerID, time: Instant)?
     /// The deadline of the current phase: for a request, a response, the next request, or the end of the connection.
     var phaseDeadline = Instant.distantFuture
     /// When the other side stopped reading its waiting output; the distant future while it reads.

@@ -77,7 +77,7 @@ struct OutputQueue {
     /// Writes an unmasked frame while the queue is empty, and queues the rest. Returns the number of bytes written.
     mutating func write(_ opcode: Opcode, _ payload: UnsafeRawBufferPointer, to socket: borrowing FileDescriptor) -> Int
     {
-        var head = [UInt8](repeating: 0, count: FrameHeader.maximumBytes)
+        var head = [UInt8](repeating: 0, count: FrameHeader.maxBytes)
         let headBytes = FrameHeader(opcode: opcode, payloadBytes: UInt64(payload.count)).encode(to: &head)
         head.removeLast(head.count - headBytes)
         // After an error the whole frame is queued, and writing the queue reports the error.
@@ -209,7 +209,7 @@ package final class OutputChunk {
     /// Appends one frame.
     package func appendFrame(_ opcode: Opcode, _ payload: UnsafeRawBufferPointer, mask: MaskingKey?) {
         let header = FrameHeader(opcode: opcode, payloadBytes: UInt64(payload.count), mask: mask)
-        let start = reserve(FrameHeader.maximumBytes + payload.count)
+        let start = reserve(FrameHeader.maxBytes + payload.count)
         let end = header.encode(to: start)
         if let source = payload.baseAddress {
             if let mask {

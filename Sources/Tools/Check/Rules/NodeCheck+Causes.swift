@@ -14,7 +14,7 @@ extension NodeCheck {
             let log = control.newLog()
             finding.log = log.lines
             // The node is replaced after the other scenes, and a program that never ran has been watched already.
-            if [.node, .ownNode].contains(rule.scene), !rule.needs.isEmpty {
+            if [.node, .ownNode].contains(rule.setup), !rule.needs.isEmpty {
                 finding.isFatal = try firstFailure(control) != nil
             }
             // A program may log an error and go on; rule 1 is about a file.

@@ -53,7 +53,7 @@ extension NodeCheck {
         let peer = try listen()
         do {
             try introduce(peer)
-        } catch .broken(var finding) where peer.calls.isEmpty {
+        } catch .broken(var finding) where peer.incoming.isEmpty {
             finding.mistake = try misspelling()
             // The other spellings matter to the reader only if they may have ended the program.
             if try exitDuringRule() != nil { finding.sent = transcript.sent.lines }
@@ -68,7 +68,7 @@ extension NodeCheck {
         let client = try connect()
         let trials = [(type: "handshake", peer: try listen()), (type: "Handshake", peer: try listen())]
         for (type, peer) in trials { sendHandshake([peer.address], on: client, type: type) }
-        let answered = { trials.first { !$0.peer.calls.isEmpty } }
+        let answered = { trials.first { !$0.peer.incoming.isEmpty } }
         _ = try wait(Self.timeout / 4) { answered() != nil }
         return answered().map { .wrongCase($0.type) }
     }

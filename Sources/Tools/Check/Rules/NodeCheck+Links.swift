@@ -8,7 +8,7 @@ extension NodeCheck {
         let peer = try listen()
         sendHandshake(["ws://localhost:\(node.address.port)", peer.address], on: client)
         // The node has dialled its own address by the time it has dialled the next one.
-        _ = try wait { !peer.calls.isEmpty }
+        _ = try wait { !peer.incoming.isEmpty }
         try waitQuietly()
         let port = node.address.port
         guard case .process(let process) = try checking(PortHolder.find(port: port)) else {
@@ -26,17 +26,17 @@ extension NodeCheck {
 
     func dialsOnce() throws(CheckError) {
         let peer = try listen()
-        peer.hesitates = true
+        peer.stallsHandshake = true
         let clients = [try connect(), try connect()]
         for client in clients { sendHandshake([peer.address], on: client) }
-        guard try wait(until: { !peer.calls.isEmpty }) else { throw broken("a connection to \(peer.address)") }
+        guard try wait(until: { !peer.incoming.isEmpty }) else { throw broken("a connection to \(peer.address)") }
         sendHandshake([peer.address], on: clients[0])
         try waitQuietly()
-        answerCalls(of: peer)
+        answerHandshakes(of: peer)
         _ = try wait { peer.isLinked }
         sendHandshake([peer.address], on: clients[1])
         try waitQuietly()
-        let count = peer.calls.count(where: isFromNode)
+        let count = peer.incoming.count(where: isFromNode)
         guard count == 1 else {
             throw broken("one connection to \(peer.address)", butGot: ["\(count) connections to \(peer.address)"])
         }
@@ -49,11 +49,11 @@ extension NodeCheck {
         try introduce(peer)
         try close(peer, politely: false)
         try waitQuietly()
-        let before = peer.calls.count
+        let before = peer.incoming.count
         try resume(peer)
         let client = try connect()
         sendHandshake([peer.address], on: client)
-        guard try wait(until: { peer.calls[before...].contains { $0.handshake != nil } }) else {
+        guard try wait(until: { peer.incoming[before...].contains { $0.handshake != nil } }) else {
             throw broken("a second connection to \(peer.address), which was down for a moment, and a HANDSHAKE on it")
         }
     }
@@ -62,7 +62,7 @@ extension NodeCheck {
         let knownPeers = peers.filter(isOtherNode)
         for peer in knownPeers {
             peer.isSubject = true
-            peer.calls = []
+            peer.incoming = []
         }
         try control?.restart()
         let joins = { knownPeers.contains { $0.handshake != nil } }
@@ -89,7 +89,7 @@ extension NodeCheck {
         guard peer.isLinked else {
             throw try missingHandshake(
                 "a connection to \(peer.address), which is up now, and a HANDSHAKE on it",
-                on: peer.calls.last
+                on: peer.incoming.last
             )
         }
     }

@@ -150,11 +150,11 @@ extension NodeCheck {
 
     func survivesTransactionWhileDialling() throws(CheckError) {
         let peer = try listen()
-        peer.hesitates = true
+        peer.stallsHandshake = true
         let client = try connect()
         sendHandshake([peer.address], on: client)
-        _ = try wait { !peer.calls.isEmpty }
-        defer { answerCalls(of: peer) }
+        _ = try wait { !peer.incoming.isEmpty }
+        defer { answerHandshakes(of: peer) }
         try survives { send(newTransaction().message, on: $0) }
     }
 }

@@ -95,7 +95,7 @@ package final class NodeCheck {
     /// The time between two looks at what causes no event, such as a file.
     static let pause: Duration = .milliseconds(25)
     /// How long to wait at the end until the nodes have closed their connections.
-    private static let farewell: Duration = .milliseconds(500)
+    private static let closeTimeout: Duration = .milliseconds(500)
 
     package let nodes: [CheckedNode]
     let control: NodeControl?
@@ -140,7 +140,7 @@ package final class NodeCheck {
     ///
     /// - Throws: only if the check itself fails, never ``CheckError/broken(_:)`` or ``CheckError/impossible(_:)``.
     package func verdict(on rule: Rule, after verdicts: [Verdict]) throws(CheckError) -> Verdict {
-        if rule.scene != .node, control == nil {
+        if rule.setup != .node, control == nil {
             return Verdict(rule, .skipped("needs nodes that the supervisor starts"))
         }
         if let obstacle = rule.obstacle(verdicts) { return Verdict(rule, .skipped(obstacle)) }
@@ -165,11 +165,11 @@ package final class NodeCheck {
     /// Closes all connections with the closing handshake, so that no program takes the end for an error.
     package func end() throws(CheckError) {
         transport.stopListening()
-        let open = peers.flatMap(\.calls).filter(\.isOpen).map(\.connection) + clients.values.map(\.connection)
+        let open = peers.flatMap(\.incoming).filter(\.isOpen).map(\.connection) + clients.values.map(\.connection)
         for connection in open {
             if connection.canSend { connection.close(.normal) } else { connection.drop() }
         }
-        let deadline = MonotonicClock.now() + Self.farewell
+        let deadline = MonotonicClock.now() + Self.closeTimeout
         try writeOutput()
         while transport.connectionCount > 0, MonotonicClock.now() < deadline {
             try checking(loop.turn(until: deadline))
@@ -248,8 +248,8 @@ struct Transcript {
                 omitted += 1
                 return
             }
-            let most = isTransaction ? Self.maxTransactionLength : Self.maxCharacters
-            first.append(text.shortened(to: most))
+            let maxLength = isTransaction ? Self.maxTransactionLength : Self.maxCharacters
+            first.append(text.shortened(to: maxLength))
         }
 
         var lines: [String] { first + (omitted > 0 ? ["and \(omitted) more"] : []) }
@@ -261,7 +261,7 @@ struct Transcript {
 
 extension String {
     /// Returns the text without its middle if it has more characters than this.
-    package func shortened(to most: Int) -> String {
-        count > most ? "\(prefix(most * 4 / 5))…\(suffix(most / 5))" : self
+    package func shortened(to maxLength: Int) -> String {
+        count > maxLength ? "\(prefix(maxLength * 4 / 5))…\(suffix(maxLength / 5))" : self
     }
 }

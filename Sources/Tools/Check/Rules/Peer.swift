@@ -11,11 +11,11 @@ final class Peer {
     let port: UInt16
     let listener: Listener
     /// Whether it leaves the opening handshake unanswered, like a program that hangs.
-    var hesitates = false
+    var stallsHandshake = false
     /// Whether the current check is about this peer, so that a finding shows what arrives here.
     var isSubject = true
     /// The connections that were dialled to this address, in order.
-    var calls: [Call] = []
+    var incoming: [IncomingConnection] = []
     /// How often each transaction of the check has arrived.
     var copies: [Int: Int] = [:]
 
@@ -26,13 +26,13 @@ final class Peer {
     }
 
     /// The data of the latest HANDSHAKE; nil if none has arrived.
-    var handshake: [String]? { calls.last { $0.handshake != nil }?.handshake }
+    var handshake: [String]? { incoming.last { $0.handshake != nil }?.handshake }
 
-    var isLinked: Bool { calls.contains { $0.isOpen && $0.handshake != nil } }
+    var isLinked: Bool { incoming.contains { $0.isOpen && $0.handshake != nil } }
 }
 
 /// A connection that was dialled to a ``Peer``.
-final class Call {
+final class IncomingConnection {
     let connection: Connection
     /// Whether the opening handshake was answered, and the connection has not ended.
     var isOpen = false
@@ -63,7 +63,7 @@ final class Client {
 extension NodeCheck {
     private static let maxAttempts = 20
     /// The most connections to a peer, open and closed ones; further ones are refused.
-    private static let maxCalls = 1_000
+    private static let maxIncoming = 1_000
 
     /// Starts a peer.
     ///
@@ -92,16 +92,16 @@ extension NodeCheck {
     /// - Parameter politely: with the closing handshake, not like a program that was killed.
     func close(_ peer: Peer, politely: Bool) throws(CheckError) {
         transport.stopListening(at: peer.listener)
-        for call in peer.calls where !call.hasEnded {
+        for call in peer.incoming where !call.hasEnded {
             if politely, call.isOpen { call.connection.close(.normal) } else { call.connection.drop() }
         }
-        _ = try wait { peer.calls.allSatisfy(\.hasEnded) }
+        _ = try wait { peer.incoming.allSatisfy(\.hasEnded) }
     }
 
     /// Answers the opening handshakes that a hesitating peer has left open.
-    func answerCalls(of peer: Peer) {
-        peer.hesitates = false
-        for call in peer.calls where !call.isOpen && !call.hasEnded { call.connection.upgrade() }
+    func answerHandshakes(of peer: Peer) {
+        peer.stallsHandshake = false
+        for call in peer.incoming where !call.isOpen && !call.hasEnded { call.connection.upgrade() }
     }
 
     // MARK: Talking to the node
@@ -147,10 +147,10 @@ extension NodeCheck {
     /// - Returns: the addresses in the node's HANDSHAKE.
     @discardableResult
     func introduce(_ peer: Peer, to node: CheckedNode? = nil) throws(CheckError) -> [String] {
-        let before = peer.calls.count
+        let before = peer.incoming.count
         let client = try connect(to: node)
         sendHandshake([peer.address], on: client)
-        let call = { peer.calls[before...].first { $0.hasSent && self.isFromNode($0) } }
+        let call = { peer.incoming[before...].first { $0.hasSent && self.isFromNode($0) } }
         try waitForReaction(to: client) { call() != nil }
         client.connection.close(.normal)
         guard let handshake = call()?.handshake else {
@@ -171,7 +171,7 @@ extension NodeCheck {
     }
 
     /// Returns the finding that no HANDSHAKE has arrived, with what has happened instead.
-    func missingHandshake(_ expected: String, on call: Call?) throws(CheckError) -> CheckError {
+    func missingHandshake(_ expected: String, on call: IncomingConnection?) throws(CheckError) -> CheckError {
         guard let exit = try exitDuringRule() else { return broken(expected, mistake: call?.mistake) }
         return broken(
             expected,
@@ -182,7 +182,7 @@ extension NodeCheck {
     }
 
     /// Whether a call comes from the node under test, and not from another node of its mesh.
-    func isFromNode(_ call: Call) -> Bool {
+    func isFromNode(_ call: IncomingConnection) -> Bool {
         guard control == nil, let last = call.handshake?.last, let address = try? WebSocketURL(last) else {
             return true
         }
@@ -192,11 +192,11 @@ extension NodeCheck {
 
 extension NodeCheck: ConnectionDelegate {
     package func received(_ request: IncomingRequest, on connection: Connection) {
-        guard let peer = peer(of: connection), peer.calls.count < Self.maxCalls else { return connection.drop() }
-        let call = Call(connection)
-        peer.calls.append(call)
+        guard let peer = peer(of: connection), peer.incoming.count < Self.maxIncoming else { return connection.drop() }
+        let call = IncomingConnection(connection)
+        peer.incoming.append(call)
         if peer.isSubject { transcript.received.append("a connection to \(peer.address)") }
-        if !peer.hesitates { connection.upgrade() }
+        if !peer.stallsHandshake { connection.upgrade() }
     }
 
     package func opened(_ connection: Connection) {
@@ -242,7 +242,7 @@ extension NodeCheck: ConnectionDelegate {
         connection.listener.flatMap { listener in peers.first { $0.listener === listener } }
     }
 
-    private func call(on connection: Connection) -> Call? {
-        peer(of: connection)?.calls.last { $0.connection === connection }
+    private func call(on connection: Connection) -> IncomingConnection? {
+        peer(of: connection)?.incoming.last { $0.connection === connection }
     }
 }

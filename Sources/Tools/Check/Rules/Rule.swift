@@ -17,7 +17,7 @@ package struct Rule: Sendable {
     }
 
     /// What has to run for the rule to be checked.
-    package enum Scene: Sendable {
+    package enum Setup: Sendable {
         /// A single node, also one that somebody else has started.
         case node
         /// A single node that the supervisor has started, since the rule is about its folder or its start.
@@ -34,7 +34,7 @@ package struct Rule: Sendable {
     package let title: String
     /// The usual cause if a node breaks the rule, and what to do about it.
     package let hint: String
-    package let scene: Scene
+    package let setup: Setup
     /// The numbers of the rules without which this one cannot be judged.
     package let needs: Set<Int>
 
@@ -53,7 +53,7 @@ package struct Rule: Sendable {
         _ number: Int,
         _ topic: Topic,
         _ title: String,
-        _ scene: Scene = .node,
+        _ setup: Setup = .node,
         needs: Set<Int> = [],
         hint: String,
         _ check: @escaping @Sendable (NodeCheck) -> () throws(CheckError) -> Void
@@ -62,7 +62,7 @@ package struct Rule: Sendable {
         self.topic = topic
         self.title = title
         self.hint = hint
-        self.scene = scene
+        self.setup = setup
         // A file can be judged even if the program does not run.
         self.needs = number <= 2 ? [] : needs.union([2])
         self.check = check

@@ -55,7 +55,7 @@ package struct CrashDiagnosis: Equatable {
 
     /// Returns the lines that help to understand a crash. Of equal lines the last one counts; blank ones and the calls of a
     /// stack trace, such as `    at main (node.js:7)`, do not count, since the error stands above them.
-    package static func telling(_ log: [LogLine]) -> [String] {
+    package static func relevantLines(_ log: [LogLine]) -> [String] {
         let lines = log.map { ReadableText.harmless(ColouredText($0.text).plain) }
             .filter { line in
                 let text = line.drop(while: \.isWhitespace)
@@ -91,7 +91,7 @@ extension CrashDiagnosis.Crash {
         let log = LogFile(of: node.name, at: layout.logPath(of: node.name)).tail(
             lines: CrashDiagnosis.searchedLineCount
         )
-        var lines = Array(CrashDiagnosis.telling(log).suffix(CrashDiagnosis.lineCount))
+        var lines = Array(CrashDiagnosis.relevantLines(log).suffix(CrashDiagnosis.lineCount))
         if let exit = node.lastExit, let explanation = exit.explanation {
             let quotesLog = exit.hung == nil && exit.cause != .code(0)
             lines = explanation.lines + (quotesLog ? [] : lines.map { "\(node.name) | \($0)" })

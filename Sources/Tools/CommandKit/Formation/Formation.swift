@@ -10,7 +10,7 @@ package struct Formation {
     private let console: Console
     private let start = MonotonicClock.now()
     /// How long a restarted node must stay up to count as ready, once others have failed.
-    private static let probation: Duration = .seconds(3)
+    private static let minStableUptime: Duration = .seconds(3)
 
     /// Subscribes to events; create it before starting nodes, so that no event is missed.
     package init(_ client: ControlClient, _ console: Console) throws(Failure) {
@@ -38,7 +38,7 @@ package struct Formation {
             if !progress.isSettled {
                 isLate = try !take(next: &progress, &line, until: deadline)
             } else {
-                let probationEnd = min(deadline, MonotonicClock.now() + Self.probation)
+                let probationEnd = min(deadline, MonotonicClock.now() + Self.minStableUptime)
                 guard progress.mayFailFurther, try take(next: &progress, &line, until: probationEnd) else { break }
             }
             line.draw(progress.text)
@@ -177,7 +177,7 @@ package struct FormationProgress: Equatable, Sendable {
     /// The nodes that are ready, according to events.
     private var ready: Set<String> = []
     /// The nodes that were ready, have exited, and have not failed.
-    private var shaken: Set<String> = []
+    private var restarting: Set<String> = []
     /// The nodes that had failed before the command, and were not started again. Nobody waits for these.
     private var failedBefore: Set<String>
     /// The nodes that the command waits for, as far as they are known.
@@ -216,9 +216,9 @@ package struct FormationProgress: Equatable, Sendable {
         if state == .ready {
             ready.insert(node)
         } else if ready.remove(node) != nil {
-            shaken.insert(node)
+            restarting.insert(node)
         }
-        if state == .failed { shaken.remove(node) }
+        if state == .failed { restarting.remove(node) }
     }
 
     private mutating func halt(_ node: String) {
@@ -246,7 +246,7 @@ package struct FormationProgress: Equatable, Sendable {
     }
 
     /// Whether a restarted node may soon fail like others have, probably for the same reason.
-    var mayFailFurther: Bool { !failures.isEmpty && !shaken.isEmpty }
+    var mayFailFurther: Bool { !failures.isEmpty && !restarting.isEmpty }
 
     /// `3 of 10 nodes ready, 2 of 45 links`, or for a partial mesh `3 of 10 nodes ready, 2 links`.
     var text: String {

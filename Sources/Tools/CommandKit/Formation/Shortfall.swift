@@ -200,7 +200,7 @@ extension NodeStatus {
             // The log says nothing about a kill.
             let said =
                 exit.explanation?.lines.first
-                ?? (exit.cause == .signal(Signal.kill.name) ? nil : CrashDiagnosis.telling(log).last)
+                ?? (exit.cause == .signal(Signal.kill.name) ? nil : CrashDiagnosis.relevantLines(log).last)
             return said.map { "\(exit.cause.text): \($0)" }
         }
         return "\(name) is \(state.rawValue)" + ((reason ?? crash).map { ": \($0)" } ?? "")

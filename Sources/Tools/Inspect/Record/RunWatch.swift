@@ -9,9 +9,9 @@ final class RunWatch {
     /// How long after an event to ask for the status, since one event seldom comes alone.
     private static let statusDelay: Duration = .milliseconds(100)
     /// How long to wait for messages that were sent before the end. Nodes report every 5 ms.
-    private static let gathering: Duration = .milliseconds(20)
+    private static let reorderWindow: Duration = .milliseconds(20)
     /// How long to wait for the last words of a daemon.
-    private static let goodbye: Duration = .seconds(2)
+    private static let shutdownTimeout: Duration = .seconds(2)
 
     private(set) var run: SavedRun
     private(set) var status: ClusterStatus
@@ -21,7 +21,7 @@ final class RunWatch {
     private var messages: Tap<MessageEvent>?
     private var events: Tap<ClusterEvent>
     private let logs: LogFollower
-    private var nextLook = Instant.distantFuture
+    private var nextPoll = Instant.distantFuture
 
     /// Begins to watch; nothing that happens after this returns is missed.
     ///
@@ -48,8 +48,8 @@ final class RunWatch {
             while !isOver, MonotonicClock.now() < end, try waitForNews(until: end, or: signals) {
                 try readStreams()
                 for line in try reporting(logs.whatIsNew()) { run.add(line) }
-                if MonotonicClock.now() >= nextLook {
-                    nextLook = .distantFuture
+                if MonotonicClock.now() >= nextPoll {
+                    nextPoll = .distantFuture
                     status = try client.status()
                 }
             }
@@ -70,7 +70,7 @@ final class RunWatch {
     private func waitForNews(until end: Instant, or signals: SignalWatch) throws(Failure) -> Bool {
         let sources = [messages?.stream.rawValue, events.stream.rawValue, signals.rawValue, logs.descriptor]
         let isBehind = messages?.isBehind == true || events.isBehind || logs.hasMore
-        let deadline = isBehind ? .origin : min(end, nextLook)
+        let deadline = isBehind ? .origin : min(end, nextPoll)
         return try !reporting(Readable.which(of: sources.compactMap(\.self), until: deadline)).contains(
             signals.rawValue
         )
@@ -81,15 +81,15 @@ final class RunWatch {
         try events.read(until: deadline) { event in
             run.add(event)
             status.apply(event)
-            nextLook = min(nextLook, MonotonicClock.now() + Self.statusDelay)
+            nextPoll = min(nextPoll, MonotonicClock.now() + Self.statusDelay)
         }
     }
 
     /// Reads the messages that are reported a little later, and the last events of `down`.
     private func finishStreams() throws(Failure) {
-        try readStreams(until: MonotonicClock.now() + (isOver ? Self.goodbye : Self.gathering))
+        try readStreams(until: MonotonicClock.now() + (isOver ? Self.shutdownTimeout : Self.reorderWindow))
         if events.hasEnded { return }
-        let waiter = DaemonWaiter(layout, console, until: MonotonicClock.now() + Self.goodbye)
+        let waiter = DaemonWaiter(layout, console, until: MonotonicClock.now() + Self.shutdownTimeout)
         status = try ControlClient(layout, waiter).status()
     }
 
@@ -106,7 +106,7 @@ final class RunWatch {
 /// Reads a stream as far as events are there.
 package struct Tap<Event: StreamedEvent> {
     /// The most events to read at a time, so that Ctrl-C works during a flood.
-    private static var most: Int { 10_000 }
+    private static var maxEventsPerRead: Int { 10_000 }
 
     let stream: EventStream<Event>
     private(set) var hasEnded = false
@@ -120,7 +120,7 @@ package struct Tap<Event: StreamedEvent> {
     /// Reads the events that are there, and those that arrive before the deadline.
     mutating func read(until deadline: Instant = .origin, _ take: (Event) -> Void) throws(Failure) {
         isBehind = false
-        for _ in 0..<Self.most where !hasEnded {
+        for _ in 0..<Self.maxEventsPerRead where !hasEnded {
             switch try stream.next(until: deadline) {
             case .event(let event): take(event)
             case .timeUp: return

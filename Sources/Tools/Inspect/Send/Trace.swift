@@ -9,11 +9,11 @@ import Supervision
 enum Trace {
     /// When to look for the first time whether the nodes have the transaction though no message showed it. Each later
     /// look waits twice as long.
-    private static let firstLook: Duration = .milliseconds(250)
+    private static let firstPollInterval: Duration = .milliseconds(250)
     /// How long a look waits for the pools of all nodes.
     private static let maxPollInterval: Duration = .seconds(1)
     /// How long to wait for messages that were sent earlier and are reported later. Nodes report every 5 ms.
-    private static let gathering: Duration = .milliseconds(20)
+    private static let reorderWindow: Duration = .milliseconds(20)
 
     static func run(
         _ transaction: [UInt8],
@@ -50,25 +50,25 @@ enum Trace {
         until deadline: Instant
     ) throws(Failure) -> Reach {
         var reach = Reach(try client.status(), from: spread.origin)
-        var pause = firstLook
-        var nextLook = MonotonicClock.now() + pause
+        var pause = firstPollInterval
+        var nextPoll = MonotonicClock.now() + pause
         while !reach.nodes.allSatisfy(spread.has) {
             let now = MonotonicClock.now()
             if now >= deadline { break }
-            if now >= nextLook {
+            if now >= nextPoll {
                 let status = try client.status(syncingFor: maxPollInterval)
                 reach = Reach(status, from: spread.origin)
                 if reach.areAllEqual { break }
                 pause = pause * 2
-                nextLook = MonotonicClock.now() + pause
+                nextPoll = MonotonicClock.now() + pause
             }
-            switch try stream.next(until: min(deadline, nextLook)) {
+            switch try stream.next(until: min(deadline, nextPoll)) {
             case .event(let event): spread.add(event)
             case .timeUp: continue
             case .end: throw .noDaemon(client.layout)
             }
         }
-        for event in try stream.drain(until: MonotonicClock.now() + gathering) ?? [] { spread.add(event) }
+        for event in try stream.drain(until: MonotonicClock.now() + reorderWindow) ?? [] { spread.add(event) }
         return reach
     }
 }

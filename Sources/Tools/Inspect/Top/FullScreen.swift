@@ -5,15 +5,15 @@ import Posix
 /// Draws in the whole window of a terminal and reads single keys, until it gives the terminal back as it was.
 final class FullScreen {
     /// Hides the cursor, and cuts lines that are too long instead of wrapping them.
-    private static let manner = "\u{1B}[?25l\u{1B}[?7l"
+    private static let drawingMode = "\u{1B}[?25l\u{1B}[?7l"
     /// Shows the alternate screen, which leaves the lines of the usual one alone.
-    private static let entry = "\u{1B}[?1049h" + manner
+    private static let entry = "\u{1B}[?1049h" + drawingMode
     /// Undoes ``entry``.
     static let exit = "\u{1B}[0m\u{1B}[?7h\u{1B}[?25h\u{1B}[?1049l"
     private static let output = StandardStream.standardOutput
 
     private var settings: TerminalSettings?
-    private var guardian: TerminalGuard?
+    private var terminalGuard: TerminalGuard?
     private var shown: [String] = []
     private var size: Terminal.Size?
     private let keys: FileDescriptor
@@ -31,7 +31,7 @@ final class FullScreen {
         try reporting(settings.forSingleKeys.apply(to: Self.output.rawValue))
         self.settings = settings
         do {
-            guardian = try TerminalGuard(settings)
+            terminalGuard = try TerminalGuard(settings)
             try reporting(Self.output.write(Array(Self.entry.utf8)))
         } catch {
             leave()
@@ -47,8 +47,8 @@ final class FullScreen {
         // Without a terminal there is nothing to restore.
         try? Self.output.write(Array(Self.exit.utf8))
         try? settings.apply(to: Self.output.rawValue)
-        guardian?.dismiss()
-        guardian = nil
+        terminalGuard?.dismiss()
+        terminalGuard = nil
     }
 
     /// Lets a signal stop or end this process, with the terminal as it was; takes the window over again after a stop.
@@ -62,7 +62,7 @@ final class FullScreen {
     func resume() throws(Failure) {
         guard let settings else { return }
         try reporting(settings.forSingleKeys.apply(to: Self.output.rawValue))
-        try reporting(Self.output.write(Array(Self.manner.utf8)))
+        try reporting(Self.output.write(Array(Self.drawingMode.utf8)))
         shown = []
     }
 

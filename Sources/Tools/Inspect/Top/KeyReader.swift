@@ -8,9 +8,9 @@ enum Key: Hashable, Sendable {
 /// Turns the bytes that a terminal sends into keys.
 ///
 /// Keys without a character arrive as several bytes, of which the first is ESC. That is also what the Escape key sends, so a
-/// lone ESC counts as the key only if nothing follows within ``waiter``.
+/// lone ESC counts as the key only if nothing follows within ``timeout``.
 struct KeyReader {
-    static let waiter: Duration = .milliseconds(50)
+    static let timeout: Duration = .milliseconds(50)
     private static let escape: UInt8 = 0x1B
 
     private var pending: [UInt8] = []
@@ -29,7 +29,7 @@ struct KeyReader {
         return keys
     }
 
-    /// Returns the last key, after which nothing has arrived for ``waiter``.
+    /// Returns the last key, after which nothing has arrived for ``timeout``.
     mutating func timeUp() -> Key? {
         defer { pending = [] }
         return pending == [Self.escape] ? .escape : nil

@@ -60,7 +60,7 @@ private final class TopSession {
     private var state: TopState
     private var now = MonotonicClock.now()
     /// When the last bytes of a key count as a key of their own.
-    private var endOfKey = Instant.distantFuture
+    private var keyDeadline = Instant.distantFuture
     private var drawnAt = Instant.origin
     private var isChanged = true
 
@@ -82,7 +82,7 @@ private final class TopSession {
         var nextSecond = now + Activity.period
         while now < deadline {
             try draw()
-            let waits = [nextSecond, deadline, nextDrawing, endOfKey, feed.nextRequest]
+            let waits = [nextSecond, deadline, nextDrawing, keyDeadline, feed.nextRequest]
             let sources = [signals.rawValue, screen.rawValue] + feed.descriptors + log.descriptors
             let isBusy = feed.hasMore || log.hasMore
             let readable = try reporting(
@@ -93,10 +93,10 @@ private final class TopSession {
             if readable.contains(screen.rawValue) {
                 guard let bytes = screen.read() else { return .quit }
                 if press(reader.take(bytes)) == .quit { return .quit }
-            } else if now >= endOfKey, let key = reader.timeUp() {
+            } else if now >= keyDeadline, let key = reader.timeUp() {
                 if press([key]) == .quit { return .quit }
             }
-            endOfKey = reader.isWaiting ? min(endOfKey, now + KeyReader.waiter) : .distantFuture
+            keyDeadline = reader.isWaiting ? min(keyDeadline, now + KeyReader.timeout) : .distantFuture
             if now >= nextSecond {
                 nextSecond = now + Activity.period
                 state.endPeriod(at: now)

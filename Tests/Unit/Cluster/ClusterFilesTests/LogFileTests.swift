@@ -57,7 +57,7 @@ import Testing
             try File.open(path, .appending).writeAll([UInt8](repeating: 0, count: 10 << 20))
             let lines = history(of: path, last: 3)
             #expect(lines.count <= 4)
-            #expect(lines.allSatisfy { $0.text.utf8.count <= 2 * LineSplitter.longest })
+            #expect(lines.allSatisfy { $0.text.utf8.count <= 2 * LineSplitter.maxLineBytes })
         }
     }
 

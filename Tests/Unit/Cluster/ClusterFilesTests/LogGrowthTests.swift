@@ -52,13 +52,13 @@ import Testing
         try withTemporaryFolder { folder in
             let log = "\(folder)/node.log"
             var notes = LogGrowthNotes(ofLog: log)
-            for number in 1...(2 * LogGrowthNotes.most) {
+            for number in 1...(2 * LogGrowthNotes.maxSteps) {
                 try File.open(log, .appending).writeAll(Array("x\n".utf8))
                 try notes.look(atLog: log, isSudden: true, now: Int64(number) * 1_000)
             }
             let steps = LogGrowthNotes.steps(ofLog: log)
-            #expect(steps.count <= LogGrowthNotes.most)
-            #expect(steps.last == LogStep(end: Int64(4 * LogGrowthNotes.most), from: 4_000_000, to: 4_000_000))
+            #expect(steps.count <= LogGrowthNotes.maxSteps)
+            #expect(steps.last == LogStep(end: Int64(4 * LogGrowthNotes.maxSteps), from: 4_000_000, to: 4_000_000))
             #expect(zip(steps, steps.dropFirst()).allSatisfy { $0.end < $1.end && $0.to <= $1.from })
         }
     }

@@ -151,18 +151,18 @@ struct ClusterFormationTests {
         }
         link("node-1", "node-2")
         link("node-3", "node-4")
-        #expect(formation.partCount == 2)
+        #expect(formation.componentCount == 2)
         #expect(formation.links == 2 && formation.linksExpected == 3 && !formation.isFormed)
         formation.linkOpened(from: "node-2", to: "node-3")
         #expect(!formation.isFormed, "both ends have to say so")
         link("node-2", "node-3")
         #expect(formation.isFormed && formation.linksExpected == 3)
         formation.readinessChanged("node-5", isReady: true)
-        #expect(formation.partCount == 2 && !formation.isFormed)
+        #expect(formation.componentCount == 2 && !formation.isFormed)
         link("node-5", "node-1")
         #expect(formation.isFormed)
         formation.processEnded("node-2")
-        #expect(formation.partCount == 2 && formation.linksExpected == 3 && !formation.isFormed)
+        #expect(formation.componentCount == 2 && formation.linksExpected == 3 && !formation.isFormed)
     }
 
     /// What is kept up to date incrementally must be what counting anew gives.

@@ -47,7 +47,7 @@ extension NodeLifecycle {
     fileprivate var wish: String {
         switch phase {
         case .spawning(_, let goal?), .stopping(_, let goal, _): goal.word
-        case .clearing(let clearing): clearing.aftermath.word
+        case .cleanup(let cleanup): cleanup.nextStep.word
         case .created, .spawning, .running, .paused, .backoff, .stopped, .failed, .removed: ""
         }
     }
@@ -65,7 +65,7 @@ extension NodeLifecycle.Goal {
     }
 }
 
-extension NodeLifecycle.Aftermath {
+extension NodeLifecycle.NextStep {
     fileprivate var word: String {
         switch self {
         case .start: ", then started"

@@ -10,11 +10,11 @@ struct PolicyTests {
         let seed = UInt64.random(in: 0 ... .max)
         var random = SeededGenerator(seed: seed)
         let backoff = Backoff()
-        var row = Backoff.Row(backoff)
-        #expect(row.advance(using: &random) == .zero)
+        var sequence = Backoff.Delays(backoff)
+        #expect(sequence.advance(using: &random) == .zero)
         var base = 0.1
         for step in 1...40 {
-            let delay = row.advance(using: &random).seconds
+            let delay = sequence.advance(using: &random).seconds
             #expect(delay >= base * 0.8 - 1e-6 && delay <= min(base * 1.2, 30) + 1e-6, "seed \(seed), step \(step)")
             base = min(base * 2, 30)
         }
@@ -41,9 +41,9 @@ struct PolicyTests {
     ])
     func absurdBackoffsAreBounded(_ backoff: Backoff) {
         var random = SeededGenerator(seed: 5)
-        var row = Backoff.Row(backoff)
+        var sequence = Backoff.Delays(backoff)
         for _ in 0..<100 {
-            let delay = row.advance(using: &random)
+            let delay = sequence.advance(using: &random)
             #expect(delay >= .zero && delay <= Limits.maxDuration)
             #expect(delay <= backoff.max)
         }
@@ -53,11 +53,11 @@ struct PolicyTests {
     func absurdLimitsAreBounded(_ count: Int) {
         var window = RestartWindow(IntensityLimit(count: count, within: .seconds(Int64.max)))
         var allowed = 0
-        while allowed <= Limits.restartsRemembered, window.limitBroken(byRestartAt: .origin) == nil {
+        while allowed <= Limits.maxRememberedRestarts, window.limitBroken(byRestartAt: .origin) == nil {
             window.restarted(at: .origin)
             allowed += 1
         }
-        #expect(allowed == min(max(count, 0), Limits.restartsRemembered))
+        #expect(allowed == min(max(count, 0), Limits.maxRememberedRestarts))
     }
 
     @Test func restartsThatNoLongerCountAreForgotten() {

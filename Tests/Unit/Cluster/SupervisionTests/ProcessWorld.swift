@@ -230,7 +230,7 @@ extension NodeLifecycle {
     fileprivate var isRunning: Bool {
         switch phase {
         case .running, .paused: true
-        case .created, .spawning, .stopping, .clearing, .backoff, .stopped, .failed, .removed: false
+        case .created, .spawning, .stopping, .cleanup, .backoff, .stopped, .failed, .removed: false
         }
     }
 }

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Supervision
 
-@Suite("Random lives")
+@Suite("Random lifecycles")
 struct RandomLifecycleTests {
     private static let policies = [
         LifecyclePolicy(),
@@ -16,12 +16,12 @@ struct RandomLifecycleTests {
     @Test(arguments: [1, 2, 3, UInt64.random(in: 0 ... .max)])
     func invariantsHold(seed: UInt64) {
         for (index, policy) in Self.policies.enumerated() {
-            for life in 0..<20 {
-                var world = ProcessWorld(policy: policy, seed: seed &+ UInt64(life))
+            for round in 0..<20 {
+                var world = ProcessWorld(policy: policy, seed: seed &+ UInt64(round))
                 for _ in 0..<500 where world.violations.isEmpty { world.step() }
-                world.finish(removing: life.isMultiple(of: 2))
+                world.finish(removing: round.isMultiple(of: 2))
                 #expect(world.spawns > 0)
-                #expect(world.violations.isEmpty, "seed \(seed), policy \(index), life \(life)")
+                #expect(world.violations.isEmpty, "seed \(seed), policy \(index), round \(round)")
             }
         }
     }

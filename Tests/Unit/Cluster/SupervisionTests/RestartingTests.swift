@@ -78,7 +78,7 @@ struct RestartingTests {
         #expect(delays == [0, 100, 200, 400, 500, 500].map { .milliseconds($0) })
     }
 
-    /// A hundred nodes die of the same cause at the same moment, again and again: their next lives must not begin together,
+    /// A hundred nodes die of the same cause at the same moment, again and again: their next incarnations must not begin together,
     /// or the cause comes back with them. The first try, at once, is the exception.
     @Test(arguments: [UInt64(1), 2, 3])
     mutating func nodesThatCrashTogetherDoNotRestartInStep(seed: UInt64) throws {
@@ -113,7 +113,7 @@ struct RestartingTests {
     }
 
     @Test(arguments: [(9, Duration.milliseconds(100)), (10, .zero)])
-    mutating func aHealthyLifeBeginsANewRow(readySeconds: Int, delay: Duration) throws {
+    mutating func aLongReadinessResetsTheBackoff(readySeconds: Int, delay: Duration) throws {
         var node = readyNode(LifecyclePolicy(backoff: Backoff(jitter: 0)))
         #expect(try crash(&node, at: start) == [.spawn(SpawnID(2))])
         _ = node.spawned(SpawnID(2), at: start)
@@ -123,7 +123,7 @@ struct RestartingTests {
         #expect(node.nextRestart == death + delay)
     }
 
-    @Test mutating func interruptedHealthIsNoHealthyLife() throws {
+    @Test mutating func interruptedReadinessDoesNotResetTheBackoff() throws {
         var node = readyNode(LifecyclePolicy(backoff: Backoff(jitter: 0)))
         _ = try crash(&node, at: start)
         _ = node.spawned(SpawnID(2), at: start)

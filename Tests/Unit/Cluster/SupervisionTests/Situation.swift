@@ -2,7 +2,7 @@ import Basics
 
 @testable import Supervision
 
-/// A place in a node's life, with a way to get there through events alone. Ten seconds in, where it matters.
+/// A place in a node's lifecycle, with a way to get there through events alone. Ten seconds in, where it matters.
 enum Situation: String, CaseIterable {
     case created
     case spawning = "starting, process not made yet"

@@ -15,8 +15,8 @@ import Testing
         var outbox = outbox()
         var next = outbox.next()
         #expect(outbox.isIdle && next == nil)
-        outbox.append(.handshake, isGathered: false) { $0 += "a".utf8 }
-        outbox.append(.gossip, isGathered: false) { $0 += "b".utf8 }
+        outbox.append(.handshake, isBatched: false) { $0 += "a".utf8 }
+        outbox.append(.gossip, isBatched: false) { $0 += "b".utf8 }
         next = outbox.next()
         #expect(next?.purpose == .handshake)
         next = outbox.next()
@@ -30,9 +30,9 @@ import Testing
 
     @Test func whatWaitsForANativePeerIsGatheredByPurpose() {
         var outbox = outbox()
-        for message in ["1", "2", "3"] { outbox.append(.broadcast, isGathered: true) { $0 += message.utf8 } }
-        outbox.append(.gossip, isGathered: true) { $0 += "4".utf8 }
-        outbox.append(.broadcast, isGathered: true) { $0 += "5".utf8 }
+        for message in ["1", "2", "3"] { outbox.append(.broadcast, isBatched: true) { $0 += message.utf8 } }
+        outbox.append(.gossip, isBatched: true) { $0 += "4".utf8 }
+        outbox.append(.broadcast, isBatched: true) { $0 += "5".utf8 }
         var posts: [String] = []
         while let post = outbox.next() {
             posts.append("\(post.method) \(post.path) \(text(post) ?? "")")
@@ -45,10 +45,10 @@ import Testing
     /// What is under way is on the wire: nothing may be added to it.
     @Test func nothingIsGatheredIntoTheRequestUnderWay() {
         var outbox = outbox()
-        outbox.append(.gossip, isGathered: true) { $0 += "1".utf8 }
+        outbox.append(.gossip, isBatched: true) { $0 += "1".utf8 }
         let first = outbox.next()
-        outbox.append(.gossip, isGathered: true) { $0 += "2".utf8 }
-        #expect(outbox.underWay == first && text(first) == "1")
+        outbox.append(.gossip, isBatched: true) { $0 += "2".utf8 }
+        #expect(outbox.inFlight == first && text(first) == "1")
         _ = outbox.delivered()
         let second = outbox.next()
         #expect(text(second) == "2")
@@ -56,7 +56,7 @@ import Testing
 
     @Test func anotherProgramGetsOneMessageARequest() {
         var outbox = outbox()
-        for message in ["1", "2"] { outbox.append(.broadcast, isGathered: false) { $0 += message.utf8 } }
+        for message in ["1", "2"] { outbox.append(.broadcast, isBatched: false) { $0 += message.utf8 } }
         let first = outbox.next()
         #expect(text(first) == "1")
         _ = outbox.delivered()
@@ -66,8 +66,8 @@ import Testing
 
     @Test func noRequestGrowsBeyondItsBound() {
         var outbox = outbox(highMark: .max)
-        let message = [UInt8](repeating: 0x61, count: HTTPOutbox.gatheredBytes)
-        for _ in 0..<3 { outbox.append(.broadcast, isGathered: true) { $0 += message } }
+        let message = [UInt8](repeating: 0x61, count: HTTPOutbox.maxBatchBytes)
+        for _ in 0..<3 { outbox.append(.broadcast, isBatched: true) { $0 += message } }
         for _ in 0..<3 {
             let post = outbox.next()
             #expect(post?.body.count == message.count)
@@ -78,7 +78,7 @@ import Testing
 
     @Test func payloadIsHeldBackBetweenTheMarks() {
         var outbox = outbox(highMark: 10, lowMark: 5)
-        for _ in 0..<3 { outbox.append(.broadcast, isGathered: false) { $0 += "1234".utf8 } }
+        for _ in 0..<3 { outbox.append(.broadcast, isBatched: false) { $0 += "1234".utf8 } }
         #expect(outbox.isCongested && outbox.backlog == 12)
         let hasDrained = (0..<3).map { _ in
             _ = outbox.next()

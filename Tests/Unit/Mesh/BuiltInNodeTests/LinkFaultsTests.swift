@@ -188,7 +188,7 @@ import Testing
         #expect(fates == [.isLost, .passes, .isLost, .passes, .passes])
     }
 
-    private func fates(_ faults: inout LinkFaults, count: Int) throws -> [LinkFaults.Fate] {
+    private func fates(_ faults: inout LinkFaults, count: Int) throws -> [LinkFaults.Outcome] {
         let link = try dialled()
         return (0..<count).map { _ in faults.send([], on: link, now: at(0)) }
     }

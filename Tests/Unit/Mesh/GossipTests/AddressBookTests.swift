@@ -139,8 +139,8 @@ struct AddressBookTests {
 
     @Test mutating func attemptsAndContactsAreBounded() throws {
         var limits = GossipLimits()
-        limits.maximumConcurrentDials = 2
-        limits.maximumContacts = 3
+        limits.maxConcurrentDials = 2
+        limits.maxContacts = 3
         var book = AddressBook(limits: limits)
         for number in 1...3 { #expect(learn("ws://localhost:400\(number)", in: &book) == .added) }
         let first = book.beginDueDials(now: origin)

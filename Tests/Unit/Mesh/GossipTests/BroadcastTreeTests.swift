@@ -152,11 +152,11 @@ struct BroadcastTreeTests {
         _ = mesh.node.received(message(1), on: links[1])
         _ = push(&mesh)
         #expect(second(2, after: .zero).isEmpty)
-        #expect(second(3, after: limits.superfluousBeforePrune * 0.9).isEmpty)
-        _ = mesh.node.received(message(4), on: links[1], now: origin + limits.superfluousBeforePrune)
-        _ = push(&mesh, now: origin + limits.superfluousBeforePrune)
-        #expect(second(5, after: limits.superfluousBeforePrune).isEmpty, "it has been useful meanwhile")
-        #expect(second(6, after: limits.superfluousBeforePrune * 2) == ["PRUNE"])
+        #expect(second(3, after: limits.pruneDelay * 0.9).isEmpty)
+        _ = mesh.node.received(message(4), on: links[1], now: origin + limits.pruneDelay)
+        _ = push(&mesh, now: origin + limits.pruneDelay)
+        #expect(second(5, after: limits.pruneDelay).isEmpty, "it has been useful meanwhile")
+        #expect(second(6, after: limits.pruneDelay * 2) == ["PRUNE"])
     }
 
     @Test func whatIsPushedInTimeIsNotGrafted() throws {
@@ -206,7 +206,7 @@ struct BroadcastTreeTests {
     @Test func sendersAndAnnouncementsAreForgottenInTime() {
         var limits = GossipLimits()
         limits.rememberedSenders = 4
-        limits.maximumWanted = 4
+        limits.maxWanted = 4
         var tree = BroadcastTree(limits: limits)
         for number in 0..<10 { tree.received(id(number), over: link(1)) }
         #expect(tree.sender(of: id(5)) == nil)

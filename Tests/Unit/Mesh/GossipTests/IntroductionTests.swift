@@ -98,10 +98,10 @@ struct IntroductionTests {
         var node = try startedNode(1)
         node.accepted(link(1))
         _ = node.received(try native(2, isIntroduced: true), on: link(1))
-        let due = node.tick(now: origin + limits.restBeforeReminder)
+        let due = node.tick(now: origin + limits.reminderDelay)
         #expect(due.types(on: link(1)) == ["HANDSHAKE"])
         #expect(try names(in: due.sent(on: link(1))[0]) == ["ws://localhost:4001"])
-        #expect(node.tick(now: origin + limits.restBeforeReminder * 2).types(on: link(1)).isEmpty)
+        #expect(node.tick(now: origin + limits.reminderDelay * 2).types(on: link(1)).isEmpty)
     }
 
     @Test func whoKnowsOthersIsToldWhatItWasNotToldYetAndNothingTwice() throws {
@@ -126,7 +126,7 @@ struct IntroductionTests {
         _ = node.received(try native(2, isIntroduced: true), on: link(1))
         let reminder = try native(2, isIntroduced: true, fingerprint: 1)
         let told = try names(in: node.received(reminder, on: link(1)).sent(on: link(1))[0])
-        let later = origin + limits.restBeforeRepetition
+        let later = origin + limits.addressRepeatInterval
         #expect(node.received(reminder, on: link(1), now: later + .nanoseconds(-1)).types(on: link(1)).isEmpty)
         #expect(try names(in: node.received(reminder, on: link(1), now: later).sent(on: link(1))[0]) == told)
     }

@@ -71,7 +71,7 @@ struct LinkTableTests {
         #expect(table.remove(link(3)) != nil && table.targets == nil)
     }
 
-    @Test func aLaterLifeOfANodeIsAnotherPeer() throws {
+    @Test func aLaterIncarnationOfANodeIsAnotherPeer() throws {
         var table = LinkTable(own: identity(1))
         for (id, incarnation) in [(link(1), 1), (link(2), 2)] as [(LinkID, UInt64)] {
             table.add(id, .accepted)

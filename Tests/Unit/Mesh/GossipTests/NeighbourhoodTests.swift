@@ -139,9 +139,9 @@ struct NeighbourhoodTests {
 
     @Test func tunnelsAreBoundedWhateverIsAskedFor() throws {
         var limits = GossipLimits()
-        limits.maximumTunnels = 2
+        limits.maxTunnels = 2
         var mesh = try PartialMesh(limits: limits)
-        let words: [NeighbourWord] = [.join, .need, .want, .need]
+        let words: [NeighbourSignal] = [.join, .need, .want, .need]
         let answers = try zip(6...9, words).flatMap { try mesh.isAsked($0, $1, isPublic: false).actions.words }
         #expect(answers == ["yes", "yes", "no", "no"])
     }
@@ -232,7 +232,7 @@ struct NeighbourhoodTests {
         }
         let place = try #require(mesh.node.neighbourhood)
         #expect(place.passive.addresses.count == 3 * limits.passivePerDegree)
-        #expect(place.requests.count <= limits.maximumRequests)
-        #expect(mesh.node.addresses.count <= limits.maximumRequests + 5)
+        #expect(place.requests.count <= limits.maxRequests)
+        #expect(mesh.node.addresses.count <= limits.maxRequests + 5)
     }
 }

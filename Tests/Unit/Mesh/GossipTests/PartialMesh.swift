@@ -36,7 +36,7 @@ struct PartialMesh {
     /// A native node's HANDSHAKE.
     static func greeting(
         _ number: Int,
-        _ word: NeighbourWord,
+        _ word: NeighbourSignal,
         naming others: [Int] = [],
         isPublic: Bool = true,
         pool: PoolSummary = .empty
@@ -53,7 +53,7 @@ struct PartialMesh {
     }
 
     /// A node dials this one and says what it wants; returns what this one does, and the link.
-    mutating func isAsked(_ number: Int, _ word: NeighbourWord, isPublic: Bool = true, now: Instant = origin) throws
+    mutating func isAsked(_ number: Int, _ word: NeighbourSignal, isPublic: Bool = true, now: Instant = origin) throws
         -> (actions: [GossipAction], link: LinkID)
     {
         let id = link(nextLink)
@@ -68,7 +68,7 @@ struct PartialMesh {
     }
 
     /// A dial of this node opens and is answered.
-    mutating func isAnswered(_ dial: DialID, by number: Int, _ word: NeighbourWord, now: Instant = origin) throws
+    mutating func isAnswered(_ dial: DialID, by number: Int, _ word: NeighbourSignal, now: Instant = origin) throws
         -> (asked: [GossipAction], then: [GossipAction], link: LinkID)
     {
         let id = link(nextLink)

@@ -157,7 +157,7 @@ struct ReconciliationTests {
         let more = MessageEncoder.digest(PoolSummary(count: 4, fingerprint: 1))
         #expect(node.received(more, on: link(4)).count == 1)
         for other in 1...3 as ClosedRange<UInt64> { #expect(node.received(more, on: link(other)).isEmpty) }
-        let due = node.tick(now: origin + GossipLimits().quietBeforeDigest)
+        let due = node.tick(now: origin + GossipLimits().digestDelay)
         for other in 1...3 as ClosedRange<UInt64> { #expect(due.sent(on: link(other)).count == 1) }
     }
 
@@ -198,7 +198,7 @@ struct ReconciliationTests {
     @Test(arguments: [false, true], [false, true])
     func whatIsPushedAfterAllWasNotLost(isPushed: Bool, isInSameTurn: Bool) throws {
         var node = try node(holding: 0, links: [link(1)])
-        _ = node.tick(now: origin + GossipLimits().quietBeforeDigest)
+        _ = node.tick(now: origin + GossipLimits().digestDelay)
         let start = origin + .seconds(1)
         _ = node.received(#"{"type":"TRANSACTION","missed":true,"data":{"a":0}}"#, on: link(1), now: start)
         if !isInSameTurn { node.store(now: start) }
@@ -238,7 +238,7 @@ struct ReconciliationTests {
 
     @Test func whatIsAskedForIsBounded() {
         var limits = GossipLimits()
-        limits.maximumWanted = 4
+        limits.maxWanted = 4
         var antiEntropy = AntiEntropy(limits: limits)
         let ids = (0..<10).map { Digest256(UInt64($0), 0, 0, 0) }
         #expect(antiEntropy.newlyWanted(ids, on: link(1), now: origin) == Array(ids[..<4]))
@@ -252,7 +252,7 @@ struct ReconciliationTests {
             let missed = isFound ? #""missed":true,"# : ""
             _ = mesh.node.received(#"{"type":"TRANSACTION",\#(missed)"data":{"amount":1}}"#, on: links[0])
             mesh.node.store()
-            let due = mesh.node.tick(now: origin + GossipLimits().quietBeforeDigest)
+            let due = mesh.node.tick(now: origin + GossipLimits().digestDelay)
             let compared = links.filter { due.types(on: $0).contains("DIGEST") }
             #expect(isFound ? compared == links : (1...2).contains(compared.count))
         }
@@ -264,7 +264,7 @@ struct ReconciliationTests {
             let now = origin + .seconds(round)
             _ = node.received(#"{"type":"TRANSACTION","data":{"a":\#(round)}}"#, on: link(3), now: now)
             node.store(now: now)
-            let due = node.tick(now: now + GossipLimits().quietBeforeDigest)
+            let due = node.tick(now: now + GossipLimits().digestDelay)
             #expect(due.types(on: link(1)).contains("DIGEST"), "node-2 follows node-1")
         }
     }

@@ -81,7 +81,7 @@ struct RelaysTests {
 
     @Test func tunnelsAreBounded() {
         var limits = GossipLimits()
-        limits.maximumTunnels = 2
+        limits.maxTunnels = 2
         var relays = Relays(own: identity(1), limits: limits)
         let opened = ["a", "b", "c", "a"].map { relays.ownTunnelOpened($0) }
         #expect(opened == [true, true, false, false])

@@ -67,7 +67,7 @@ struct UntestedAddressesTests {
             actions += node.closed(id, now: origin)
         }
         _ = dialled(by: &node, after: actions, until: origin + .seconds(1))
-        #expect(node.addresses.count <= limits.maximumConcurrentDials + 1, "what was being dialled is remembered")
+        #expect(node.addresses.count <= limits.maxConcurrentDials + 1, "what was being dialled is remembered")
         _ = dialled(by: &node, after: [], from: origin + .seconds(1), until: origin + .seconds(90))
         #expect(node.addresses.count == 1)
     }
@@ -130,7 +130,7 @@ struct UntestedAddressesTests {
 
     @Test func aFullBookHasRoomForWhoeverIsLinked() throws {
         var settings = GossipNode.Settings(identity: identity(1), address: try address(1), knownPeers: [])
-        settings.limits.maximumContacts = 20
+        settings.limits.maxContacts = 20
         var node = GossipNode(settings, seed: 7)
         _ = node.start(now: origin)
         node.accepted(link(1))

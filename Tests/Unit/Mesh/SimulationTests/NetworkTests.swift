@@ -93,7 +93,7 @@ struct NetworkTests {
         try scenario.form()
         let forged = Array(#"{"type":"TRANSACTION","data":{"amount":666}}"#.utf8)
         let endPoint = try #require(scenario.simulator.hosts[1].sortedEndPoints.first)
-        let parcel = Simulator.Parcel(bytes: forged)
-        #expect(throws: SafetyViolation.self) { try scenario.simulator.deliver(parcel, to: endPoint) }
+        let inFlight = Simulator.MessageInFlight(bytes: forged)
+        #expect(throws: SafetyViolation.self) { try scenario.simulator.deliver(inFlight, to: endPoint) }
     }
 }

@@ -15,7 +15,7 @@ import Transport
     }
 
     /// Its pongs cannot come: the pings are behind all that it has yet to read, and nothing is read from it meanwhile.
-    @Test(arguments: [true, false]) func aSlowReaderLives(isPausedWhenCongested: Bool) throws {
+    @Test(arguments: [true, false]) func aSlowReaderStaysConnected(isPausedWhenCongested: Bool) throws {
         let limits = limits(pingInterval: .milliseconds(100))
         let bench = try Bench(limits: limits)
         let client = try bench.upgradedRawClient()

@@ -4,7 +4,7 @@ import Testing
 
 @testable import WebSocket
 
-/// The table of ``WebSocketSession``, cell by cell, for both roles.
+/// The table of ``WebSocketSession``, cell by cell, for both sides.
 struct WebSocketSessionTests {
     private func peer(of side: WebSocketSide) -> WebSocketSide { side == .server ? .client : .server }
 
@@ -142,7 +142,7 @@ struct WebSocketSessionTests {
         #expect(late.nextTick == early.nextTick)
     }
 
-    @Test func anyByteIsASignOfLife() {
+    @Test func anyByteCountsAsAHeartbeat() {
         let bench = SessionBench(.client)
         for _ in 0..<5 {
             #expect(bench.tick(after: .seconds(10)) == .sendControlFrames)

@@ -108,8 +108,8 @@ struct WebSocketURLTests {
     }
 
     @Test func theLengthIsLimited() {
-        let longest = "ws://a/" + String(repeating: "x", count: WebSocketURL.maximumBytes - 7)
+        let longest = "ws://a/" + String(repeating: "x", count: WebSocketURL.maxBytes - 7)
         #expect(error(longest) == nil)
-        #expect(error(longest + "x") == .tooLong(bytes: WebSocketURL.maximumBytes + 1))
+        #expect(error(longest + "x") == .tooLong(bytes: WebSocketURL.maxBytes + 1))
     }
 }

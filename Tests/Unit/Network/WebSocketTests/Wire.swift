@@ -38,7 +38,7 @@ enum Wire {
     }
 
     static func bytes(of header: FrameHeader) -> [UInt8] {
-        withUnsafeTemporaryAllocation(byteCount: FrameHeader.maximumBytes, alignment: 1) { space in
+        withUnsafeTemporaryAllocation(byteCount: FrameHeader.maxBytes, alignment: 1) { space in
             Array(space.prefix(space.baseAddress.map(header.encode) ?? 0))
         }
     }

@@ -4,13 +4,13 @@ import Testing
 @testable import Gossip
 
 /// What a peer may do in a mesh with a secret, depending on what it has proved.
-struct StandingTests {
+struct PrivilegeTests {
     private let naive =
         #"{"type":"HANDSHAKE","data":["ws://b.example:4003","ws://127.0.0.1:4004","ws://127.example:1"]}"#
 
-    private func answer(to handshake: String, from standing: LinkTable.Standing) throws -> [GossipAction] {
+    private func answer(to handshake: String, from privilege: LinkTable.Privilege) throws -> [GossipAction] {
         var node = try startedNode(1)
-        node.accepted(link(1), standing)
+        node.accepted(link(1), privilege)
         return node.received(handshake, on: link(1))
     }
 
@@ -35,11 +35,11 @@ struct StandingTests {
         arguments: [
             (.member(name: nil), false), (.member(name: "node-2"), false), (.member(name: "node-3"), true),
             (.local, true), (.client, true),
-        ] as [(LinkTable.Standing, Bool)]
+        ] as [(LinkTable.Privilege, Bool)]
     )
-    func onlyNodesThatProveTheirNameJoin(standing: LinkTable.Standing, isRefused: Bool) throws {
+    func onlyNodesThatProveTheirNameJoin(privilege: LinkTable.Privilege, isRefused: Bool) throws {
         var node = try startedNode(1)
-        node.accepted(link(1), standing)
+        node.accepted(link(1), privilege)
         let other = try startedNode(2)
         #expect(other.settings.identity.id == "node-2")
         let actions = node.received(String(decoding: other.handshake(), as: UTF8.self), on: link(1))

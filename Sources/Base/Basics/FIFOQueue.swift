@@ -22,7 +22,7 @@ package struct FIFOQueue<Element> {
         storage.append(element)
     }
 
-    package mutating func takeFirst() -> Element? {
+    package mutating func popFirst() -> Element? {
         guard !isEmpty else { return nil }
         let element = storage[head].take()
         head += 1
@@ -36,11 +36,11 @@ package struct FIFOQueue<Element> {
         return element
     }
 
-    package mutating func changeLast(_ body: (inout Element) -> Void) {
+    package mutating func modifyLast(_ body: (inout Element) -> Void) {
         if !isEmpty { modify(storage.count - 1, body) }
     }
 
-    package mutating func changeAll(_ body: (inout Element) -> Void) {
+    package mutating func modifyAll(_ body: (inout Element) -> Void) {
         for index in head..<storage.count { modify(index, body) }
     }
 

@@ -19,7 +19,7 @@ package final class EventLoop {
 
     /// How long the loop looks for the next event before it sleeps. That takes processor time, but a process that is
     /// awake answers sooner. Other processes that want to run come first.
-    package var wakefulness: Duration = .zero
+    package var busyPollTime: Duration = .zero
 
     /// The precision of deadlines. The loop never wakes before one.
     package enum Precision: Sendable {
@@ -81,7 +81,7 @@ package final class EventLoop {
 
     /// Waits for events and returns how many there are.
     private func wait(until deadline: Instant) throws(SystemCallError) -> Int {
-        if wakefulness > .zero, let count = busyPoll(until: min(deadline, now + wakefulness)) { return count }
+        if busyPollTime > .zero, let count = busyPoll(until: min(deadline, now + busyPollTime)) { return count }
         var count = precision == .nanoseconds ? waitExactly(until: deadline) : waitRoughly(until: deadline)
         // A sandbox may answer an unknown system call with EPERM.
         if count < 0, errno == ENOSYS || errno == EPERM, precision == .nanoseconds {

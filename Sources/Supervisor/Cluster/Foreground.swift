@@ -72,7 +72,7 @@ struct Foreground {
                 try reportFormation()
                 try restartIfChanged()
                 // While files keep changing, there may always be something before the logs.
-                try show(try reporting(logs.whatIsNew()))
+                try show(try reporting(logs.readNewLines()))
             } else {
                 break
             }

@@ -151,7 +151,7 @@ package struct LogPrinter {
     /// Prints the remaining lines of logs whose writers have exited.
     package mutating func printRest(of logs: LogFollower) throws(Failure) {
         while true {
-            let lines = try reporting(logs.whatIsNew())
+            let lines = try reporting(logs.readNewLines())
             if lines.isEmpty { return try print(logs.finish()) }
             try print(lines)
         }

@@ -64,7 +64,7 @@ package struct ProcessStat: Equatable, Sendable {
 }
 
 /// What a process is doing according to the kernel: for a message about a process that does not answer.
-package struct ProcessPlace: Equatable, Sendable {
+package struct ProcessActivity: Equatable, Sendable {
     /// `R`, `S`, `D`, `T` … as in proc_pid_stat(5).
     package let state: Character
     /// The kernel function that the main thread waits in; nil if there is none, or we may not read it.
@@ -76,12 +76,12 @@ package struct ProcessPlace: Equatable, Sendable {
     }
 
     /// Reads the place of a process; nil if it has exited.
-    package static func of(pid: Int32) -> ProcessPlace? {
+    package static func of(pid: Int32) -> ProcessActivity? {
         guard let stat = (try? ProcessStat.read(pid: pid)) ?? nil, !stat.hasEnded else { return nil }
         let bytes = (try? File.read("/proc/\(pid)/wchan", limitInBytes: 256)) ?? []
         let function = String(decoding: bytes, as: UTF8.self)
         let isHidden = function.isEmpty || function == "0"
-        return ProcessPlace(state: stat.state, waitsIn: isHidden ? functionOfSystemCall(of: pid) : function)
+        return ProcessActivity(state: stat.state, waitsIn: isHidden ? functionOfSystemCall(of: pid) : function)
     }
 
     /// Many kernels before 5.16 have only 0 in `wchan`. The number of the current system call tells nearly as much.
@@ -92,7 +92,7 @@ package struct ProcessPlace: Equatable, Sendable {
     }
 }
 
-extension ProcessPlace {
+extension ProcessActivity {
     /// The kernel functions in which a process waits for connections or other events. Their names have endings such as
     /// `.constprop.0`, which depend on the compiler. Some kernels name the caller of `poll_schedule_timeout` instead.
     private static let waitsForEvents = [
@@ -126,7 +126,7 @@ extension ProcessPlace {
     }
 }
 
-extension ProcessPlace: CustomStringConvertible {
+extension ProcessActivity: CustomStringConvertible {
     /// `it was stopped by a signal`, `it was computing, perhaps in an endless loop`, `it was waiting for another of its
     /// threads`.
     package var description: String {
@@ -159,7 +159,7 @@ package enum ProcessTree {
     /// Whether all these processes wait for events, except those that wait for a child: nothing computes or hangs. False
     /// if the kernel does not tell.
     package static func isIdle(under pid: Int32) -> Bool {
-        let places = members(under: pid).map(ProcessPlace.of)
+        let places = members(under: pid).map(ProcessActivity.of)
         return places.contains { $0?.isWaitingForEvents == true }
             && places.allSatisfy { $0 == nil || $0?.isWaitingForEvents == true || $0?.isWaitingForChild == true }
     }

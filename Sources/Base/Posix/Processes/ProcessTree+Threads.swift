@@ -4,15 +4,15 @@ extension ProcessTree {
     private static let maxThreads = 128
 
     /// Returns what the threads of a process and its descendants are doing.
-    package static func threads(under pid: Int32) -> [ProcessPlace] {
+    package static func threads(under pid: Int32) -> [ProcessActivity] {
         members(under: pid).flatMap { member in
             let threads = ((try? Directory.list("/proc/\(member)/task")) ?? []).compactMap { Int32($0) }
-            return threads.sorted().prefix(maxThreads).compactMap(ProcessPlace.of)
+            return threads.sorted().prefix(maxThreads).compactMap(ProcessActivity.of)
         }
     }
 }
 
-extension ProcessPlace {
+extension ProcessActivity {
     /// Whether the thread waits in accept(2).
     package var isAccepting: Bool { state == "S" && waitsIn?.hasPrefix("inet_csk_accept") == true }
 

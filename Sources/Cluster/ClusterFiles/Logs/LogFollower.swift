@@ -52,7 +52,7 @@ package final class LogFollower {
         guard let watch else { preconditionFailure("follow() comes first") }
         let readable = try Readable.which(of: ends + [watch.rawValue], until: min(nextPoll, deadline))
         if readable.contains(where: ends.contains) { return nil }
-        return try whatIsNew()
+        return try readNewLines()
     }
 
     /// When to read again even without a notification.
@@ -66,14 +66,14 @@ package final class LogFollower {
     /// The pause before reading a log again that is being rotated.
     package static let rotationPause: Duration = .milliseconds(5)
 
-    /// Whether a log has more lines than ``whatIsNew()`` has returned.
+    /// Whether a log has more lines than ``readNewLines()`` has returned.
     package var hasMore: Bool { files.values.contains(where: \.hasMore) }
 
-    /// Readable when ``whatIsNew()`` has new lines; nil before ``follow()``.
+    /// Readable when ``readNewLines()`` has new lines; nil before ``follow()``.
     package var descriptor: Int32? { watch?.rawValue }
 
     /// Returns the lines written since the last call, without waiting.
-    package func whatIsNew() throws(SystemCallError) -> [LogLine] {
+    package func readNewLines() throws(SystemCallError) -> [LogLine] {
         guard let watch else { preconditionFailure("follow() comes first") }
         let changed = try watch.changes()
         let contents = changed.intersection(files.values.map(\.path))

@@ -51,7 +51,7 @@ final class LogStream: EventSource {
         guard let connection, history == nil else { return cancel() }
         do {
             while !connection.isCongested {
-                let lines = try logs.whatIsNew()
+                let lines = try logs.readNewLines()
                 if lines.isEmpty { return end() }
                 send(lines, on: connection)
             }
@@ -91,7 +91,7 @@ final class LogStream: EventSource {
 
     private func sendNew(on connection: Connection) {
         do {
-            send(try logs.whatIsNew(), on: connection)
+            send(try logs.readNewLines(), on: connection)
             if let descriptor = logs.descriptor, !isRegistered {
                 try loop.register(descriptor, source: self, interest: .readable)
             }

@@ -153,7 +153,7 @@ extension Node {
     }
 
     func killGroup(_ id: SpawnID) {
-        if let process, process.spawn == id, !process.isReaped { place = ProcessPlace.of(pid: process.pid) }
+        if let process, process.spawn == id, !process.isReaped { place = ProcessActivity.of(pid: process.pid) }
         signalGroup(.kill, id)
         orphans?.kill()
     }

@@ -37,7 +37,7 @@ final class Node {
     private(set) var missedDeadline: String?
     var lastHung: String?
     /// Where in the program or kernel the process was when it was killed.
-    var place: ProcessPlace?
+    var place: ProcessActivity?
     /// Why the latest process has ended, if its driver has found out.
     var explanation: LastExit.Explanation?
     /// Whether the latest process has asked for io_uring, which the wire refuses.

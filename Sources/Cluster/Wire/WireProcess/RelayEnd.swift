@@ -186,12 +186,12 @@ final class RelayEnd: EventSource {
     /// Makes pieces due that wait because of faults that have changed. Their order stays.
     func hasten(_ link: LinkDirection) {
         let latest = link.latestArrival(now: loop.now)
-        output.changeAll { $0.arrival = min($0.arrival, latest) }
+        output.modifyAll { $0.arrival = min($0.arrival, latest) }
         awaitOutput()
     }
 
     func releaseTraps(where isMeant: (_ id: Int) -> Bool) {
-        output.changeAll { $0.traps.removeAll(where: isMeant) }
+        output.modifyAll { $0.traps.removeAll(where: isMeant) }
         awaitOutput()
     }
 
@@ -205,7 +205,7 @@ final class RelayEnd: EventSource {
             writtenBytes += count
             if writtenBytes < piece.bytes.count { break }
             writtenBytes = 0
-            _ = output.takeFirst()
+            _ = output.popFirst()
         }
         // Half of the limit, so that the peer does not pause and resume with each piece.
         if outputBytes <= RelayLimits.waitingBytes / 2 { peer?.resume() }

@@ -17,7 +17,7 @@ enum RelayLimits {
     /// How long to wait after the end of a stream before checking whether the program has closed its socket.
     static let timeToClose: Duration = .milliseconds(5)
     /// How long the process stays awake after it has relayed something, because an answer often follows.
-    static let wakefulness: Duration = .microseconds(50)
+    static let busyPollTime: Duration = .microseconds(50)
     /// How long messages are gathered before they are reported.
     static let reportPause: Duration = .milliseconds(10)
     /// How many calls a daemon may have received after the last announced one. The factor allows for calls that signals

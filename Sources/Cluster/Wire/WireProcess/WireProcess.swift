@@ -41,7 +41,7 @@ package final class WireProcess: EventSource {
     package init(_ listener: consuming FileDescriptor) throws(SystemCallError) {
         self.listener = listener
         loop = try EventLoop()
-        loop.wakefulness = RelayLimits.wakefulness
+        loop.busyPollTime = RelayLimits.busyPollTime
         super.init()
         try loop.register(self.listener.rawValue, source: self, interest: .readable)
     }

@@ -185,13 +185,13 @@ struct DelayLine {
 
     /// Removes the next message if it is due.
     mutating func takeDue(now: Instant) -> [UInt8]? {
-        guard nextDeadline <= now, let message = waiting.takeFirst()?.message else { return nil }
+        guard nextDeadline <= now, let message = waiting.popFirst()?.message else { return nil }
         bytes -= message.count
         return message
     }
 
     /// Makes every message due at `instant` at the latest.
     mutating func hasten(to instant: Instant) {
-        waiting.changeAll { $0.due = min($0.due, instant) }
+        waiting.modifyAll { $0.due = min($0.due, instant) }
     }
 }

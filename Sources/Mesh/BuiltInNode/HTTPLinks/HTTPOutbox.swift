@@ -38,7 +38,7 @@ struct HTTPOutbox {
         let isShared = isBatched && hasRoom
         if !isShared { waiting.append(HTTPPost(purpose: purpose, body: [])) }
         var added = 0
-        waiting.changeLast { post in
+        waiting.modifyLast { post in
             let before = post.body.count
             if isShared { post.body.append(0x0A) }
             write(&post.body)
@@ -51,7 +51,7 @@ struct HTTPOutbox {
     /// Removes and returns the next request to send; nil if the queue is empty or a request is in progress.
     mutating func next() -> HTTPPost? {
         guard inFlight == nil else { return nil }
-        inFlight = waiting.takeFirst()
+        inFlight = waiting.popFirst()
         return inFlight
     }
 

@@ -47,7 +47,7 @@ final class RunWatch {
             let client = try ControlClient(layout, DaemonWaiter(layout, console, until: nil, signals))
             while !isOver, MonotonicClock.now() < end, try waitForNews(until: end, or: signals) {
                 try readStreams()
-                for line in try reporting(logs.whatIsNew()) { run.add(line) }
+                for line in try reporting(logs.readNewLines()) { run.add(line) }
                 if MonotonicClock.now() >= nextPoll {
                     nextPoll = .distantFuture
                     status = try client.status()
@@ -95,7 +95,7 @@ final class RunWatch {
 
     private func finishLogs() throws(Failure) {
         while true {
-            let lines = try reporting(logs.whatIsNew())
+            let lines = try reporting(logs.readNewLines())
             if lines.isEmpty { break }
             for line in lines { run.add(line) }
         }

@@ -178,7 +178,7 @@ private final class ChosenLog {
                 guard let wanted else { return }
                 follower = try begin(wanted, &state)
             }
-            if let follower { state.append(try follower.whatIsNew()) }
+            if let follower { state.append(try follower.readNewLines()) }
         } catch {
             follower = nil
             state.notice = TopState.Notice(text: "cannot read the log: \(error)", isFailure: true)

@@ -5,29 +5,29 @@ import Testing
     /// Takes all who wait.
     private func drain<Element>(_ line: inout FIFOQueue<Element>) -> [Element] {
         var taken: [Element] = []
-        while let next = line.takeFirst() { taken.append(next) }
+        while let next = line.popFirst() { taken.append(next) }
         return taken
     }
 
     @Test func elementsLeaveInTheOrderOfTheirArrival() {
         var line = FIFOQueue<Int>()
-        #expect(line.isEmpty && line.first == nil && line.last == nil && line.takeFirst() == nil)
+        #expect(line.isEmpty && line.first == nil && line.last == nil && line.popFirst() == nil)
         for number in 1...3 { line.append(number) }
         #expect(!line.isEmpty && line.first == 1 && line.last == 3)
-        #expect(line.takeFirst() == 1)
+        #expect(line.popFirst() == 1)
         line.append(4)
         #expect(drain(&line) == [2, 3, 4] && line.isEmpty)
     }
 
     @Test func changesReachOnlyTheWaitingElements() {
         var line = FIFOQueue<Int>()
-        line.changeLast { $0 = 0 }
+        line.modifyLast { $0 = 0 }
         for number in 1...4 { line.append(number) }
-        _ = line.takeFirst()
-        line.changeAll { $0 *= 10 }
-        line.changeLast { $0 += 1 }
+        _ = line.popFirst()
+        line.modifyAll { $0 *= 10 }
+        line.modifyLast { $0 += 1 }
         #expect(drain(&line) == [20, 30, 41])
-        line.changeAll { $0 = 0 }
+        line.modifyAll { $0 = 0 }
         #expect(line.isEmpty)
     }
 
@@ -38,7 +38,7 @@ import Testing
         var most = 0
         for number in 10..<10_000 {
             line.append(number)
-            #expect(line.takeFirst() == number - 10)
+            #expect(line.popFirst() == number - 10)
             let places = Mirror(reflecting: line).children.compactMap { $0.value as? [Int?] }
             most = max(most, try #require(places.first).count)
         }
@@ -58,7 +58,7 @@ import Testing
         }
         line.append(Guest())
         #expect(first != nil)
-        _ = line.takeFirst()
+        _ = line.popFirst()
         #expect(first == nil && !line.isEmpty)
     }
 }

@@ -69,8 +69,8 @@ import Testing
 
 @Suite struct ProcessPlaceTests {
     @Test func aProcessIsSomewhereUntilItEnds() throws {
-        #expect(ProcessPlace.of(pid: CurrentProcess.pid) != nil)
-        #expect(ProcessPlace.of(pid: 1 << 30) == nil)
+        #expect(ProcessActivity.of(pid: CurrentProcess.pid) != nil)
+        #expect(ProcessActivity.of(pid: 1 << 30) == nil)
     }
 
     @Test(
@@ -84,6 +84,6 @@ import Testing
         ] as [(Character, String?, String)]
     )
     func itIsToldInWords(state: Character, function: String?, text: String) {
-        #expect("\(ProcessPlace(state: state, waitsIn: function))" == text)
+        #expect("\(ProcessActivity(state: state, waitsIn: function))" == text)
     }
 }

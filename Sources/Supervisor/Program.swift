@@ -40,7 +40,7 @@ enum Program {
             return .done
         }
         guard let verb else {
-            // Standard output is for what was asked for.
+            // The overview goes to standard error here, because the user has not asked for it.
             console.say(HelpText(console.noteStyle, width: console.width).overview + "\n")
             return .usage
         }
@@ -63,7 +63,7 @@ enum Program {
         let help = HelpText(console)
         try console.print(verb.map(help.text) ?? help.overview)
         guard let verb, verb.name != Verb.help.name, let typed = arguments[.help] else { return .done }
-        // `hunt again --help` is a plain question, while -h may have been meant as a host.
+        // `hunt again --help` only asks for help, while -h may have been meant as a host.
         let partsOfName = typed == "--help" ? verb.literalOperands : []
         if arguments.operands.allSatisfy(partsOfName.contains), arguments.hasOnly([.help, .directory, .file, .noColor])
         {

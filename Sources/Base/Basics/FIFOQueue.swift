@@ -4,12 +4,12 @@
 /// never becomes empty does not grow.
 package struct FIFOQueue<Element> {
     private var storage: [Element?] = []
-    /// Number of removed elements at the front.
+    /// The index of the first element, which is also the number of removed ones before it.
     private var head = 0
 
     package init() {}
 
-    /// Below this number, moving the remaining elements costs more than the reclaimed space is worth.
+    /// Below this number of removed elements, moving the others costs more than the reclaimed space is worth.
     private static var minCountToCompact: Int { 32 }
 
     package var isEmpty: Bool { head == storage.count }

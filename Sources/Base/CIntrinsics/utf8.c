@@ -1,4 +1,4 @@
-// Judging each byte by its predecessors needs no state, so a whole vector is judged at once (Keiser and Lemire,
+// Checking each byte against its predecessors needs no state, so a whole vector is checked at once (Keiser and Lemire,
 // "Validating UTF-8 In Less Than One Instruction Per Byte", 2021).
 
 #include "utf8.h"

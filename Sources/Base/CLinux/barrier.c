@@ -81,14 +81,14 @@ static int make_namespace(void *argument) {
         && protect_except(making->protected, making->writable) == 0
         && (barrier->root = open("/", O_PATH | O_CLOEXEC)) >= 0
         && (barrier->mounts = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC)) >= 0;
-    // An ordinary user's sandbox may allow all of this, and still forbid joining.
+    // Try to join the namespace, because a sandbox may let an ordinary user create one and still forbid joining it.
     making->code = is_made && setns(barrier->mounts, CLONE_NEWNS) == 0 ? 0 : errno;
     _exit(0);
 }
 
 int linux_make_mount_barrier(char *const *protected, char *const *writable, struct linux_barrier *barrier) {
     static const size_t stack_bytes = 64 << 10;
-    // The code stays if a seccomp filter kills the child.
+    // The initial error code is the result if a seccomp filter kills the child before it can report.
     struct making making = {.protected = protected, .writable = writable, .barrier = barrier, .code = EPERM};
     if (geteuid() != 0) {
         snprintf(making.user_map, sizeof making.user_map, "%u %u 1", geteuid(), geteuid());

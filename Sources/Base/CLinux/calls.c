@@ -42,7 +42,7 @@ void linux_hasten_answers(int intercepted) {
 
 int linux_next_call(int intercepted, struct linux_call *call) {
     struct seccomp_notif notification;
-    // The kernel insists on zeros.
+    // The kernel refuses a buffer that is not zeroed.
     memset(&notification, 0, sizeof notification);
     if (ioctl(intercepted, SECCOMP_IOCTL_NOTIF_RECV, &notification) != 0) return -1;
     call->id = notification.id;
@@ -74,7 +74,7 @@ ssize_t linux_read_memory(pid_t process, uint64_t address, void *bytes, size_t c
     struct iovec here = {bytes, count}, there = {(void *)(uintptr_t)address, count};
     ssize_t length = process_vm_readv(process, &here, 1, &there, 1, 0);
     if (length >= 0 || (errno != EPERM && errno != ENOSYS)) return length;
-    // Some sandboxes refuse the call and leave the file.
+    // Fall back to /proc, because some sandboxes refuse the system call but allow reading the file.
     char path[32];
     snprintf(path, sizeof path, "/proc/%d/mem", process);
     int file = open(path, O_RDONLY | O_CLOEXEC);

@@ -72,15 +72,16 @@ static int fail(struct start *start, const char *step) {
 }
 
 static int intercept(struct start *start) {
-    // So that a later daemon, which is not the parent, may read the addresses of connects. Fails without Yama, where
-    // nobody has to ask.
+    // Allow any process to trace this one, so that a later daemon, which is not the parent, can read the addresses that
+    // connect(2) is called with. The call fails on a kernel without Yama, where no permission is needed.
     prctl(PR_SET_PTRACER, PR_SET_PTRACER_ANY, 0, 0, 0);
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) return fail(start, "prctl");
-    // The table of descriptors is still the parent's, so that the parent gets this one.
+    // Install the filter while the child still shares the parent's descriptor table, so that the parent gets the
+    // filter's descriptor.
     start->intercepted = install_filter(start->wanted->intercepts > 1);
     if (start->intercepted < 0) return fail(start, "seccomp");
-    // Closes nothing, and gives this process a table of its own. Docker's default profile refuses unshare(2), and
-    // kernels before 5.9 have nothing else.
+    // This empty range closes nothing, but gives the child its own descriptor table. unshare(2) is only the fallback
+    // for kernels before 5.9, because Docker's default profile refuses it.
     if (close_range(~0U, ~0U, CLOSE_RANGE_UNSHARE) != 0 && unshare(CLONE_FILES) != 0) return fail(start, "close_range");
     return 0;
 }
@@ -88,7 +89,7 @@ static int intercept(struct start *start) {
 static int set_up_descriptors(const struct linux_spawn *wanted) {
     int count = wanted->descriptor_count;
     int sources[count];
-    // First above all targets, so that no target overwrites a source.
+    // First duplicate the sources to numbers above all targets, so that no target overwrites a source.
     for (int index = 0; index < count; index++) {
         sources[index] = wanted->descriptors[index];
         if (sources[index] < count) sources[index] = fcntl(sources[index], F_DUPFD, count);
@@ -109,7 +110,7 @@ static int run_child(void *argument) {
     struct start *start = argument;
     const struct linux_spawn *wanted = start->wanted;
     struct sigaction by_default = {.sa_handler = SIG_DFL};
-    // Fails for the two that have no other action, and for those that the C library keeps.
+    // Reset every signal. The call fails harmlessly for SIGKILL, SIGSTOP and the signals that the C library reserves.
     for (int number = 1; number < _NSIG; number++) sigaction(number, &by_default, NULL);
     if (linux_enter_barrier(&wanted->barrier) != 0) return fail(start, "enter the write barrier for");
     if (wanted->ends_with_parent && prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) != 0) return fail(start, "prctl");
@@ -134,7 +135,7 @@ int linux_spawn(const struct linux_spawn *wanted, struct linux_spawned *spawned,
     if (stack == MAP_FAILED) return errno;
     sigset_t all, before;
     sigfillset(&all);
-    // A handler that ran in the child would change the parent's memory.
+    // Block all signals, because a handler that ran in the child would change the parent's memory.
     pthread_sigmask(SIG_BLOCK, &all, &before);
     int flags = CLONE_VM | CLONE_VFORK | CLONE_PIDFD | SIGCHLD | (wanted->intercepts ? CLONE_FILES : 0);
     pid_t pid = clone(run_child, (char *)stack + stack_bytes, flags, &start, &spawned->process);

@@ -17,8 +17,8 @@ package final class EventLoop {
     /// Called at the end of each turn, after events and timers: the place to write queued output.
     package var endOfTurn: (() -> Void)?
 
-    /// How long the loop looks for the next event before it sleeps. That takes processor time, but a process that is
-    /// awake answers sooner. Other processes that want to run come first.
+    /// How long the loop polls for the next event before it sleeps. Polling takes processor time, but a process that is
+    /// awake answers sooner. The loop yields to other processes that want to run.
     package var busyPollTime: Duration = .zero
 
     /// The precision of deadlines. The loop never wakes before one.
@@ -93,7 +93,8 @@ package final class EventLoop {
         return Int(try checked("epoll_wait", "event loop", count))
     }
 
-    /// Returns the number of events as soon as there are any; nil if there are none until the deadline.
+    /// Polls without sleeping. Returns the number of events as soon as there are any; nil if there are none until the
+    /// deadline.
     private func busyPoll(until deadline: Instant) -> Int? {
         repeat {
             let count = epoll_wait(epoll.rawValue, events.baseAddress, Int32(Self.eventsPerTurn), 0)

@@ -78,7 +78,7 @@ package final class PacketChannel: EventSource {
         var sent = 0
         while sent < output.count {
             let next = output[sent]
-            // If the other process has gone, reading its end tells.
+            // A failed send needs no handling here: if the other process has gone, the next read reports that.
             let isSent = try? next.packet.withUnsafeBytes { packet throws(SystemCallError) in
                 try socket.send(packet: packet, with: next.descriptors)
             }
@@ -90,7 +90,7 @@ package final class PacketChannel: EventSource {
         output.removeFirst(sent)
         guard awaitsRoom == output.isEmpty else { return }
         awaitsRoom = !output.isEmpty
-        // Cannot fail for a registered descriptor.
+        // Changing the interest cannot fail for a registered descriptor.
         try? loop.modify(self, interest: awaitsRoom ? [.readable, .writable] : .readable)
     }
 
@@ -118,7 +118,7 @@ package final class PacketChannel: EventSource {
                 case .endOfFile: break
                 }
             } catch {
-                // Handled like the end, which it is for both sides.
+                // A read error closes the channel, as the end of the stream does.
             }
             cancel()
             ended()

@@ -91,7 +91,7 @@ extension SHA256 {
         @inline(__always)
         private mutating func mix(_ w: UnsafeMutableBufferPointer<UInt32>) {
             var x = self
-            // After eight rounds every word has its old role again, so no word has to be moved.
+            // After eight rounds every word is back in its original position, so no word has to be moved.
             for t in stride(from: 0, to: 64, by: 8) {
                 SHA256.round(x.a, x.b, x.c, &x.d, x.e, x.f, x.g, &x.h, w[t])
                 SHA256.round(x.h, x.a, x.b, &x.c, x.d, x.e, x.f, &x.g, w[t + 1])

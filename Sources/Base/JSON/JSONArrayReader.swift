@@ -45,7 +45,7 @@ package struct JSONArrayReader: Sendable {
 
     /// Returns the text of the next element; nil if it takes another piece, or if the file has ended.
     package mutating func next() throws(JSONFileError) -> ArraySlice<UInt8>? {
-        // An error names the whole character, so its first byte waits for the others.
+        // Hold back the last bytes until more arrive, because an error message quotes a whole character.
         let end = hasEnded ? text.count : text.count - Self.maxCharacterBytes
         while place != .inElement, cursor < end { try readPunctuation() }
         if place == .inElement { return try readElement() }

@@ -96,7 +96,7 @@ extension JSONEntry {
     /// The first seven bytes of a string without escapes, the first one highest, with zeros behind a shorter one.
     @inline(__always)
     fileprivate func beginning(in text: UnsafeBufferPointer<UInt8>) -> UInt64 {
-        // Behind the text is room for such a word: see `JSONParser.padding`.
+        // Reading a whole word is safe, because padding follows the text: see `JSONParser.padding`.
         let word = UnsafeRawBufferPointer(text).loadUnaligned(fromByteOffset: Int(start) + 1, as: UInt64.self)
         return UInt64(bigEndian: word) & ~(UInt64.max &>> UInt64(truncatingIfNeeded: 8 * min(innerCount, 7)))
     }

@@ -3,7 +3,7 @@ struct StringText {
     let bytes: UnsafeRawBufferPointer
     let hasEscapes: Bool
 
-    /// - Parameter text: the text that the entry was parsed from; valid for the life of this value.
+    /// - Parameter text: the text that the entry was parsed from; it must outlive this value.
     init(_ entry: JSONEntry, in text: UnsafeBufferPointer<UInt8>) {
         let start = text.baseAddress.map { $0 + Int(entry.start) + 1 }
         bytes = UnsafeRawBufferPointer(start: start, count: entry.innerCount)
@@ -22,7 +22,7 @@ struct StringText {
         let common = min(bytes.count, other.bytes.count)
         var offset = 0
         while offset < common {
-            // Behind the text of a tape is room for such a word: see `JSONParser.padding`.
+            // Reading a whole word is safe, because padding follows a tape's text: see `JSONParser.padding`.
             let word = bytes.loadLittleEndianWord(at: offset)
             let difference = word ^ other.bytes.loadLittleEndianWord(at: offset)
             if difference != 0 {
@@ -104,7 +104,7 @@ struct DecodedString: Sequence, IteratorProtocol {
     /// The remaining bytes of a decoded escape, the next one lowest. None of them is zero.
     private var pending: UInt32 = 0
 
-    /// - Parameter text: the text between the quotes, as the parser accepted it; valid for the life of this value.
+    /// - Parameter text: the text between the quotes, as the parser accepted it; it must outlive this value.
     init(_ text: UnsafeRawBufferPointer) {
         self.text = text
     }

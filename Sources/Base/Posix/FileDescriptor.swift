@@ -160,7 +160,7 @@ package enum Readable {
         }
     }
 
-    /// Rounded up, so that no wait ends before its deadline.
+    /// Returns the time until the deadline, rounded up so that no wait ends early.
     private static func milliseconds(until deadline: Instant) -> Int32 {
         if deadline == .distantFuture { return -1 }
         let nanoseconds = max(0, (deadline - MonotonicClock.now()).nanoseconds)

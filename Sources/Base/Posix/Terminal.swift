@@ -1,7 +1,7 @@
 import CLinux
 import Glibc
 
-/// Questions about the terminal that a command writes to.
+/// Inspects the terminal that a command writes to.
 package enum Terminal {
     /// The size of a terminal in characters.
     package struct Size: Equatable, Sendable {

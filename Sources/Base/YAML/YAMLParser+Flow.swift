@@ -118,7 +118,8 @@ extension YAMLParser {
             } else if byte == UInt8(ascii: "#"), cursor.isAfterBlank {
                 cursor.skipToLineEnd()
             } else if let lookalike = Lookalike(startOf: cursor.rest), lookalike.kind == .space {
-                // YAML makes it the first character of the next value, where nobody would see it.
+                // Skip a character that looks like a space. YAML would make it the first character of the next value,
+                // where nobody would see it.
                 for _ in 0..<UTF8.width(lookalike.scalar) { cursor.advance() }
             } else {
                 return

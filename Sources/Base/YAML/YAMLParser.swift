@@ -136,7 +136,8 @@ struct YAMLKey {
 /// Collects the entries of a mapping, and refuses duplicate keys.
 struct YAMLEntries {
     private(set) var list: [YAMLEntry] = []
-    /// By the bytes of the keys, because Swift's `==` ignores differences in Unicode normalisation and YAML does not.
+    /// The position of each key, by its bytes, because Swift's `==` ignores differences in Unicode normalisation and
+    /// YAML does not.
     private var places: [[UInt8]: YAMLPosition] = [:]
 
     /// Records a key before its value is parsed, so that the first of two errors is reported.

@@ -71,7 +71,7 @@ package struct Layout: Equatable, Sendable {
         do {
             return try FileInfo.ifExists(at: path) != nil
         } catch {
-            // Assume that it exists: reading it will report the error.
+            // Assume that a file which cannot be inspected exists: reading it will report the error.
             return true
         }
     }
@@ -90,7 +90,7 @@ package struct Layout: Equatable, Sendable {
     /// The value of ``ProcessMarker/variable`` for a node's processes.
     package func marker(of name: String) -> String { "\(stateFolder)/\(name)" }
 
-    /// The same for the commands that run in a node besides its program, so that nobody takes them for the node.
+    /// The marker of the commands that run in a node besides its program, so that nobody takes them for the node.
     package func commandMarker(of name: String) -> String { marker(of: name) + "+command" }
 
     /// Resolves a path relative to the cluster's directory.

@@ -4,7 +4,7 @@ import Posix
 /// The paths that the texts of a cluster may name. Only the program knows which words are paths, so these are guesses, and
 /// most lead nowhere.
 package struct NamedPaths: Sendable {
-    /// A larger file is no configuration.
+    /// The largest file that is searched. A larger one is not a configuration file.
     private static let maxFileBytes = 64 << 10
 
     /// The guesses that begin with `/`, as they are written.
@@ -20,7 +20,8 @@ package struct NamedPaths: Sendable {
         let settings = ((try? Directory.list(template)) ?? []).filter {
             !NodeTemplate.isCode($0) && !NodeTemplate.isLog($0)
         }
-        // No node has this number, so `..` cannot lead through a link of the user's.
+        // Resolve paths from node-0, which never exists, so that `..` cannot lead through a symbolic link of the
+        // user's.
         let nodeFolder = layout.nodePath("node-0")
         for text in Set(texts) { add(text, from: nodeFolder) }
         for name in settings {
@@ -39,7 +40,7 @@ package struct NamedPaths: Sendable {
         let pieces = text.split { "=:,;'\"<>()[]".contains($0) || $0.isNewline }
         for piece in pieces + pieces.flatMap({ $0.split(whereSeparator: \.isWhitespace) }) {
             if piece.hasPrefix("/") { absolute.insert(String(piece)) } else { relative.insert("\(folder)/\(piece)") }
-            // As in `-d../data` and `sqlite:///../data`.
+            // A relative path may begin within a word, as in `-d../data` and `sqlite:///../data`.
             if let up = piece.firstRange(of: "../"), !piece.hasPrefix("/") || piece.hasPrefix("//") {
                 relative.insert("\(folder)/\(piece[up.lowerBound...])")
             }

@@ -35,7 +35,7 @@ package struct FieldReader {
         self.isStrict = isStrict
     }
 
-    /// Enough for a thousand nodes, each of which names all others.
+    /// The limits of a document: enough for a thousand nodes, each of which names all others.
     private static let limits = JSONLimits(bytes: 64 << 20, entries: 1 << 22)
 
     package init(parsing bytes: some Sequence<UInt8>, isStrict: Bool = false) throws(DocumentError) {

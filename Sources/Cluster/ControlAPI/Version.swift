@@ -2,6 +2,7 @@
 package enum Version {
     package static let current = "0.4.1"
 
-    /// What the first two releases, b6388ec and a45050f, both call themselves.
+    /// The version of *the first release*, as comments call commit b6388ec. The second release, a45050f, has the same
+    /// version, so the version alone does not tell the two apart.
     package static let first = "0.1.0"
 }

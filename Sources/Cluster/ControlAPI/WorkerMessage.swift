@@ -14,7 +14,7 @@ package enum WorkerMessage: Equatable, Sendable {
     case heartbeat
     /// The answer to ``SupervisorMessage/sync(request:)``.
     case synced(request: Int)
-    /// The answer to faults that have a ``WorkerFaults/revision``. Release b6388ec has it in place of `synced`.
+    /// The answer to faults that have a ``WorkerFaults/revision``. The first release sends it in place of `synced`.
     case faultsApplied(revision: Int)
     /// The answer to ``SupervisorMessage/submit(request:message:)``.
     case submitted(request: Int, SubmissionResult)

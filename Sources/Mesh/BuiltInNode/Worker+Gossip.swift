@@ -25,7 +25,8 @@ extension Worker {
         guard !isStopping else { return }
         if awaitsFaults { return refuse(dial) }
         if faults != nil, failIfCut(dial, to: address) { return }
-        // A fault may concern the message, and in a mesh with a secret the peer has to prove itself first.
+        // Greet early only without faults and without a secret: a fault may apply to the message, and with a secret the
+        // peer has to prove itself first.
         let greeting = faults == nil && admission == nil ? node.earlyGreeting(to: address) : nil
         guard let connection = dialledConnection(to: address, greeting: greeting) else { return refuse(dial) }
         dials[connection.id] = PendingDial(dial: dial, address: address, greeting: greeting)

@@ -56,7 +56,7 @@ final class Worker {
     var failedDials: [NodeAddress.Key: Int] = [:]
     var recoveryTimer: TimerID?
 
-    /// Some connections are kept for peers and health checks, however many clients there are.
+    /// The limits of the connections. Some are reserved for peers and health checks, however many clients there are.
     private static var transportLimits: TransportLimits {
         var limits = TransportLimits()
         limits.reservedConnections = 128

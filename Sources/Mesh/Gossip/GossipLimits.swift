@@ -59,7 +59,8 @@ package struct GossipLimits: Sendable {
     /// Longest time without a comparison while the pool keeps changing. Pools then always differ by what is on its way,
     /// so a comparison takes much work and finds nothing, unless transactions were lost.
     package var maxDigestInterval: Duration = .seconds(10)
-    /// The same after the node has lost a peer, or a comparison has brought missing transactions.
+    /// The longest time without a comparison after the node has lost a peer, or a comparison has brought missing
+    /// transactions.
     package var maxSuspectDigestInterval: Duration = .seconds(1)
     /// Pause between comparisons with a random peer while the pool does not change.
     package var idleDigestInterval: Duration = .seconds(10)
@@ -107,7 +108,8 @@ package struct GossipLimits: Sendable {
     package var lazyDelay: Duration = .milliseconds(50)
     /// How long the node waits for a neighbour to push an announced transaction before it requests the transaction.
     package var graftDelay: Duration = .milliseconds(150)
-    /// A useful neighbour is pruned after it has pushed only known transactions for this long.
+    /// A neighbour that has delivered new transactions before is pruned after it has pushed only duplicates for this
+    /// long.
     package var pruneDelay: Duration = .milliseconds(100)
     /// Pushes that arrive within this time after PRUNE were probably on their way already.
     package var pruneSettling: Duration = .milliseconds(500)

@@ -112,7 +112,7 @@ extension GossipNode {
     mutating func addressProved(_ address: NodeAddress) {
         switch settings.topology {
         case .full: addresses.keep(address)
-        // Only a neighbour's address is worth another attempt.
+        // A partial mesh redials only the addresses of neighbours.
         case .partial: break
         }
     }
@@ -165,7 +165,7 @@ extension GossipNode {
         switch (settings.topology, source) {
         case (.partial, .native(let link)): receivedPush(id, on: link, now: now)
         case (.partial, .submitter), (.partial, .naive): tree.stopAwaiting(id)
-        // A comparison of pools says nothing about the tree.
+        // A transaction from a comparison of pools says nothing about the tree, so the tree stays as it is.
         case (.partial, .reconciled), (.full, _): break
         }
     }

@@ -51,7 +51,7 @@ package struct Simulator: Sendable {
     var connections: [SimulatedConnection] = []
     /// The HANDSHAKEs in the requests that open connections, by number of the connection.
     var earlyGreetings: [Int: [UInt8]] = [:]
-    /// The instant from which no node is frozen any more.
+    /// The end of the last pause. From then on no node is frozen.
     var lastPauseEnd = Instant.origin
     var partitions: [Int: SimulatedPartition] = [:]
     var nextPartition = 1

@@ -116,7 +116,7 @@ package struct FrameDecoder: ~Copyable {
     }
 }
 
-/// One end of a connection. The role decides who masks frames and who closes the transport first.
+/// One end of a connection. The side decides who masks frames and who closes the transport first.
 package enum WebSocketSide: Sendable {
     /// Accepted the connection: receives masked frames, sends unmasked ones, closes the transport first.
     case server

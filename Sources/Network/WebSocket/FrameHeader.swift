@@ -10,7 +10,7 @@ package enum Opcode: UInt8, Sendable {
     case close = 0x8
     /// Requests a pong with the same payload.
     case ping = 0x9
-    /// Answers a ping, or is an unsolicited sign of life.
+    /// Answers a ping, or is an unsolicited heartbeat.
     case pong = 0xA
 
     /// Whether the frame is a control frame, which is never fragmented and carries 125 bytes at most (section 5.5).
@@ -83,7 +83,7 @@ extension FrameHeader {
 
     /// Decodes a header of exactly ``encodedBytes(first:second:)`` bytes.
     ///
-    /// - Parameter sender: the role of the peer: only clients mask.
+    /// - Parameter sender: the peer's side: only clients mask.
     init(decoding bytes: UnsafeRawBufferPointer, sender: WebSocketSide) throws(WebSocketError) {
         let second = bytes[1]
         opcode = try Self.opcode(first: bytes[0], second: second, sender: sender)

@@ -11,7 +11,7 @@ import Basics
 ///                     open                           closing (we sent Close)     ended
 /// message             deliver                        deliver                     ignored
 /// ping                pong, or after too many: fail  ignored                     ignored
-/// pong                the peer lives                 the peer lives              ignored
+/// pong                the peer is alive              the peer is alive           ignored
 /// Close               Close with its code, → ended   → ended                     ignored
 /// protocol error      Close with its code, → ended   → ended                     ignored
 /// close(code:…)       Close, → closing               ignored                     ignored
@@ -125,7 +125,7 @@ extension WebSocketSession {
         }
     }
 
-    /// Notes a sign of life of the peer other than received bytes.
+    /// Records evidence other than received bytes that the peer is alive.
     package mutating func heard(at now: Instant) {
         liveness.heard(at: now)
     }

@@ -15,7 +15,7 @@ package struct WebSocketURL: Sendable {
     /// The port of both schemes where none is written.
     package static let defaultPort: UInt16 = 80
 
-    /// On the heap, because nodes keep thousands of addresses and copy them often.
+    /// The parts are on the heap, because nodes keep thousands of addresses and copy them often.
     private let parts: Parts
 
     /// The original text.

@@ -71,7 +71,7 @@ struct Foreground {
                 }
                 try reportFormation()
                 try restartIfChanged()
-                // While files keep changing, there may always be something before the logs.
+                // Show the logs here too: while files keep changing, the wait may never return for the logs.
                 try show(try reporting(logs.readNewLines()))
             } else {
                 break
@@ -112,10 +112,10 @@ struct Foreground {
         let nodes = try client.status().nodes.filter(\.state.isMeantToRun)
         let console = invocation.console
         console.note("\(ReadableText.few(changed)) changed; restarting \(ReadableText.count(nodes.count, "node"))")
-        // --timeout was for the start of the cluster.
+        // Use a deadline of its own, because --timeout applies only to the start of the cluster.
         let deadline = MonotonicClock.now() + Self.maxRestartTime
         let report = try Restart.action.updating(true).begin(on: nodes.map(\.name), client, until: deadline)
-        // The template may have a mistake. The next save is the next try.
+        // Report the failures and keep watching: the template may have a mistake, which the next save may correct.
         for failure in Set(report.failures.map(\.failure.message)) { console.note(failure) }
         let now = MonotonicClock.now()
         startedAt = now

@@ -7,7 +7,7 @@ import Posix
 /// Notices when the user saves a file from which the nodes are made: one of the template, or one that a command names, such as
 /// `../node.js`.
 package struct SourceWatch {
-    /// Editors and compilers write several files in a row; this long after the last one they are done.
+    /// How long to wait after a change for further ones, since editors and compilers write several files in a row.
     private static let pause: Duration = .milliseconds(30)
     /// The most pauses in a row, since a program may write without end.
     private static let maxPauses = 20
@@ -57,7 +57,7 @@ package struct SourceWatch {
         return now.filter { $0.value != files[$0.key] }.keys.sorted()
     }
 
-    /// Returns what there is, and watches new folders.
+    /// Returns the relevant files that exist now, and watches new folders.
     private func scan() throws(Failure) -> [String: FileInfo] {
         var found: [String: FileInfo] = [:]
         try reporting(read(layout.path(of: plan.template), as: "", level: 0, into: &found))

@@ -79,7 +79,7 @@ struct WaitProgress {
 
     mutating func note(on missing: @autoclosure () -> [String], now: Instant) -> String? {
         guard now - last.time >= interval, now < deadline else { return nil }
-        // The line about a group of a partition lists all its nodes.
+        // Split at semicolons, because the line about a group of a partition lists all its nodes.
         var reasons = missing().flatMap { $0.split(separator: "; ") }
         if reasons.count > Self.maxReasons { reasons[Self.maxReasons...] = ["and more"] }
         let note = "still waiting: " + reasons.joined(separator: "; ")
@@ -122,7 +122,7 @@ struct WaitCondition: Equatable, Sendable {
     func requireChance(in status: ClusterStatus) throws(Failure) {
         let shortfall = Shortfall(status)
         if needsMesh, let failure = shortfall.failedNodes { throw failure }
-        // Until the first link, the programs may turn out to make none.
+        // Unknown pools are an error only once a link exists. Before that, the programs may turn out to make no links.
         if needsConverged, status.mesh.isConverged == nil, status.mesh.links + status.mesh.linksCut > 0 {
             throw shortfall.unknownPools
         }

@@ -308,7 +308,7 @@ struct KubernetesManifest {
         // With `health.check: none` a program need not listen at all.
         if deployment.plan.lifecycle.health == nil { return [] }
         guard node.isPublic else {
-            // Nothing listens.
+            // A private node listens on no port. Only the built-in one can be probed, with a command.
             return node.isBuiltIn
                 ? ["readinessProbe:", "  exec: {command: [/node-worker, --check, /data]}", "  periodSeconds: 5"] : []
         }

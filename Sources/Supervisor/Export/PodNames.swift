@@ -44,7 +44,8 @@ struct PodNames {
             + "compare with `kubectl get statefulsets`, and delete the sets that are no longer exported"
     }
 
-    /// Names the pods that versions up to 0.3.1 named otherwise: there the largest set was called `node`.
+    /// Names the pods whose names differ in manifests of version 0.3.1 and earlier, where the largest set is called
+    /// `node`.
     private static func note(from earlier: [String], to now: [String], keptBy main: Int?) -> String? {
         let renamed = zip(earlier, now).filter { $0 != $1 }.map { "\($0) is now \($1)" }
         if renamed.isEmpty { return nil }

@@ -34,7 +34,7 @@ struct SystemdUnits {
         return deployment.notes + ["\(ReadableText.few(names)): not exported, because \(rule)"]
     }
 
-    /// A `.env` also allows `.` and `-` in a name.
+    /// Whether systemd accepts the name of a variable. A `.env` also allows `.` and `-`, which systemd does not.
     private static func isVariableName(_ name: String) -> Bool {
         name.first?.isNumber == false && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }
     }
@@ -48,7 +48,8 @@ struct SystemdUnits {
     }
 
     private var name: String { deployment.plan.name }
-    /// Systemd has targets of its own, such as `network.target`, after which a cluster may be named.
+    /// The target's name. It has a suffix, because a cluster may be named like one of systemd's targets, such as
+    /// `network.target`.
     private var target: String { "\(name)-nodes.target" }
 
     private func files(for nodes: [ExportedNode]) -> [(path: String, text: String)] {
@@ -131,7 +132,7 @@ struct SystemdUnits {
         return unit + "\n\n" + service.withoutBlankLines
     }
 
-    /// To systemd, a timeout of zero means none at all.
+    /// The stop timeout, at least 1 ms: to systemd, zero means no timeout at all.
     private var stopTimeout: Duration { max(deployment.plan.lifecycle.stop.timeout, .milliseconds(1)) }
 
     /// Returns a time span of a unit file, whose smallest unit is the microsecond.

@@ -34,7 +34,7 @@ extension Verb {
 
 /// The help texts, wrapped to the width of the terminal.
 struct HelpText {
-    /// Wider lines are hard to read; a narrower terminal wraps them itself.
+    /// The range of line widths. Wider lines are hard to read; a narrower terminal wraps them itself.
     private static let widths = 50...100
     private static let defaultWidth = 80
     private static let indent = 2

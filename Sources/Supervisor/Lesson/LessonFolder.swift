@@ -7,7 +7,7 @@ import Posix
 enum LessonFolder {
     /// The line of cluster.yaml that marks the directory. The page knows the cluster by the same name.
     private static let mark = "name: mesh-lesson"
-    /// The later names serve if the user has something else under the earlier ones.
+    /// The possible names of the directory. A later one is used if the user has something else under the earlier ones.
     private static let names = ["lesson"] + (2...9).map { "lesson-\($0)" }
     /// How many nodes find a free port, so that a class can add some.
     private static let maxNodes = 50
@@ -28,7 +28,8 @@ enum LessonFolder {
         )
     }
 
-    /// A folder that cannot be read is no lesson, and neither is a stranger's, whose cluster.yaml could run anything.
+    /// Whether the directory is a lesson's. An unreadable one is not, and neither is another user's, whose cluster.yaml
+    /// could run anything.
     private static func isLesson(_ layout: Layout) -> Bool {
         guard [layout.directory, layout.configFile].allSatisfy({ (try? FileInfo(at: $0).uid) == CurrentProcess.uid }),
             let bytes = try? File.read(layout.configFile, limitInBytes: configurationLimitInBytes)

@@ -87,7 +87,7 @@ struct NodeAction: Sendable {
                 do throws(Failure) {
                     try client.answer(lacking: "\(name) is not \(participle)")
                 } catch {
-                    // After a timeout `wait` reports the node's state, which tells more.
+                    // Ignore a timeout here: `wait` then reports the node's state, which tells the user more.
                     if error.exitCode != .timedOut { throw error }
                 }
             }

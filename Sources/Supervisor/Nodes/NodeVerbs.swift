@@ -100,8 +100,9 @@ enum Kill {
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         guard let time = try invocation.arguments.duration(Self.time, of: invocation.verb) else {
-            return try NodeAction(operation: .kill, participle: "killed") { before, now in .when(now.pid != before?.pid) }
-                .run(invocation)
+            return try NodeAction(operation: .kill, participle: "killed") { before, now in .when(now.pid != before?.pid)
+            }
+            .run(invocation)
         }
         if time > maxDuration { throw .usage("--for takes a time up to 24h", of: invocation.verb) }
         try ControlClient(invocation).requireLaterRelease()
@@ -116,7 +117,7 @@ enum Restart {
     static let rolling = CommandOption("rolling", "one node after the other, each once the mesh has formed again")
 
     static let action = NodeAction(operation: .restart, participle: "restarted") { before, now in
-        // With the old process id the restart has not begun.
+        // If the node still has its old process id, the restart has not begun.
         before?.pid != nil && now.pid == before?.pid ? .waiting : .whenReady(now)
     }
 

@@ -115,7 +115,7 @@ enum Check {
         let mesh = try TemporaryMesh(for: plan, in: layout, copyingWhole: try TemporaryMesh.wholePaths(invocation))
         for warning in mesh.warnings { invocation.console.note(warning) }
         var result: Result<[Verdict], Failure>
-        // Neither Ctrl-C nor --timeout may separate us from a daemon that is just starting or stopping.
+        // Start and stop the daemon without a deadline or Ctrl-C: an interrupted command would leave it running.
         let start = DaemonStart(
             mesh.layout,
             invocation.console,

@@ -9,7 +9,8 @@ import WebSocket
 /// Checks a program in nodes of a ``TemporaryMesh``: first one alone, then all three.
 struct MeshCheck {
     private static let logLineCount = 12
-    /// Programs log the messages that they receive, of which one has a million characters.
+    /// The most characters of a log line. Programs log the messages that they receive, and one of these has a million
+    /// characters.
     private static let maxLogLineLength = 200
 
     private let mesh: TemporaryMesh
@@ -43,7 +44,7 @@ struct MeshCheck {
         try examine(1, first + others + rules.filter { $0.setup == .restart }, &verdicts)
         let together = rules.filter { $0.setup == .mesh }
         if together.contains(where: { $0.obstacle(verdicts) == nil }) {
-            // The folder of the first node is no longer as the template has it.
+            // Remove the first node, because the earlier rules have changed its folder and the mesh needs a fresh one.
             try client.remove(mesh.node(1).name, keepsFolder: false, isForced: false)
             try startNodes(TemporaryMesh.nodeCount)
         }
@@ -113,7 +114,7 @@ struct MeshCheck {
             while log.hasMore, !log.isUnsettled {
                 lines = (lines + log.readNew()).suffix(CrashDiagnosis.searchedLineCount)
             }
-            // The temporary folder is gone by the time that the user reads its path.
+            // Remove the temporary folder from paths, because it is gone by the time that the user reads them.
             let folder = mesh.layout.nodePath(log.node)
             crash = crash ?? CrashReason(log: lines.map { $0.text.replacing(folder, with: ".") })
             return CrashDiagnosis.relevantLines(lines).suffix(Self.logLineCount).map { line in

@@ -157,7 +157,8 @@ package struct LogPrinter {
         }
     }
 
-    /// Colours are the only escape sequences that cannot disturb the lines of other nodes.
+    /// Escapes a line's control characters except colours, the only escape sequences that cannot disturb the lines of
+    /// other nodes.
     private func shown(_ text: ColouredText) -> String {
         console.style.hasColours ? text.coloured(escaping: ReadableText.harmless) : ReadableText.harmless(text.plain)
     }

@@ -49,7 +49,7 @@ enum Messages {
         if !filter.nodes.isEmpty {
             let known = try ControlClient(invocation).status().nodes.map(\.name)
             let missing = filter.nodes.filter { !known.contains($0) }
-            // Unlike the older verbs, this one was released with exit code 2.
+            // An unknown node is a usage error here, unlike in other verbs. Scripts may rely on that exit code.
             if !missing.isEmpty { throw Failure.noNodes(missing).exiting(with: .usage) }
         }
         var output = MessageOutput(invocation, filter)
@@ -61,7 +61,7 @@ enum Messages {
             try showRecorded(count, &output, layout, invocation)
         }
         let stream = try EventStream<MessageEvent>(layout, DaemonWaiter(invocation, layout), after: cursor)
-        // Every node reports by now, so whoever waits for this line misses nothing.
+        // Print this only now that every node reports, so that a script which waits for the line misses no message.
         invocation.console.note("watching the messages between nodes; press Ctrl-C to stop")
         let end = invocation.endOfFollowing
         while try showNext(of: stream, until: end, &output) {
@@ -132,7 +132,7 @@ enum Messages {
                     break gathering
                 }
             } catch {
-                // What arrived before the daemon was killed is still worth seeing.
+                // Show the messages that arrived before the daemon was killed, then report the failure.
                 goesOn = .failure(error)
                 break gathering
             }

@@ -42,7 +42,7 @@ enum Status {
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let layout = try invocation.layout()
-        // A mistake in the operands comes before the absence of a cluster.
+        // Check the operands first, so that a mistake in them is reported even without a cluster.
         _ = try NodeSelection(invocation)
         do throws(Failure) {
             let client = try ControlClient(layout, DaemonWaiter(invocation, layout))
@@ -158,7 +158,7 @@ enum Status {
         let lines = "\n\n\(diagnosis.text)"
         if let lineLimit {
             let rest = lineLimit - lines.count { $0 == "\n" }
-            // A small window is for the table.
+            // In a small window, show only the table.
             if rest < lineLimit / 2 { return table.text }
             table.lineLimit = rest
         }
@@ -179,7 +179,7 @@ extension ClusterRecord {
             var status = NodeStatus(
                 name: node.name,
                 number: node.number,
-                // Whether a running node is ready, only the daemon could tell.
+                // Show a running node as unready, because only the daemon knows whether it is ready.
                 state: pid == nil ? .stopped : .unready,
                 port: node.port,
                 isPublic: !node.isPrivateByRequest,

@@ -57,7 +57,9 @@ struct SimulationFigures {
 
     private func text(_ style: Style) -> String {
         var times = Table([("REACHED", .left), ("MEDIAN", .right), ("SLOWEST", .right)])
-        for (name, spread) in [("half of the nodes", report.half), ("99 %", report.ninetyNinePercent), ("all", report.all)] {
+        for (name, spread) in [
+            ("half of the nodes", report.half), ("99 %", report.ninetyNinePercent), ("all", report.all),
+        ] {
             guard let spread else { continue }
             times.append([
                 .init(name), .init(ReadableText.span(spread.median)), .init(ReadableText.span(spread.longest)),

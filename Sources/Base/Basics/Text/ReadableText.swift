@@ -84,7 +84,7 @@ package enum ReadableText {
     }
 
     private static func isControl(_ scalar: Unicode.Scalar) -> Bool {
-        // Most characters need no look at their properties.
+        // The range check comes first, because looking up a character's Unicode properties is slow.
         !(0x20..<0x7F).contains(scalar.value) && scalar.properties.generalCategory == .control
     }
 

@@ -46,7 +46,7 @@ package enum Directory {
     /// accepts paths that do not exist yet, and follows dangling links.
     package static func resolved(_ path: String) -> String { resolved(path, linksLeft: maxLinks) }
 
-    /// As many as the kernel follows (path_resolution(7)).
+    /// The most symbolic links to follow: as many as the kernel does (path_resolution(7)).
     private static let maxLinks = 40
 
     private static func resolved(_ path: String, linksLeft: Int) -> String {
@@ -248,7 +248,7 @@ extension SystemCallError {
 
 /// Where file systems and folders are mounted.
 enum MountPoints {
-    /// A line takes about 100 bytes, and the kernel allows 100,000 mounts.
+    /// The largest `mountinfo` that is read. A line takes about 100 bytes, and the kernel allows 100,000 mounts.
     private static let limitInBytes = 64 << 20
 
     /// Returns the first mount point at a canonical path or below it, or nil if there is none.
@@ -289,7 +289,7 @@ extension String {
         return folder == "/" || [nil, UInt8(ascii: "/")].contains(utf8.dropFirst(folder.utf8.count).first)
     }
 
-    /// The same, without the folder itself.
+    /// Whether this path lies below the folder, and is not the folder itself.
     package func isBelow(_ folder: String) -> Bool { self != folder && isWithin(folder) }
 
     /// `a/b//` as `a/b`; `/` stays.

@@ -50,7 +50,8 @@ package enum File {
         } catch let error where error.code == ELOOP && flags & O_NOFOLLOW != 0 {
             throw error.about("\(path), which is a symbolic link")
         }
-        // Only opening must not wait. Programs get such files as their output, so writing has to block.
+        // Clear O_NONBLOCK, which was only meant for opening. Programs get such files as their output, and expect
+        // writes to block.
         let number = file.rawValue
         if flags & O_APPEND != 0 { _ = try systemCall("fcntl", path) { fcntl(number, F_SETFL, O_APPEND) } }
         return file
@@ -157,7 +158,7 @@ extension File {
         do throws(SystemCallError) {
             _ = try systemCall("fchmod", path) { fchmod(number, mode) }
         } catch let error where error.isUnsupported {
-            // On FAT and on shared folders, all files have the mode that the mount gives them.
+            // Ignore this error: on FAT and on shared folders, all files have the mode that the mount gives them.
         }
         try file.writeAll(bytes)
         if isDurable { try file.synchronise() }

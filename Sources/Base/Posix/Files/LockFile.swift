@@ -24,7 +24,8 @@ package struct LockFile: ~Copyable {
         return .acquired(LockFile(path: path, file: file))
     }
 
-    /// The id is only for messages. Without room for it the lock holds all the same, so that a full disk can be cleared.
+    /// Writes this process's id, which is only for messages. A full disk is no error, so that the user can still take
+    /// the lock to clean up.
     private static func writeHolder(to file: borrowing FileDescriptor) throws(SystemCallError) {
         try file.truncate(toBytes: 0)
         do {

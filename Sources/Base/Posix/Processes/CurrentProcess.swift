@@ -97,7 +97,7 @@ extension CurrentProcess {
 
     private static func limit() -> rlimit {
         var limit = rlimit()
-        // Fails only for an unknown resource.
+        // getrlimit fails only for an unknown resource.
         _ = getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
         return limit
     }
@@ -105,7 +105,7 @@ extension CurrentProcess {
     private static func setLimit(_ soft: rlim_t) {
         var limit = limit()
         limit.rlim_cur = min(soft, limit.rlim_max)
-        // Any soft limit up to the hard one is allowed.
+        // setrlimit cannot fail here, because any soft limit up to the hard one is allowed.
         _ = setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
     }
 }

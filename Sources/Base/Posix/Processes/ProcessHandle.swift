@@ -34,7 +34,7 @@ package struct ProcessHandle: ~Copyable {
         return handle
     }
 
-    /// Tries on this process the three calls that a handle needs. The last of them came with Linux 5.4.
+    /// Throws unless the kernel has the three system calls that a handle needs. The last of them came with Linux 5.4.
     package static func checkSupport() throws(SystemCallError) {
         let own = try ProcessHandle(opening: CurrentProcess.pid)
         try own.send(Signal(rawValue: 0))
@@ -169,7 +169,8 @@ package struct ProcessGroup: Hashable, Sendable {
 
     /// Whether no process of the group runs. Unreaped processes do not count, since their parent may never reap them.
     package func isEmpty() throws(SystemCallError) -> Bool {
-        // Cheap, and usually enough: after a stop the group no longer exists.
+        // Try signal 0 before scanning /proc. It is cheap and usually enough, since after a stop the group no longer
+        // exists.
         if kill(-id, 0) != 0, errno == ESRCH { return true }
         return try members().allSatisfy(\.hasEnded)
     }

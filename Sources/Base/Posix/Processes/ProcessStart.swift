@@ -2,7 +2,7 @@ import Glibc
 
 /// The command line and the environment with which a process was started.
 package struct ProcessStart: Equatable, Sendable {
-    /// More than the kernel passes to a program (execve(2)).
+    /// The most bytes to read, which is more than the kernel passes to a program (execve(2)).
     private static let limitInBytes = 8 << 20
 
     package let arguments: [String]

@@ -75,7 +75,7 @@ package struct ProcessActivity: Equatable, Sendable {
         self.waitsIn = waitsIn
     }
 
-    /// Reads the place of a process; nil if it has exited.
+    /// Reads what a process is doing; nil if it has exited.
     package static func of(pid: Int32) -> ProcessActivity? {
         guard let stat = (try? ProcessStat.read(pid: pid)) ?? nil, !stat.hasEnded else { return nil }
         let bytes = (try? File.read("/proc/\(pid)/wchan", limitInBytes: 256)) ?? []
@@ -84,7 +84,8 @@ package struct ProcessActivity: Equatable, Sendable {
         return ProcessActivity(state: stat.state, waitsIn: isHidden ? functionOfSystemCall(of: pid) : function)
     }
 
-    /// Many kernels before 5.16 have only 0 in `wchan`. The number of the current system call tells nearly as much.
+    /// Derives the kernel function from the current system call, because many kernels before 5.16 have only 0 in
+    /// `wchan`.
     private static func functionOfSystemCall(of pid: Int32) -> String? {
         let bytes = (try? File.read("/proc/\(pid)/syscall", limitInBytes: 256)) ?? []
         let number = Int(String(decoding: bytes.prefix { $0 != UInt8(ascii: " ") }, as: UTF8.self))
@@ -201,7 +202,7 @@ package enum ProcessMemory {
         } catch let error where isGone(error) {
             return nil
         } catch let error where error.code == EACCES || error.code == EPERM {
-            // The resident size of other users' processes is readable.
+            // Fall back to the resident size, which is readable even for other users' processes.
         }
         do {
             return try residentBytes(of: pid)

@@ -60,12 +60,13 @@ package enum SharedMemory: Hashable, Sendable {
     private static func files(of pid: Int32) -> [FileInfo.Identity] {
         guard let device = try? FileInfo(at: folder, followingLinks: true).identity.device else { return [] }
         let open = ((try? Directory.list("/proc/\(pid)/fd")) ?? []).compactMap { number -> FileInfo.Identity? in
-            // Asking for the target first keeps us away from files on a network that hangs.
+            // Read the link's target before calling stat, which could hang on a file of a network file system.
             let link = "/proc/\(pid)/fd/\(number)"
             guard (try? Directory.linkTarget(link))?.isWithin(folder) == true else { return nil }
             return try? FileInfo(at: link, followingLinks: true).identity
         }
-        // By inode, because sem_open(3) maps its file under a temporary name. The columns are those of proc_pid_maps(5).
+        // Mapped files are matched by inode, because sem_open(3) maps its file under a temporary name. The columns are
+        // those of proc_pid_maps(5).
         let mapped = rows(of: "/proc/\(pid)/maps").compactMap { row -> FileInfo.Identity? in
             guard row.count > 5, String(row[5]).isWithin(folder), let inode = UInt64(row[4]) else { return nil }
             return FileInfo.Identity(device: device, inode: inode)

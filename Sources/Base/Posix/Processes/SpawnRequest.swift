@@ -210,7 +210,8 @@ extension SpawnRequest {
         var ends: [Int32] = [-1, -1]
         _ = try systemCall("pipe", command) { pipe(&ends) }
         defer { for end in ends { close(end) } }
-        // The child is a writer, too, so it never reads the end of the file, whatever becomes of this process.
+        // Open the pipe for reading and writing. The child then counts as a writer, so it never reads the end of the
+        // file, even after this process has exited.
         return try File.open("/proc/self/fd/\(ends[0])", .pipe)
     }
 
@@ -358,7 +359,7 @@ struct ExecutableSearch {
             guard let info = try FileInfo.ifExists(at: path, followingLinks: true) else { return .missing }
             return info.kind == .regular && access(path, X_OK) == 0 ? .executable : .unfit
         } catch {
-            // A file that we may not look at is one that we may not run.
+            // A file that this process may not inspect cannot be run either.
             return .unfit
         }
     }

@@ -3,7 +3,7 @@ import Glibc
 
 /// Keeps child processes from changing some files and folders, without any privilege.
 package final class WriteBarrier: Sendable {
-    /// The two ways, the better one first.
+    /// The two mechanisms, the better one first.
     package enum Kind: String, CaseIterable, Sendable {
         /// Read-only mounts in a mount namespace. They refuse exactly what is protected, with EROFS, but Ubuntu 24.04 and
         /// containers do not let users make namespaces.
@@ -60,7 +60,7 @@ package final class WriteBarrier: Sendable {
             do throws(SystemCallError) {
                 _ = try systemCall("landlock_add_rule", path) { linux_allow_writes(number, path) }
             } catch let error where !error.isOutOfDescriptors && error.code != ENOMEM {
-                // A path that has vanished, or that we cannot reach, needs no right.
+                // Skip a path that has vanished or is unreachable: the child needs no access to it.
             }
         }
         return ruleset

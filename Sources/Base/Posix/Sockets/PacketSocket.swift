@@ -59,7 +59,7 @@ extension FileDescriptor {
         } catch let error where error.isPeerGone {
             return .endOfFile
         }
-        // Packets are never empty.
+        // Packets are never empty, so a length of 0 means that the peer has closed the socket.
         if length == 0 { return .endOfFile }
         return .packet(bytes: length, ReceivedDescriptors(owning: Array(numbers.prefix(Int(count)))))
     }

@@ -199,7 +199,7 @@ package enum AcceptQueue {
         try find(address, client).map { $0.inode != 0 } ?? false
     }
 
-    /// Without the kernel's part for TCP, no socket is ever found.
+    /// Whether the kernel can look up TCP sockets. Without its module for that, it reports every socket as missing.
     private static let isSupported: Bool = {
         guard let own = try? StreamSocket.listen(on: SocketAddress.loopbacks(port: 0)[0]),
             let address = try? own.localAddress()

@@ -2,7 +2,8 @@ import Glibc
 
 /// Converts local times to UTC by the time zone of this process: `TZ`, or else `/etc/localtime`.
 package struct LocalZone: Sendable {
-    /// No zone changes its offset in between: changes fall on quarters of an hour.
+    /// The period in milliseconds for which an offset is cached. Time zones change their offsets only on quarters of an
+    /// hour.
     private static let grain: Int64 = 900_000
 
     private let fixed: Int64?

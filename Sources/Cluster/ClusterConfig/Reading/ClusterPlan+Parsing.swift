@@ -25,7 +25,7 @@ extension ClusterPlan {
         }
         let problems = ConfigProblems(file: file)
         let filled = Variables.replace(in: root, by: variables, problems)
-        // A value that could not be filled in would be reported a second time.
+        // Stop after errors in variables, because parsing would report each unfilled value a second time.
         try problems.check()
         let plan = ClusterPlan(filled, defaults: defaults, problems)
         try problems.check()
@@ -121,7 +121,7 @@ extension ClusterPlan {
 private struct PlaceholderCheck {
     let plan: ClusterPlan
     let problems: ConfigProblems
-    /// Made only if there is a placeholder.
+    /// The nodes whose values fill the placeholders. They are created only if the file has a placeholder.
     private lazy var nodes = (1...max(1, min(plan.nodes, plan.nodeNumbers.upperBound))).map(plan.node)
 
     init(_ plan: ClusterPlan, _ problems: ConfigProblems) {
@@ -429,7 +429,8 @@ extension ConfigValueKind<String> {
         }
     }
 
-    /// Neither the cluster's directory nor one above it: the copy in a node's folder would contain itself.
+    /// A folder other than the cluster's directory and those above it, whose copy in a node's folder would contain
+    /// itself.
     fileprivate static var folder: Self {
         string("the path of a folder, such as templates/node") { text in
             let hasName = text.split(separator: "/").contains { $0 != "." && $0 != ".." }

@@ -7,7 +7,7 @@ package enum ConfigLimits {
     static let nodes = 1000
     static let port = 65535
     static let basePort = 1...port - 1
-    /// A wait of more than a day is most likely a wrong unit.
+    /// The range of a delay. More than a day is most likely a wrong unit.
     static let wait = Duration.zero...Duration.seconds(86_400)
     /// Intervals and timeouts, which must not be zero.
     package static let period = Duration.milliseconds(1)...Duration.seconds(86_400)

@@ -26,7 +26,7 @@ extension Backoff {
             let limit = "\(section.path(of: "max")) (\(DurationFormat.text(max)))"
             section.problems.report(
                 "\(section.path(of: key)) (\(DurationFormat.text(value))) is longer than \(limit)",
-                // One of the two may be a default: point at the other.
+                // One of the two conflicting values may be a default, so point at the one that the file has.
                 at: section.position(of: section.node(key) == nil ? "max" : key)
             )
         }

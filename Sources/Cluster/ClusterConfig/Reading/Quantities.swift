@@ -35,7 +35,7 @@ package enum ByteSizeFormat {
 
 /// Percentages in cluster.yaml and on the command line, such as `20%` or `0.5%`.
 package enum PercentageFormat {
-    /// Millionths of a percent, so that comparing with 100 % is exact.
+    /// The unit is a millionth of a percent, so that comparing with 100 % is exact.
     private static let units = Units([("%", 1_000_000)])
 
     /// Returns the fraction, 0 to 1, or nil if the text is not a percentage from 0% to 100%.

@@ -12,7 +12,8 @@ struct ShellScript {
             if word.hasPrefix("-") {
                 hasScript = hasScript || !word.hasPrefix("--") && word.contains("c")
             } else if !(previous.hasPrefix("-") && previous.hasSuffix("o")) {
-                // The first operand; `-o pipefail` has none.
+                // The first operand is the script. The value of an option, as in `-o pipefail`, does not count as an
+                // operand.
                 return hasScript ? index : nil
             }
         }

@@ -19,7 +19,7 @@ struct Variables {
     private static let maxDepth = 8
     private static let programKeys = ["command", "env", "ready"] + HookPlan.Name.allCases.map(\.rawValue)
 
-    /// Who reads a value in the end.
+    /// The final consumer of a value, which decides how its variables are replaced.
     private enum Reader {
         case supervisor
         /// A node's program. It gets its own `${PORT}`, and whatever cannot be replaced as it is written.

@@ -118,7 +118,7 @@ struct DotEnvParser: Sequence, IteratorProtocol {
                 result.append(byte)
                 continue
             }
-            // Most likely a Windows path or a regular expression, in which no backslash is meant as an escape.
+            // An unknown escape most likely belongs to a Windows path or a regular expression, so keep all backslashes.
             guard let meaning = escapes[letter] else { return (text, .unknownEscape) }
             if letter != UInt8(ascii: "n") { oddity = oddity ?? .escape }
             result.append(meaning)

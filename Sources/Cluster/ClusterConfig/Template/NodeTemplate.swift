@@ -47,7 +47,7 @@ package struct NodeTemplate: Equatable, Sendable {
 
     private static func rendered(_ file: TemplateFile, values: TemplateValues) throws(TemplateError) -> [UInt8] {
         var contents = TextDecoder.decode(file.contents, keepingLineEnds: true)
-        // Linux takes a carriage return for a part of the interpreter's name.
+        // Linux would take a carriage return in the `#!` line for a part of the interpreter's name.
         if contents.starts(with: "#!".utf8), contents.first(where: "\r\n".utf8.contains) == UInt8(ascii: "\r") {
             contents = TextDecoder.decode(contents)
         }
@@ -69,7 +69,8 @@ package struct NodeTemplate: Equatable, Sendable {
     /// it grew.
     package static func isLog(_ path: String) -> Bool { isFile(path, ofLog: "node.log") }
 
-    /// The same for a log of any name. `node.log.20260131` is the user's: no rotation counts so far.
+    /// Whether the path is such a file for a log of any name. `node.log.20260131` is the user's, since rotation never
+    /// reaches so high a number.
     package static func isFile(_ name: String, ofLog log: String) -> Bool {
         if [log, "\(log).part", ".\(log).times"].contains(name) { return true }
         if name.hasPrefix("..\(log).times.") { return name.hasSuffix(".tmp") }

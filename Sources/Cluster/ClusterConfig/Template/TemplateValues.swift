@@ -121,7 +121,7 @@ package struct TemplateValues: Equatable, Sendable {
         let name = Self.trimmed(placeholder[..<sign])
         let digits = Self.trimmed(placeholder[placeholder.index(after: sign)...])
         guard let number = try number(named: name) else {
-            // If the name does not exist, say so instead.
+            // Look the name up first, so that an unknown name is reported as unknown.
             _ = try text(for: name)
             throw TemplateError("{{\(placeholder.abridged)}}: '+' and '-' work only with ports and numbers")
         }

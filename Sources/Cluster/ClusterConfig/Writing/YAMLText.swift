@@ -32,7 +32,7 @@ package enum YAMLText {
 
     private static func inline(_ value: JSONValue) -> String {
         switch value {
-        // The reader replaces variables such as ${NAME}.
+        // Escape `${`, which the parser of cluster.yaml would take for a variable.
         case .string(let string):
             scalar(string.split(separator: "${", omittingEmptySubsequences: false).joined(separator: "$${"))
         case .array(let items): "[" + items.map(inline).joined(separator: ", ") + "]"

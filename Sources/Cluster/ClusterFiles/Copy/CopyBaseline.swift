@@ -70,7 +70,7 @@ package struct CopyBaseline {
             let (path, known) = (folder.path, Set(folder.children.map(\.path)))
             try Tree.empty(path) { known.contains("\(path)/\($0)") || stays($0, in: path) }
         }
-        // A link cannot change unless its folder does.
+        // Skip the links of an unchanged folder: a link cannot change unless its folder does.
         for index in folder.children.indices where isChanged || folder.children[index].target == nil {
             try restore(&folder.children[index])
         }

@@ -10,9 +10,9 @@ import Posix
 package struct CopyContents: Sendable {
     /// An amount of files and folders.
     package struct Size: Comparable, Sendable {
-        /// What the cluster's directory may cost. Each life looks at every copied file, and each cluster needs the space.
+        /// The budget for the cluster's directory. Each life inspects every copied file, and each copy needs the space.
         package static let usual = Size(entries: 5_000, bytes: 64 << 20)
-        /// The same for a path that cluster.yaml names, which the nodes probably write to.
+        /// The budget for a path that cluster.yaml names, which the nodes probably write to.
         package static let named = Size(entries: 50_000, bytes: 512 << 20)
         static let unlimited = Size(entries: .max, bytes: .max)
 
@@ -116,7 +116,7 @@ package struct CopyContents: Sendable {
     /// Adds a file or a folder. Of a folder that exceeds the budget, the smallest entries are copied.
     private mutating func add(_ path: String, _ info: FileInfo, within budget: Size) {
         switch info.kind {
-        // The sockets and pipes are those of the user's running cluster.
+        // Skip sockets and pipes, which belong to the user's running cluster.
         case .special: return
         case .symbolicLink: addLink(path)
         case .regular:
@@ -195,7 +195,8 @@ package struct CopyContents: Sendable {
 
     /// Adds a symbolic link of the user's. It leads to the copy of its target, which may need a copy for that.
     private mutating func addLink(_ path: String) {
-        // /dev/stdout is another file for each process.
+        // Keep a link into a system folder as it is written: /dev/stdout, for example, leads to another file in each
+        // process.
         if let typed = try? Directory.linkTarget(path), UserData.systemFolders.contains(where: typed.isWithin) {
             return items.append((path, .link(to: typed)))
         }

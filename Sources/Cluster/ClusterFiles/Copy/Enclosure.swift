@@ -43,7 +43,7 @@ package struct Enclosure: Sendable {
         aliases = contents.aliases
         let writable = contents.shared + (originals.contains(where: root.isWithin) ? [root] : [])
         barrier = WriteBarrier.Kind.allCases.lazy.compactMap { [originals] in
-            // Each system refuses in its own way. The user is told if no kind is left.
+            // Ignore errors, because each system refuses a barrier in its own way. The user is warned if no kind works.
             try? WriteBarrier($0, protecting: originals, except: writable)
         }.first { _ in true }
         let description: JSONValue = [
@@ -112,7 +112,7 @@ package struct Enclosure: Sendable {
 
     /// Whether a slash after this text begins a path. After `$(pwd)`, `${URL}` or `"$URL"` it continues one.
     private static func endsBeforePath(_ text: [UInt8]) -> Bool {
-        // In `http://app` it begins a host name.
+        // In `http://app` the slash begins a host name.
         if text.suffix(2).elementsEqual(":/".utf8) { return false }
         let word = text.reversed().drop { "'\"".utf8.contains($0) }
         return word.first.map { $0 <= UInt8(ascii: " ") || "/:=,;<>([{|&@".utf8.contains($0) } ?? true

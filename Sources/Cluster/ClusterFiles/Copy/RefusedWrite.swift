@@ -13,7 +13,7 @@ package struct RefusedWrite: Equatable, Sendable {
         .landlock: ["eacces", "os error 13", "os { code: 13", "errno 13", "readonly database"] + vaguePhrases,
     ]
 
-    /// Programs also use these words for a client that they turn away.
+    /// Phrases that may not be about a file: programs also use them when they refuse a client.
     private static let vaguePhrases = ["permission denied", "accessdenied"]
 
     /// Who has printed the line, such as `node-2`.
@@ -54,7 +54,7 @@ package struct RefusedWrite: Equatable, Sendable {
 
     private static func isRefused(_ path: String, by barrier: WriteBarrier) -> Bool {
         let folder = File.split(path).folder
-        // Tools do without the caches that they keep among their libraries.
+        // Ignore refused writes to caches: tools keep them among their libraries, and work without them.
         if path.split(separator: "/").map(String.init).contains(where: ["__pycache__", ".cache"].contains) {
             return false
         }

@@ -44,7 +44,7 @@ struct UserData: Sendable {
     /// Returns the topmost data that a path leads into, seen from the cluster: `data` for `../data/{{name}}/log`.
     func topmost(on path: String) -> String? {
         var place = Directory.resolved(path)
-        // A program or a script is only read.
+        // Skip a program or a script, which is only read.
         if (try? FileInfo(at: place))?.kind == .regular, !contains(place) { return nil }
         while !directory.isWithin(File.split(place).folder) { place = File.split(place).folder }
         return contains(place) && !CopyContents.isClustersOwn(File.split(place).name) ? place : nil

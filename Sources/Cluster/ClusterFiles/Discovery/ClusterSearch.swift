@@ -4,7 +4,7 @@ import Posix
 
 /// Finds the cluster that a user means, who may stand in a node's folder or at the root of a repository.
 package struct ClusterSearch {
-    /// A folder with more entries is no project's.
+    /// The most entries of a folder that is searched. A larger folder is not a project.
     private static let maxEntries = 1_000
 
     private let here: Layout

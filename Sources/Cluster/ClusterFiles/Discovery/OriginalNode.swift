@@ -22,7 +22,7 @@ package struct OriginalNode {
             return nil
         }
         command = Self.command(in: folder)
-        // `up` names a `.env` that cannot be read.
+        // Ignore an unreadable `.env` here: `up` reports it.
         port = (try? DotEnv.load(from: folder))?["PORT"].flatMap { Int($0.prefix(while: \.isNumber)) }
     }
 

@@ -62,7 +62,7 @@ struct LineTime {
         return zone.utc(ofLocal: local)
     }
 
-    /// A number of ten digits could be anything, so it must not lie in the future.
+    /// Reads a time since 1970. A number of ten digits could be anything, so one that lies in the future is refused.
     private func epoch(_ reader: inout TimeReader, _ written: Int64) -> Int64? {
         let count = reader.digitCount
         guard [10, 13, 16, 19].contains(count), let number = reader.number(digits: count),
@@ -86,7 +86,7 @@ struct LineTime {
         guard let month = Self.months.firstIndex(where: { reader.take($0) }), reader.take(UInt8(ascii: " ")) else {
             return nil
         }
-        // One digit has a second space before it.
+        // Syslog pads a day of one digit with a second space.
         _ = reader.take(UInt8(ascii: " "))
         guard let day = reader.number(digits: min(2, reader.digitCount)), reader.take(UInt8(ascii: " ")),
             let clock = reader.clock()

@@ -40,7 +40,7 @@ package final class LogFile {
     ///   - holdsFile: whether the log is followed afterwards.
     package func begin(last count: Int, since: Int64 = .min, holdsFile: Bool = false) {
         self.holdsFile = holdsFile
-        // A file last modified earlier has no such lines.
+        // Skip the files that were last modified before `since`: they have no wanted lines.
         let segments = LogSegment.all(of: path).filter { $0.modifiedMilliseconds >= since || $0.path == path }
         let tail = LogTail(segments: segments)
         current = nil

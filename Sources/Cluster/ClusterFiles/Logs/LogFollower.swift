@@ -92,7 +92,7 @@ package final class LogFollower {
     /// Files and folders that do not exist yet are added when their parent folder reports them.
     private func watchAll() throws(SystemCallError) {
         guard let watch else { return }
-        // Otherwise logs that cannot be opened would be missing without a word.
+        // Fail if the descriptors do not suffice. Otherwise the logs that cannot be opened would be left out silently.
         guard files.count + Self.otherDescriptors <= CurrentProcess.maxDescriptors else {
             throw SystemCallError.tooManyFiles("follow", "the logs of \(files.count) nodes")
         }

@@ -52,13 +52,13 @@ struct LogGrowth {
 
 /// Notes how a log grows, in a hidden file beside it. The daemon does this for programs, whose lines may have no time.
 package struct LogGrowthNotes {
-    /// The most steps in a file. Then those that follow each other closest are joined.
+    /// The most steps in a file. At this number the file is compacted.
     static let maxSteps = 2_000
     private static let stepBytes = 3 * MemoryLayout<Int64>.size
 
     private let path: String
     private var count: Int
-    /// How far the log had grown when it was last looked at, and when that was.
+    /// The size of the log at the last check, and the time of that check.
     private var latest: (end: Int64, at: Int64)?
 
     /// Continues the notes of an earlier daemon.
@@ -76,7 +76,7 @@ package struct LogGrowthNotes {
 
     /// Whether there are notes, as there are for every log that a program has written under the supervisor.
     package static func exist(ofLog path: String) -> Bool {
-        // An unreadable file is there.
+        // A file that cannot be inspected counts as existing.
         do { return try FileInfo.ifExists(at: self.path(ofLog: path)) != nil } catch { return true }
     }
 
@@ -108,14 +108,14 @@ package struct LogGrowthNotes {
         return true
     }
 
-    /// Joins steps, so that at least a quarter of them disappears.
+    /// Compacts the file by at least a quarter.
     private mutating func compact() throws(SystemCallError) {
         let steps = Self.joined(Self.steps(at: path))
         try File.replace(path, with: Self.bytes(of: steps), isDurable: false)
         count = steps.count
     }
 
-    /// Joins neighbours if that loses little: if they took less time together than most neighbours.
+    /// Merges adjacent steps that took less time together than most adjacent pairs, which loses the least precision.
     static func joined(_ steps: [LogStep]) -> [LogStep] {
         let durations = zip(steps, steps.dropFirst()).map { $1.to - $0.from }.sorted()
         guard let usual = durations.dropFirst(durations.count / 2).first else { return steps }
@@ -143,7 +143,8 @@ package struct LogGrowthNotes {
             for start in stride(from: 0, through: bytes.count - stepBytes, by: stepBytes) {
                 let numbers = (0..<3).map { bytes.loadUnaligned(fromByteOffset: start + 8 * $0, as: Int64.self) }
                 let step = LogStep(end: numbers[0], from: numbers[1], to: numbers[2])
-                // The node could have damaged the file, and sums of later times would overflow.
+                // Validate each step, because the node could have damaged the file, and sums of its times would then
+                // overflow.
                 guard step.end > steps.last?.end ?? 0, 0 <= step.from, step.from <= step.to, step.to < 1 << 52 else {
                     return
                 }

@@ -5,9 +5,10 @@ import Posix
 package struct LogLine: Equatable, Sendable {
     package let node: String
     package let text: String
-    /// When the line was written, in milliseconds since 1970: by its own account, or else as far as it is known.
+    /// When the line was written, in milliseconds since 1970: the time in the line itself, or else the best estimate.
     package let milliseconds: Int64
-    /// The same, but within the period in which the line reached the log: it may begin with the time of an old block.
+    /// The same, clamped to the period in which the line reached the log. The line itself may begin with an unrelated
+    /// time, such as that of an old block.
     var writtenMilliseconds: Int64
 
     /// The document of `logs --json` and `GET /v1/logs`.
@@ -34,7 +35,7 @@ extension Sequence<LogLine> {
 
 /// Splits a log's bytes, which arrive in pieces of any size, into lines.
 struct LineSplitter {
-    /// Longer lines are split.
+    /// The most bytes of a line. Longer lines are split.
     static let maxLineBytes = 64 << 10
 
     private let node: String

@@ -54,7 +54,8 @@ package struct LogRotation {
         try takeAway(first..<end, of: file, at: start)
     }
 
-    /// Tries it far behind the end, where nothing is lost.
+    /// Tests whether the file system can release space. The test uses a range far behind the file's end, where nothing
+    /// is lost.
     private func canReleaseSpace(of file: borrowing FileDescriptor, size: Int64) throws(SystemCallError) -> Bool {
         let offset = size + 1 << 30
         do {
@@ -82,7 +83,7 @@ package struct LogRotation {
         try LogStart(position: start + saved + Int64(rest.count)).note(on: file)
     }
 
-    /// A program may write faster than the rotation reads.
+    /// The most new bytes to copy before truncating, because a program may write faster than the rotation reads.
     private static let maxCaughtUpBytes = 64 << 20
 
     /// A multiple of the block size of all file systems that can remove blocks.
@@ -124,7 +125,7 @@ package struct LogRotation {
         do {
             try File.rename("\(path).\(number)", to: "\(path).\(number + 1)")
         } catch let error where error.isNoSuchPath {
-            // Fewer files exist so far.
+            // A missing file is no error: the log has not been rotated that often yet.
         }
     }
 

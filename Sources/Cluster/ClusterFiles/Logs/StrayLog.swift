@@ -90,7 +90,7 @@ package final class StrayLog {
         do {
             try file.releaseSpace(0..<end)
         } catch let error where error.isUnsupported {
-            // Then the space is freed when the process exits.
+            // If releasing fails, the space is freed when the process exits.
         }
     }
 }

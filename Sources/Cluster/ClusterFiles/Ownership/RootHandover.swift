@@ -30,7 +30,8 @@ package struct RootHandover {
     /// - Parameter report: called for each file that stays root's because of an error.
     package func perform(report: (SystemCallError) -> Void) throws(SystemCallError) {
         let names = try Directory.list(layout.directory).filter { NodeName.number(ofName: $0) != nil }
-        // The state folder comes last: as long as it is root's, the owner is told how to repeat this.
+        // Hand the state folder over last. While it is root's, commands tell the owner how to repeat an interrupted
+        // handover.
         for path in names.map(layout.nodePath) + [layout.stateFolder] {
             do throws(SystemCallError) {
                 guard try FileInfo.ifExists(at: path)?.kind == .folder else { continue }

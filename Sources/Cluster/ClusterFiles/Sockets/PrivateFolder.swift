@@ -2,7 +2,7 @@ import Posix
 
 /// The folders outside a cluster's directory that may belong to this user alone.
 package enum PrivateFolder {
-    /// The system empties these when the user logs out.
+    /// The user's runtime folders, which the system empties when the user logs out.
     static var runtime: [String?] {
         [CurrentProcess.environment()["XDG_RUNTIME_DIR"], "/run/user/\(CurrentProcess.uid)"]
     }
@@ -18,7 +18,7 @@ package enum PrivateFolder {
 
     /// Creates the folder if it is the temporary one. Returns whether it is private.
     package static func prepare(_ folder: String) -> Bool {
-        // If it exists already or cannot be made, the check decides.
+        // Ignore errors, for example if the folder exists: the check below decides whether it is usable.
         if folder == temporary { try? Directory.create(folder, mode: 0o700) }
         return isPrivate(folder)
     }

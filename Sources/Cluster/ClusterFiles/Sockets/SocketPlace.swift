@@ -27,7 +27,7 @@ package struct SocketPlace {
     package func controlPath(from folder: String) -> String? {
         guard let outside = noted ?? linkTarget else { return "\(folder)/\(Layout.socketName)" }
         if (try? FileInfo(at: directPath)) != nil { return "\(folder)/\(Self.directName)" }
-        // A daemon of b6388ec, too, listens only at the far end of the link.
+        // A daemon of the first release also listens only at the far end of the link.
         return isOwn(outside) || hasMovedHere ? outside : nil
     }
 
@@ -86,11 +86,11 @@ package struct SocketPlace {
     /// - Returns: the paths to listen at.
     /// - Throws: EEXIST if a file or folder is in the way.
     package func prepare() throws(SystemCallError) -> [String] {
-        // Nodes and a wire process that still run know only the earlier path.
+        // Reuse the earlier path if possible, because nodes and a wire process that still run know only that one.
         let earlier = ownOutsidePath.map { String($0.dropLast(outsideName.count + 1)) }
         try remove()
         let (runtime, temporary) = (PrivateFolder.runtime, PrivateFolder.temporary)
-        // /tmp comes first there, since it outlasts the user's session, as the cluster does.
+        // On a file system without sockets, prefer /tmp, which outlasts the user's session as the cluster does.
         guard try takesSockets() else { return [try prepareOutside(in: [earlier, temporary] + runtime)] }
         if SocketAddress.unix(path: layout.socketPath).isRepresentable { return [".supervisor/\(Layout.socketName)"] }
         let outside = try freePath(in: [earlier] + runtime + [temporary])
@@ -113,7 +113,8 @@ package struct SocketPlace {
         return path
     }
 
-    /// Tries it with another name, because some FUSE drivers leave an ordinary file when they fail.
+    /// Tests whether `.supervisor` can hold a socket. The test uses a name of its own, because some FUSE drivers leave
+    /// an ordinary file when they fail.
     private func takesSockets() throws(SystemCallError) -> Bool {
         let path = ".supervisor/.socket.tmp"
         try File.remove(path)

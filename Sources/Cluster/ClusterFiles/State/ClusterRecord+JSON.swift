@@ -114,7 +114,7 @@ extension PageRecord {
     fileprivate init(_ reader: FieldReader) throws(DocumentError) {
         port = UInt16(try reader.integer("port", in: 1...65_535))
         key = try reader.string("key")
-        // It becomes part of a header field.
+        // Check the key's characters, because the key becomes part of a header field.
         guard UInt128(key, radix: 36) != nil else { throw reader.bad("key", "letters and digits") }
     }
 }

@@ -67,7 +67,7 @@ package struct ClusterRecord: Equatable, Sendable {
 /// The address of the page. The next daemon uses it again, so that an open page goes on.
 package struct PageRecord: Equatable, Sendable {
     package var port: UInt16
-    /// Whoever knows it may do everything that the page does.
+    /// The page's access key. Whoever knows it may do everything that the page does.
     package var key: String
 
     package init(port: UInt16, key: String) {
@@ -145,7 +145,7 @@ package struct NodeRecord: Equatable, Sendable {
 
 extension NodeRecord.Process {
     fileprivate func worksIn(_ folder: String) -> Bool {
-        // Unreadable if the process has exited or belongs to another user.
+        // The link is unreadable if the process has exited or belongs to another user.
         guard let place = try? FileInfo(at: "/proc/\(pid)/cwd", followingLinks: true) else { return false }
         return place.identity == (try? FileInfo(at: folder))?.identity
     }

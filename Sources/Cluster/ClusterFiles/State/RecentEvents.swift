@@ -8,7 +8,7 @@ package struct RecentEvents {
     /// When the file exceeds this size, the daemon reduces it to the kept events.
     package static let maxFileBytes = 4 << 20
 
-    /// Stored as text, which takes the least memory; few are ever read again.
+    /// The events as text, which takes the least memory; few are ever read again.
     private var kept: RecentLines
 
     package init(of text: [UInt8] = []) {

@@ -5,7 +5,7 @@ import Posix
 
 /// Loads and saves `state.json`.
 package enum StateFile {
-    /// Far more than a thousand nodes need.
+    /// The largest state file that is read: far more than a thousand nodes need.
     private static let limitInBytes = 16 << 20
 
     /// Returns the state of an earlier daemon, or nil if there is none.

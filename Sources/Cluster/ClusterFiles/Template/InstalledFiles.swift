@@ -11,9 +11,9 @@ package struct InstalledFiles: Equatable, Sendable {
     private static let limitInBytes = 64 << 20
 
     package struct File: Equatable, Sendable {
-        /// The file in the template, before its placeholders were replaced.
+        /// The fingerprint of the file in the template, before its placeholders were replaced.
         package var source: Fingerprint
-        /// The copy in the node's folder, as the supervisor has written it.
+        /// The fingerprint of the copy in the node's folder, as the supervisor has written it.
         package var content: Fingerprint
 
         package init(source: Fingerprint, content: Fingerprint) {
@@ -55,7 +55,7 @@ package struct InstalledFiles: Equatable, Sendable {
 
     /// Whether the supervisor may replace the file: it is missing, or still as the supervisor has written it.
     package func mayReplace(_ path: String, in folder: String) throws(SystemCallError) -> Bool {
-        // Beyond a symbolic link is not the node's folder.
+        // Never replace a file behind a symbolic link, which may lie outside the node's folder.
         var place = folder
         for part in path.split(separator: "/").dropLast() {
             place += "/\(part)"

@@ -78,7 +78,7 @@ struct TemplateWalk {
             guard let info else { continue }
             switch info.kind {
             case .folder:
-                // The owner has to be able to fill it, and to delete it.
+                // Give the owner all rights to the folder, so that it can be filled and deleted.
                 structure.append(NodeFile(path: path, contents: [], kind: .folder, mode: info.mode & 0o777 | 0o700))
                 try list(folder: path, level: level + 1)
             case .regular: entries.append(Entry(path: path, info: info))

@@ -76,7 +76,9 @@ extension LinkImpairment {
     init(_ fields: FieldReader) throws(DocumentError) {
         let maxSeconds = Double(Self.maxDelayMilliseconds) / 1_000
         let delay = try fields.optional("delay_seconds", fields.double) ?? 0
-        guard (0...maxSeconds).contains(delay) else { throw fields.bad("delay_seconds", "a number from 0 to \(Int(maxSeconds))") }
+        guard (0...maxSeconds).contains(delay) else {
+            throw fields.bad("delay_seconds", "a number from 0 to \(Int(maxSeconds))")
+        }
         let loss = try fields.optional("loss", fields.double) ?? 0
         guard (0...1).contains(loss) else { throw fields.bad("loss", "a number from 0 to 1") }
         self.init(

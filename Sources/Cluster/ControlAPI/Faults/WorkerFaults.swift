@@ -29,7 +29,8 @@ package struct WorkerFaults: Equatable, Sendable {
     package var seed: UInt64
     /// Ordered by node; peers without faults are omitted.
     package var peers: [Peer]
-    /// Asks for ``WorkerMessage/faultsApplied(revision:)``. Daemons of b6388ec send it, and its workers require it.
+    /// Asks for ``WorkerMessage/faultsApplied(revision:)``. Daemons of the first release send it, and its workers
+    /// require it.
     package var revision: Int?
 
     package init(seed: UInt64 = 0, peers: [Peer] = []) {

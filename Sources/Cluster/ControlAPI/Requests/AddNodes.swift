@@ -91,7 +91,7 @@ package struct DownRequest: Equatable, Sendable {
     package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
         let fields = try FieldReader(parsing: bytes, isStrict: true)
         try fields.expect(["keep"])
-        // Null is refused as well: a script's unset variable must not delete the data.
+        // Refuse `null` instead of using the default: a script's unset variable must not delete the data.
         keep = fields.json("keep") == nil ? false : try fields.bool("keep")
     }
 

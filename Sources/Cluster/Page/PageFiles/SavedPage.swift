@@ -23,7 +23,7 @@ package enum SavedPage {
             }
         }
         let page = lines.joined(separator: "\n")
-        // The files need the encoding first, and the scripts the elements of the page.
+        // The encoding has to precede the inlined files, and the page's elements have to precede the scripts.
         let encoding = "<meta charset=\"utf-8\">"
         let (start, body) = split(page, behind: encoding)
         let (middle, end) = split(body, before: "</body>")

@@ -33,7 +33,7 @@ extension CrashReason {
     /// The npm package of a missing module: `dotenv` for `dotenv/config`.
     private var missingPackage: String? {
         let found = line[...].cut(at: "Cannot find module '") ?? line[...].cut(at: "Cannot find package '")
-        // The user will paste the name into a shell.
+        // Accept only a well-formed name, because the user will paste it into a shell.
         guard let name = found?.after.cut(at: "'")?.before, let first = name.first, first.isLetter || first == "@",
             name.allSatisfy({ $0.isLetter || $0.isNumber || "@/._-".contains($0) })
         else { return nil }

@@ -39,7 +39,7 @@ package struct Deadline: Hashable, Sendable {
         case groupCheck
         /// The startup timeout.
         case startup
-        /// The timeout for a sign of life.
+        /// The heartbeat timeout.
         case health
     }
 

@@ -23,7 +23,7 @@ extension NodeLifecycle {
         return update(incarnation) + [.report(.unready(id))]
     }
 
-    /// The process has given a sign of life.
+    /// The process has sent a heartbeat, or answered a probe.
     ///
     /// Does not move the deadline, which is adjusted when it is reached, so that a heartbeat costs almost nothing.
     package mutating func heartbeat(_ id: SpawnID, at now: Instant) {
@@ -78,15 +78,16 @@ extension NodeLifecycle {
         }
     }
 
-    /// Kills a silent process, unless the supervisor itself was suspended.
-    private mutating func checkHealth(of incarnation: Incarnation, by reached: Deadline, at now: Instant) -> [LifecycleAction]
+    /// Kills a process that has missed its startup or heartbeat deadline, unless the supervisor itself was suspended.
+    private mutating func checkHealth(of incarnation: Incarnation, by reached: Deadline, at now: Instant)
+        -> [LifecycleAction]
     {
         guard let health = policy.health else { return [] }
         let silence = now - incarnation.lastHeartbeat
         if incarnation.condition != .starting, silence < health.timeout {
             return enterRunning(incarnation, from: now)
         }
-        // If the deadline is noticed late, the supervisor itself was suspended, and signs of life may be waiting to be
+        // If the deadline is noticed late, the supervisor itself was suspended, and heartbeats may be waiting to be
         // read. Give all nodes another chance instead of killing them.
         if now - reached.at > Limits.maxTimerLateness {
             let again = now + max(health.interval, Limits.maxTimerLateness)

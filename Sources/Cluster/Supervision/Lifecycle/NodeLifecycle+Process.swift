@@ -26,7 +26,8 @@ extension NodeLifecycle {
         guard case .restart(let next) = nextStep else {
             return [.report(.spawnFailed(failure, nextTry: nil))] + proceed(to: nextStep, at: now)
         }
-        // Always through the deadline, however near: otherwise the shell would be called from within its own call.
+        // Retry from the timer, even if the retry is due at once. Otherwise the shell would get `.spawn` while it is
+        // still carrying out the last one.
         return enter(.backoff(until: next), until: Deadline(.restart, at: next))
             + [.report(.spawnFailed(failure, nextTry: next))]
     }
@@ -64,7 +65,12 @@ extension NodeLifecycle {
         }
         endReadyPeriod(of: &incarnation, at: now)
         let nextStep = plan(after: status, at: now, using: &random)
-        return beginCleanup(of: id, before: nextStep, at: now, reporting: .exited(status, nextTry: nextStep.restartInstant))
+        return beginCleanup(
+            of: id,
+            before: nextStep,
+            at: now,
+            reporting: .exited(status, nextTry: nextStep.restartInstant)
+        )
     }
 
     /// The group of the exited process is empty.
@@ -108,7 +114,8 @@ extension NodeLifecycle {
     /// Asks a process and its group to exit, and arms the timeout.
     ///
     /// CONT follows the signal, because a stopped process receives no other signal except KILL.
-    mutating func beginGracefulStop(of incarnation: Incarnation, then goal: Goal, at now: Instant) -> [LifecycleAction] {
+    mutating func beginGracefulStop(of incarnation: Incarnation, then goal: Goal, at now: Instant) -> [LifecycleAction]
+    {
         let end = Deadline(.stop, at: now + policy.stop.timeout)
         return [.signal(policy.stop.signal, incarnation.id), .signal(.resume, incarnation.id)]
             + enter(.stopping(incarnation, goal, .asked), until: end)
@@ -116,8 +123,7 @@ extension NodeLifecycle {
     }
 
     /// Kills a process and its group. No timeout is needed: KILL cannot be ignored.
-    mutating func kill(_ incarnation: Incarnation, then goal: Goal, because reason: KillReason) -> [LifecycleAction]
-    {
+    mutating func kill(_ incarnation: Incarnation, then goal: Goal, because reason: KillReason) -> [LifecycleAction] {
         [.killGroup(incarnation.id)] + enter(.stopping(incarnation, goal, .killed)) + [
             .report(.killing(incarnation.id, reason))
         ]
@@ -161,7 +167,7 @@ extension NodeLifecycle.Goal {
 
 /// Decides whether and when a process is restarted.
 extension NodeLifecycle {
-    /// Returns what follows an unrequested exit, or nil for a restart.
+    /// Returns what follows an unrequested exit if the policy forbids a restart; otherwise nil.
     func outcomeWithoutRestart(after status: ExitStatus) -> NextStep? {
         if policy.restart.restarts(after: status) { return nil }
         return status.isSuccess ? .stop : .fail(.exited(status))

@@ -1,6 +1,6 @@
 import Basics
 
-/// The life of one node as a state machine: its process, its deadline and what comes next.
+/// The lifecycle of one node as a state machine: its process, its deadline and what comes next.
 ///
 /// Every event is a method that returns the actions for the shell, in order. Events about an earlier process,
 /// recognised by its ``SpawnID``, are ignored. At most one deadline is armed.
@@ -18,11 +18,11 @@ import Basics
 /// | running (starting, ready, unready) | · | → stopping | → stopping | → stopping | → paused | ✗ | → stopping |
 /// | paused | ✗ | → stopping | → stopping | → stopping | · | → running | → stopping |
 /// | stopping | then start | then stop | then start | KILL now | ✗ | ✗ | then remove |
-/// | clearing | then start | then stop | then start | ✗ | ✗ | ✗ | then remove |
+/// | cleanup | then start | then stop | then start | ✗ | ✗ | ✗ | then remove |
 /// | backoff | → spawning | → stopped | → spawning | ✗ | ✗ | ✗ | → removed |
 /// | removed | ✗ | ✗ | ✗ | ✗ | ✗ | ✗ | · |
 ///
-/// A kill for a while, ``killRequested(at:restUntil:)``, also postpones a restart that is due in clearing or backoff.
+/// A kill for a while, ``killRequested(at:restUntil:)``, also postpones a restart that is due in cleanup or backoff.
 ///
 /// Events of the current process; all others are ignored:
 ///
@@ -32,16 +32,16 @@ import Basics
 /// | spawning | spawned | → running; → stopping if that was asked for meanwhile |
 /// | spawning | spawn failed | → failed if for good or not to be restarted, else → backoff |
 /// | running | ready, unready, heartbeat | stays, with its condition and deadline brought up to date |
-/// | running, paused | exited | → clearing, then as the restart policy says |
+/// | running, paused | exited | → cleanup, then as the restart policy says |
 /// | running | deadline: not ready, or silent | → stopping (killed), then as the restart policy says |
-/// | stopping | exited | → clearing, then as was asked |
+/// | stopping | exited | → cleanup, then as was asked |
 /// | stopping | deadline: did not end | stays, killed |
-/// | clearing | group not empty | stays, with a deadline |
-/// | clearing | deadline: look again | stays, kills and looks |
-/// | clearing | group emptied | → spawning, backoff, stopped, failed or removed |
+/// | cleanup | group not empty | stays, with a deadline |
+/// | cleanup | deadline: check again | stays, kills and checks |
+/// | cleanup | group emptied | → spawning, backoff, stopped, failed or removed |
 /// | backoff | deadline: restart due | → spawning |
 ///
-/// Users see spawning as `starting`, and clearing as `backoff` if a restart follows, otherwise as `stopping`. For all
+/// Users see spawning as `starting`, and cleanup as `backoff` if a restart follows, otherwise as `stopping`. For all
 /// states and events with their actions see docs/internals/lifecycle-table.md.
 package struct NodeLifecycle: Sendable {
     package let policy: LifecyclePolicy
@@ -91,7 +91,7 @@ package struct NodeLifecycle: Sendable {
 }
 
 extension NodeLifecycle {
-    /// The phase of a node's life, with the data that exists only in that phase.
+    /// The phase of a node's lifecycle, with the data that exists only in that phase.
     enum Phase: Sendable {
         case created
         /// `.spawn` was returned and not answered yet. The goal is set by requests made in the meantime.
@@ -114,7 +114,7 @@ extension NodeLifecycle {
         var condition = Condition.starting
         /// The beginning of the current period of readiness.
         var readySince: Instant?
-        /// The time of the last sign of life.
+        /// The time of the last heartbeat.
         var lastHeartbeat: Instant
 
         init(_ id: SpawnID, startedAt: Instant, at now: Instant) {

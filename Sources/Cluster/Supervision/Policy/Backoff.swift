@@ -1,10 +1,11 @@
 import Basics
 
-/// The delays before the restarts in a row: immediate at first, then exponentially longer, with jitter.
+/// The delays before consecutive restarts: immediate at first, then exponentially longer, with jitter.
 ///
-/// A row ends when the node has been ready for ``resetAfter`` without a break. Values out of range are clamped.
+/// The sequence starts over when the node has been ready for ``resetAfter`` without a break. Values out of range are
+/// clamped.
 package struct Backoff: Hashable, Sendable {
-    /// The delay before the first restart of a row, without jitter.
+    /// The delay before the first restart, without jitter.
     package let first: Duration
     /// The delay before the second restart, before jitter.
     package let initial: Duration
@@ -46,7 +47,7 @@ package struct Backoff: Hashable, Sendable {
 }
 
 extension Backoff {
-    /// A node's position in its row of restarts.
+    /// A node's position in the sequence of delays.
     package struct Delays: Sendable {
         private let backoff: Backoff
         private var next: Step = .first

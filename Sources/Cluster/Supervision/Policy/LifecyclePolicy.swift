@@ -59,7 +59,7 @@ package struct StopPolicy: Hashable, Sendable {
 
 /// When a node that has not exited counts as hung.
 package struct HealthPolicy: Hashable, Sendable {
-    /// The interval between signs of life: heartbeats over the link, or answers to the shell's probe.
+    /// The interval between heartbeats: messages over the link, or answers to the shell's probe.
     package let interval: Duration
     /// A node silent for this long is killed, and the restart policy applies.
     package let timeout: Duration

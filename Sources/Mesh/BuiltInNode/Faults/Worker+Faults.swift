@@ -116,7 +116,7 @@ extension Worker {
         case .waits(let due):
             metrics.messagesDelayed += 1
             if reports != nil { report(message, on: link.id, delay: due - loop.now) }
-            // Rearm only for an earlier deadline, which is rare.
+            // Rearm the timer only if this message is due before all others, which is rare.
             if due < delayTimer.deadline { armDelayTimer() }
         case .isRefused: node.payloadSkipped(on: link.id)
         }

@@ -12,7 +12,7 @@ extension Worker {
         if let reason = requestGuard.refusal(of: request) {
             return .refusal(status: 403, code: "forbidden", reason)
         }
-        // Browsers send no token with a preflight request.
+        // Let a preflight request pass, because browsers send no token with it.
         if CrossOrigin.preflightFields(for: request) != nil { return nil }
         if let (status, reason) = admission?.refusal(of: request, on: connection) {
             return .refusal(status: status, code: "unauthorized", reason)

@@ -64,7 +64,7 @@ struct PoolFile: ~Copyable {
         locations.reserveCapacity(batch.newCount)
         for item in batch.items {
             guard case .new(_, let text) = item.outcome else { continue }
-            // Byte by byte, because appending an array of two takes several times as long.
+            // Append the separator byte by byte, because appending an array of two takes several times as long.
             recent.append(UInt8(ascii: end == 0 ? "[" : ","))
             recent.append(UInt8(ascii: "\n"))
             locations.append(TextLocation(offset: end, count: Int32(text.count)))
@@ -126,7 +126,8 @@ struct PoolFile: ~Copyable {
             try finishRunning()
             guard !recent.isEmpty else { return false }
             guard let synchronisation = try? FileSynchronisation(of: file) else {
-                // The system has no thread or descriptor left. So this thread writes to the disk, and the node waits.
+                // The system has no thread or descriptor left, so synchronise on this thread, although that blocks the
+                // node.
                 try flushToDisk()
                 return false
             }
@@ -190,7 +191,7 @@ struct PoolFile: ~Copyable {
     /// Refuses appends until ``recover()`` succeeds, and closes the array if possible.
     private mutating func failed(_ error: SystemCallError) {
         failure = error
-        // If this fails too, the next recovery or the next start closes the array.
+        // If closing the array fails too, the next recovery or the next start closes it.
         try? closeArray()
     }
 

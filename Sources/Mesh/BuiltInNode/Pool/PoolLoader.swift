@@ -72,7 +72,7 @@ struct PoolLoader {
     private func load(_ info: FileInfo, into node: inout GossipNode) throws(WorkerFailure) -> LoadedPool {
         let empty = node
         let size = try sizeWithoutZeros(info.sizeInBytes)
-        // An empty array, whose first transactions were lost.
+        // A lone bracket before zeros is an empty array whose first transactions were lost.
         if size == 1, size < info.sizeInBytes, try read(from: 0, to: 1) == [UInt8(ascii: "[")] {
             return try openAndRepair(PoolLines(), bytes: size)
         }
@@ -128,7 +128,7 @@ struct PoolLoader {
                 try node.beginRestoring(text)
             } catch {
                 if mayBeTorn, case .malformedMessage = error { return false }
-                // An earlier line may be wrong, too.
+                // Finish the earlier lines first, because one of them may be invalid, too.
                 try finishRestoring(&locations, upTo: line, into: &node)
                 let start = JSONPosition(line: line + 1, column: 1)
                 throw .pool(JSONFileError(error.descriptionInPool, about: Array(text), at: start).description(in: path))

@@ -26,7 +26,7 @@ struct PoolRewrite {
         let target = try WorkerFailure.accessingFolder(try Directory.canonicalPath(path))
         let original = try WorkerFailure.accessingFolder(try File.open(target, .reading))
         let (folder, name) = File.split(target)
-        // The name is always the same, so that attempts that are killed leave only one such file.
+        // The draft always has the same name, so that killed attempts leave only one such file.
         let draft = "\(folder)/.\(name).rewriting"
         _ = try writing(try File.remove(draft))
         var created = [draft]

@@ -77,7 +77,7 @@ package struct AddressBook: Sendable {
 
     /// Reads an address that a peer has named; nil if this node must not dial it.
     func address(named text: String) -> NodeAddress? {
-        // Most are in the book already, and need not be parsed again.
+        // Most addresses are in the book already, and need not be parsed again.
         if let known = contacts[text]?.address, known.text == text, known.canBeNamed { return known }
         return NodeAddress(named: text)
     }

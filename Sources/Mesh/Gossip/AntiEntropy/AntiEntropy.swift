@@ -13,8 +13,8 @@ struct AntiEntropy: Sendable {
     /// Whether something has happened since the latest comparison that may have cost transactions, such as the end of a
     /// link.
     private var suspectsLoss = false
-    /// How many transactions comparisons have brought, less the duplicates that peers have pushed since. What is pushed
-    /// after all was on its way, and not lost. Only counted in full meshes.
+    /// How many transactions comparisons have brought, less the duplicates that peers have pushed since: a transaction
+    /// that is pushed after all was in flight, not lost. Only counted in full meshes.
     private var foundCount = 0
     private var nextIdleComparison = Instant.distantFuture
     /// Transactions from naive peers that have yet to be announced to native ones.
@@ -147,7 +147,7 @@ struct AntiEntropy: Sendable {
         poolChanged(now: now)
     }
 
-    /// Returns whether the node may answer one more range now, and counts the answer.
+    /// Counts an answer about a range against the rate limit; returns false if the limit is reached.
     mutating func claimAnswer(now: Instant) -> Bool {
         if now - answers.windowStart >= limits.answerWindow { answers = (now, 0) }
         guard answers.count < limits.answersPerWindow else { return false }

@@ -66,7 +66,7 @@ package struct NativeDetails: Equatable, Sendable {
     package init() {}
 }
 
-/// What two nodes of a partial mesh say about becoming neighbours.
+/// A request or an answer with which two nodes of a partial mesh negotiate a neighbourhood.
 package enum NeighbourSignal: String, Sendable {
     /// Requests a neighbourhood for a node that has none yet.
     case join

@@ -7,7 +7,7 @@ import WebSocket
 /// The design follows Plumtree (Leitão, Pereira and Rodrigues, 2007). A node pushes transactions to its eager
 /// neighbours and only announces them to its lazy ones. A neighbour that pushes duplicates becomes lazy (PRUNE). A
 /// neighbour that has announced a transaction becomes eager if nobody pushes that transaction in time (GRAFT). The
-/// eager links form one spanning tree, which serves transactions from every node. ``Branch`` holds the role of each
+/// eager links form one spanning tree, which serves transactions from every node. ``Branch`` holds the state of each
 /// neighbour in the tree.
 struct BroadcastTree: Sendable {
     /// A transaction that a neighbour has announced and this node lacks.
@@ -169,7 +169,8 @@ struct BroadcastTree: Sendable {
     /// Requesting all of them from one neighbour avoids grafting other neighbours for the rest.
     /// - Parameter due: transactions whose deadline has just passed, which may be requested again.
     /// - Returns: the transactions to request.
-    mutating func request(from announcer: NodeIdentity, also due: [TransactionID] = [], now: Instant) -> [TransactionID] {
+    mutating func request(from announcer: NodeIdentity, also due: [TransactionID] = [], now: Instant) -> [TransactionID]
+    {
         let candidates = due + deadlines[nextInLine...].map(\.id)
         return candidates.filter { id in
             guard var entry = missing[id], !entry.isAsked || entry.due <= now,
@@ -185,7 +186,7 @@ struct BroadcastTree: Sendable {
     }
 }
 
-/// The role of one neighbour in the broadcast tree: eager or lazy, and why.
+/// The state of one neighbour in the broadcast tree: eager or lazy, and why.
 ///
 /// Several transactions travel at once, each along the links that were eager when it passed. If every duplicate could
 /// prune a link, two transactions might cut the same cycle in two places and disconnect the nodes in between. So a push

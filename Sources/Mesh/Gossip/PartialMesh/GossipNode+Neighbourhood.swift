@@ -41,7 +41,8 @@ extension GossipNode {
             // A known peer that was unreachable may be on the other side of a healed partition.
             let mayHaveSplit = hadFailed && addresses.isKnownPeer(address)
             let hasRoom = place.hasRoom(forPrivate: false)
-            // The walks of one peer fill all places. Further walks would displace the neighbours that have just come.
+            // Send `join` only once, because the walks of one peer fill all places. Further walks would displace the
+            // neighbours that have just come.
             let joins = place.publicCount == 0 && !place.awaitsWalks
             if joins { neighbourhood?.awaitWalks(now: now) }
             word = joins ? .join : hasRoom ? .want : mayHaveSplit ? .need : .meet
@@ -131,7 +132,8 @@ extension GossipNode {
         let isTaken: Bool
         switch word {
         case .join, .want: isTaken = place.hasRoom(forPrivate: address == nil)
-        // Making room hands a neighbour over to the newcomer, and nobody can dial a private one.
+        // A private node is taken only if there is room, because making room hands a neighbour over to the newcomer,
+        // and that neighbour could not dial it.
         case .need: isTaken = address != nil || place.hasRoom(forPrivate: true)
         case .meet, .yes, .no: isTaken = false
         }

@@ -16,7 +16,7 @@ struct Neighbourhood: Sendable {
         let identity: NodeIdentity
         /// The neighbour's address; nil for a private node.
         let address: NodeAddress?
-        /// The neighbour's role in the tree along which transactions are pushed.
+        /// The neighbour's state in the tree along which transactions are pushed.
         var branch: Branch
     }
 
@@ -183,7 +183,7 @@ struct Neighbourhood: Sendable {
         pause = limits.firstHealingPause
     }
 
-    /// Whether this node needs neighbours so urgently that others should make room for it.
+    /// Whether this node needs neighbours so urgently that others should make room for it: HyParView's high priority.
     var hasHighPriority: Bool { publicCount == 0 || (wanted - publicCount >= 2 && pause > limits.firstHealingPause) }
 
     // MARK: Settling

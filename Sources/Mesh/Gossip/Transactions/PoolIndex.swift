@@ -105,7 +105,7 @@ package struct PoolIndex: Sendable {
     /// Removes the newest entries, whose texts could not be stored.
     package mutating func removeNewest(_ count: Int) {
         for _ in 0..<count {
-            // No other entry has passed over the slot of the newest one on the way to its own.
+            // Freeing the slot is safe, because no other entry has probed past the slot of the newest one.
             let id = entries[entries.count - 1].id
             slots[position(of: id)] = .free
             groups[home(of: id) / Self.slotsPerGroup].subtract(id)

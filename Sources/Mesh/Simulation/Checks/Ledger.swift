@@ -106,7 +106,9 @@ package struct Ledger: Sendable {
         let live = entries[number].liveHolders
         guard nodes > 0, 2 * live >= nodes else { return }
         if entries[number].halfAt == nil { entries[number].halfAt = now }
-        if entries[number].ninetyNinePercentAt == nil, 100 * live >= 99 * nodes { entries[number].ninetyNinePercentAt = now }
+        if entries[number].ninetyNinePercentAt == nil, 100 * live >= 99 * nodes {
+            entries[number].ninetyNinePercentAt = now
+        }
         if entries[number].allAt == nil, live == nodes { entries[number].allAt = now }
     }
 }

@@ -52,7 +52,9 @@ extension Simulator {
         try finishTurn(of: index, actions, hop: inFlight.hop)
     }
 
-    private mutating func deliverToNaive(_ inFlight: MessageInFlight, _ endPoint: EndPoint, _ index: Int) throws(SafetyViolation) {
+    private mutating func deliverToNaive(_ inFlight: MessageInFlight, _ endPoint: EndPoint, _ index: Int)
+        throws(SafetyViolation)
+    {
         // A naive node does not read from the links that it has dialled.
         guard endPoint.end == .acceptor else { return }
         let actions: [GossipAction]?

@@ -94,7 +94,9 @@ package struct SimulationReport: Equatable, Sendable {
 
     private mutating func takeTimes(_ entries: [Ledger.Entry]) {
         half = Self.spread(entries.compactMap { entry in entry.halfAt.map { $0 - entry.submittedAt } })
-        ninetyNinePercent = Self.spread(entries.compactMap { entry in entry.ninetyNinePercentAt.map { $0 - entry.submittedAt } })
+        ninetyNinePercent = Self.spread(
+            entries.compactMap { entry in entry.ninetyNinePercentAt.map { $0 - entry.submittedAt } }
+        )
         all = Self.spread(entries.compactMap { entry in entry.allAt.map { $0 - entry.submittedAt } })
         longestLastHop = entries.map(\.lastHop).max() ?? 0
         meanLastHop = Double(entries.reduce(0) { $0 + $1.lastHop }) / Double(max(entries.count, 1))

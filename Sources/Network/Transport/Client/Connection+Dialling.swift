@@ -99,7 +99,7 @@ extension Connection {
         do {
             try socket?.setNoDelay()
         } catch {
-            // The peer has gone, which the next read reports.
+            // Ignore the error: the peer has gone, which the next read reports.
         }
     }
 }

@@ -42,7 +42,8 @@ extension Connection {
     func beginExchanging() {
         dial = nil
         phase = .exchanging
-        // Two nodes post to each other over such connections: if one stopped reading, both would stop.
+        // Keep reading while congested: two nodes post to each other over such connections, and if one stopped reading,
+        // both would stop.
         pausesWhenCongested = false
         if client?.isAwaited == true { expectResponse() }
         rearmTimer()

@@ -56,7 +56,7 @@ extension Connection {
         while phase == .webSocket, let action = session.pointee.next(&input, at: now) {
             switch action {
             case .deliver(let kind, let payload): delegate.received(payload, kind, on: self)
-            // Queued at once, so that a pong precedes the answer to the next message.
+            // Queue control frames at once, so that a pong precedes the answer to the next message.
             case .sendControlFrames: queueControlFrames()
             case .ponged: delegate.ponged(self)
             case .end: linger(after: .session(session.pointee.outcome ?? .lost))

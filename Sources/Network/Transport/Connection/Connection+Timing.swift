@@ -69,7 +69,7 @@ extension Connection {
             closeOverdue()
             return
         }
-        // A broken socket shows when it is read.
+        // Ignore an error here: the next read reports a broken socket.
         if let unacknowledged = try? socket?.unacknowledgedBytes(), probeForSlowReader(unacknowledged: unacknowledged) {
             session?.pointee.heard(at: now)
         }
@@ -83,8 +83,9 @@ extension Connection {
         rearmTimer()
     }
 
-    /// Whether a missing pong is excused: the peer is still receiving the output before the last ping, or we are not
-    /// reading from it. A peer that receives nothing at all has no excuse.
+    /// Records the progress of the output, and returns whether that explains a missing pong: the peer is still
+    /// receiving the output before the last ping, or this side is not reading. Returns false for a peer that receives
+    /// nothing at all.
     private func probeForSlowReader(unacknowledged: Int) -> Bool {
         let hasProgressed = sendProgress.recordProgress(unacknowledged: unacknowledged)
         return hasProgressed && (!sendProgress.pingHasArrived || !wantsToRead)
@@ -96,7 +97,7 @@ extension Connection {
 struct SendProgress {
     /// The number of bytes written to the socket.
     private var written = 0
-    /// The number of those that the other side's system had acknowledged at the last look.
+    /// The number of those bytes that the other side's system had acknowledged at the last check.
     private var acknowledged = 0
     /// The end of the last ping, as a count of bytes.
     private var endOfPing = 0
@@ -113,9 +114,9 @@ struct SendProgress {
     /// Whether the last ping has reached the other side's system.
     var pingHasArrived: Bool { acknowledged >= endOfPing }
 
-    /// Notes how many bytes the other side's system has not acknowledged.
+    /// Records how many bytes the other side's system has not acknowledged.
     ///
-    /// - Returns: whether it has acknowledged any since the last look.
+    /// - Returns: whether it has acknowledged any since the last check.
     mutating func recordProgress(unacknowledged: Int) -> Bool {
         let before = acknowledged
         acknowledged = written - unacknowledged

@@ -26,7 +26,8 @@ extension Connection {
         write { $0.appendFrame(kind.opcode, payload, mask: mask) }
     }
 
-    /// From this size on, a copy costs more than a system call.
+    /// The size from which a message is written without being queued, because a copy then costs more than a system
+    /// call.
     private static let largeMessageBytes = 64 << 10
 
     /// Writes an unmasked frame from the caller's memory, and queues only what the socket does not take.
@@ -101,7 +102,7 @@ extension Connection {
             if phase == .lingering && output.isEmpty { finishLingering() }
             updateCongestion()
             updateInterest()
-            // In all other cases the deadline can only have moved on, and the timer may fire early.
+            // Rearm the timer only if the deadline may have come closer. A timer that fires early is harmless.
             if before != (stalledSince, overdueSince) || phase == .lingering { rearmTimer() }
         }
         isDirty = false

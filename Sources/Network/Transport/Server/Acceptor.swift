@@ -51,7 +51,8 @@ final class Acceptor: EventSource {
         try socket.localAddress()
     }
 
-    /// Without free descriptors the listener stays ready and would keep the loop spinning.
+    /// Stops accepting for ``pause``. Without free descriptors the socket stays readable, and would keep the loop
+    /// spinning.
     private func pauseAccepting() {
         transport.loop.deregister(self)
         transport.loop.schedule(after: Self.pause) { [weak self] in self?.resumeAccepting() }

@@ -9,7 +9,8 @@ final class HTTPExchange {
     var request: IncomingRequest?
     /// Bytes that arrived behind an unanswered request.
     var heldInput: [UInt8] = []
-    /// Whether a request was answered. The first request must arrive at once, later ones may take their time.
+    /// Whether a request was answered. The first request has the request timeout, later ones the longer keep-alive
+    /// timeout.
     var hasAnswered = false
     /// How the pieces of an answer of unknown length are framed.
     var streamFraming = StreamFraming.chunked
@@ -38,7 +39,7 @@ extension Connection {
         var input = UnsafeRawBufferPointer(bytes)
         var wasIdle = exchange?.requests.isIdle ?? true
         do {
-            // A client that does not read its answers gets no more of them.
+            // Stop reading requests from a client that does not read its answers.
             while phase == .readingRequest, !isCongested, let event = try exchange?.requests.next(&input) {
                 switch event {
                 case .head(let head): receivedHead(head)

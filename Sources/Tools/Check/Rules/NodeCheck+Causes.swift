@@ -13,11 +13,13 @@ extension NodeCheck {
         if finding.log.isEmpty {
             let log = control.newLog()
             finding.log = log.lines
-            // The node is replaced after the other scenes, and a program that never ran has been watched already.
+            // Check whether the node still runs only in these two setups, since it is replaced after the others. A
+            // program that never ran was examined at its start.
             if [.node, .ownNode].contains(rule.setup), !rule.needs.isEmpty {
                 finding.isFatal = try firstFailure(control) != nil
             }
-            // A program may log an error and go on; rule 1 is about a file.
+            // Report a crash only if the program has exited, since it may log an error and continue. Rule 1 checks only
+            // a file.
             if !rule.needs.isEmpty, try exitDuringRule() != nil { finding.crash = log.crash }
         }
         finding.mistake = finding.mistake ?? finding.crash.flatMap { Mistake(error: $0.line) }

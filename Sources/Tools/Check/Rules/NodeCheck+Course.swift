@@ -63,7 +63,8 @@ extension NodeCheck {
 
     /// Finds out whether the node reacts to another spelling of HANDSHAKE.
     private func misspelling() throws(CheckError) -> Mistake? {
-        // An unknown type may end a program, which only a node of our own can afford.
+        // Try other spellings only on a node that the supervisor has started, because an unknown type may crash the
+        // program.
         guard control != nil, try exitDuringRule() == nil else { return nil }
         let client = try connect()
         let trials = [(type: "handshake", peer: try listen()), (type: "Handshake", peer: try listen())]
@@ -97,7 +98,7 @@ extension NodeCheck {
         try close(first, politely: closedPolitely)
         try waitQuietly()
         let addresses = try introduce(listen())
-        // From now on the node finds its lost peer again, so that later checks are not about that.
+        // Bring the lost peer back, so that later checks do not fail because of it.
         try resume(first)
         guard !addresses.contains(first.address) else {
             throw broken("a second HANDSHAKE without \(first.address), whose connection has ended")
@@ -113,7 +114,7 @@ extension NodeCheck {
             do throws(SystemCallError) {
                 difference = try FolderComparison.difference(between: folders)
             } catch {
-                // A program may be replacing a file just now.
+                // Retry after an error, because a program may be replacing a file just now.
                 difference = "\(error)"
             }
             return difference == nil

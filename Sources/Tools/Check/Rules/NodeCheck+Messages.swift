@@ -74,7 +74,7 @@ extension NodeCheck {
         let before = peer.copies[known.number] ?? 0
         send(known.message, on: client)
         send(known.message, on: client)
-        // What follows shows that the node has dealt with what came before.
+        // Send a second transaction as a marker: once it arrives, the node has handled the earlier ones.
         send(next.message, on: client)
         _ = try wait { peer.copies[next.number] != nil }
         try waitQuietly()
@@ -89,7 +89,7 @@ extension NodeCheck {
     }
 }
 
-/// What a node has to bear.
+/// Checks that a node survives bad input and failing peers.
 extension NodeCheck {
     private static let longMessageBytes = 1_000_000
 

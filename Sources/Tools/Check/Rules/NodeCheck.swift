@@ -92,7 +92,7 @@ package final class NodeCheck {
     static let startTimeout: Duration = .seconds(10)
     /// How long to wait for what must not happen.
     static let quiet: Duration = .milliseconds(100)
-    /// The time between two looks at what causes no event, such as a file.
+    /// The interval for polling something that causes no event, such as a file.
     static let pause: Duration = .milliseconds(25)
     /// How long to wait at the end until the nodes have closed their connections.
     private static let closeTimeout: Duration = .milliseconds(500)
@@ -238,7 +238,7 @@ struct Transcript {
     struct Side {
         private static let maxLines = 6
         private static let maxCharacters = 240
-        /// The start and the end of a transaction are enough to tell it from others.
+        /// The most characters shown of a transaction. Its start and its end are enough to tell it from others.
         private static let maxTransactionLength = 100
         private var first: [String] = []
         private var omitted = 0

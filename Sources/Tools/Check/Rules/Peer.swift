@@ -98,7 +98,7 @@ extension NodeCheck {
         _ = try wait { peer.incoming.allSatisfy(\.hasEnded) }
     }
 
-    /// Answers the opening handshakes that a hesitating peer has left open.
+    /// Answers the opening handshakes that a stalling peer has left open.
     func answerHandshakes(of peer: Peer) {
         peer.stallsHandshake = false
         for call in peer.incoming where !call.isOpen && !call.hasEnded { call.connection.upgrade() }
@@ -181,7 +181,7 @@ extension NodeCheck {
         )
     }
 
-    /// Whether a call comes from the node under test, and not from another node of its mesh.
+    /// Whether a connection comes from the node under test, and not from another node of its mesh.
     func isFromNode(_ call: IncomingConnection) -> Bool {
         guard control == nil, let last = call.handshake?.last, let address = try? WebSocketURL(last) else {
             return true

@@ -63,7 +63,7 @@ package struct Rule: Sendable {
         self.title = title
         self.hint = hint
         self.setup = setup
-        // A file can be judged even if the program does not run.
+        // All later rules need rule 2, that the program runs. Rule 1 checks only a file.
         self.needs = number <= 2 ? [] : needs.union([2])
         self.check = check
     }
@@ -98,7 +98,7 @@ package struct Finding: Equatable, Sendable {
 
     fileprivate func hasSameCause(as other: Finding) -> Bool {
         guard let crash, let otherCrash = other.crash else { return mistake != nil && mistake == other.mistake }
-        // Errors name ports, which differ from rule to rule.
+        // Compare the errors without their digits, because they name ports, which differ from rule to rule.
         return crash.source?.text == otherCrash.source?.text
             && crash.summary.filter { !$0.isNumber } == otherCrash.summary.filter { !$0.isNumber }
     }

@@ -7,7 +7,7 @@ import Posix
 /// A port looks free whenever its node is down. So each block of ports has a name among the abstract Unix sockets, which
 /// belong to a network namespace as ports do, and which the kernel releases when the process exits.
 package final class PortClaim {
-    /// Below the ports that the system gives to clients.
+    /// The ports to choose from. They lie below the system's ephemeral ports.
     private static let ports = 20_000..<32_000
     private static let portsPerBlock = 16
     private static let maxAttempts = 200

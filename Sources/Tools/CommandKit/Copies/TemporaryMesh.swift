@@ -97,7 +97,8 @@ package struct TemporaryMesh {
             throw Failure(error)
         }
         self.layout = Layout(directory: enclosure.mirror + (layout.directory == "/" ? "" : layout.directory))
-        // The name decides whether links stay links.
+        // Name the template node-1 if it is the user's own node, because that name decides whether symbolic links stay
+        // links.
         let template = "\(root.path)/\(plan.original == nil ? "template" : "node-1")"
         self.plan = Self.plan(for: own, basePort: ports.basePort, template: template)
         original = Original(port: plan.node(1).port, knownPeers: nil)

@@ -38,8 +38,8 @@ package struct Formation {
             if !progress.isSettled {
                 isLate = try !take(next: &progress, &line, until: deadline)
             } else {
-                let probationEnd = min(deadline, MonotonicClock.now() + Self.minStableUptime)
-                guard progress.mayFailFurther, try take(next: &progress, &line, until: probationEnd) else { break }
+                let stableAt = min(deadline, MonotonicClock.now() + Self.minStableUptime)
+                guard progress.mayFailFurther, try take(next: &progress, &line, until: stableAt) else { break }
             }
             line.draw(progress.text)
         }
@@ -49,7 +49,7 @@ package struct Formation {
         if isLate { progress.take(cluster.status) }
         // A node that is stopped after the mesh has formed does not make the command fail.
         let halted = progress.halted.filter { added?.contains($0) ?? true }
-        // `up` has said this before it started the nodes.
+        // Only `add` reports the unapplied configuration here. `up` has reported it before it started the nodes.
         if added != nil, let unapplied = UnappliedConfiguration(cluster.status) { console.note(unapplied.note) }
         if let rest = try events.drain() {
             for event in rest { progress.take(event) }

@@ -81,7 +81,8 @@ package struct Shortfall {
         var lines = failed.prefix(Self.maxLines).map(\.failureText)
         if failed.count > lines.count { lines.append("and \(failed.count - lines.count) more") }
         return Failure(
-            // Scripts know a mesh that does not form by this code, however soon the command can tell.
+            // Use the exit code of a timeout even if the command can tell sooner, because scripts recognise a mesh that
+            // does not form by it.
             status.mesh.isFormed ? .failed : .timedOut,
             lines.joined(separator: "\n"),
             advice: "Find out why with: supervisor logs \(first.name)\n"
@@ -197,7 +198,7 @@ extension NodeStatus {
         let exit = state == .backoff || state == .starting && restarts > 0 ? lastExit : nil
         let crash = exit.flatMap { exit -> String? in
             let log = LogFile(of: name, at: "\(directory)/node.log").tail(lines: CrashDiagnosis.searchedLineCount)
-            // The log says nothing about a kill.
+            // Do not quote the log after SIGKILL, about which it says nothing.
             let said =
                 exit.explanation?.lines.first
                 ?? (exit.cause == .signal(Signal.kill.name) ? nil : CrashDiagnosis.relevantLines(log).last)

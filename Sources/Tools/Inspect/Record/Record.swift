@@ -44,7 +44,7 @@ package enum Record {
         let start = try arguments.duration(last, of: invocation.verb).map { span in
             Timestamp(milliseconds: Timestamp.now().milliseconds - span.nanoseconds / 1_000_000)
         }
-        // The cluster may be gone, with its directory, when the file is written.
+        // Read the configuration now, because the cluster's directory may be gone when the file is written.
         let configuration = PublicConfiguration.text(in: layout)
         // Each log takes several descriptors.
         CurrentProcess.raiseDescriptorLimit()

@@ -10,7 +10,7 @@ final class RunWatch {
     private static let statusDelay: Duration = .milliseconds(100)
     /// How long to wait for messages that were sent before the end. Nodes report every 5 ms.
     private static let reorderWindow: Duration = .milliseconds(20)
-    /// How long to wait for the last words of a daemon.
+    /// How long to wait for the last events of a daemon that is shutting down.
     private static let shutdownTimeout: Duration = .seconds(2)
 
     private(set) var run: SavedRun
@@ -55,7 +55,7 @@ final class RunWatch {
             }
             try finishStreams()
         } catch {
-            // What was recorded before the daemon was killed, or hung, is worth saving all the more.
+            // Keep the recording if the daemon was killed or hangs: it is then most useful.
             guard [.noCluster, .interrupted, .timedOut].contains(error.exitCode) || error == .disconnected(layout)
             else {
                 throw error

@@ -14,7 +14,8 @@ package struct SavedRun {
         static let messages = 12_000_000
         static let events = 3_000_000
         static let logs = 3_000_000
-        /// A larger status loses the peers of its nodes: in a full mesh they are as many as the links.
+        /// The most bytes of the status. A larger one is saved without the nodes' peers, which in a full mesh are as
+        /// many as the links.
         static let status = 1_000_000
         static let configuration = 500_000
         static let steps = 100_000
@@ -151,7 +152,7 @@ struct NewestDocuments {
     mutating func append(_ document: [UInt8]) {
         let document = Self.markupFree(document)
         documents.append(document)
-        // One more for the comma.
+        // Count one more byte for the comma.
         bytes += document.count + 1
         while bytes > limitInBytes, let oldest = documents.popFirst() {
             bytes -= oldest.count + 1

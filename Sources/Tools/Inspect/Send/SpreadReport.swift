@@ -14,7 +14,7 @@ import Posix
 ///
 ///     4 nodes have it after 50 ms
 struct SpreadReport {
-    /// The scale has room for the length of the lines, but not so much that the eye loses them.
+    /// The range of the scale's width: enough to tell the bars apart, and little enough to read across.
     private static let widths = 12...40
     private static let gap = "  "
     private static let none = "–"

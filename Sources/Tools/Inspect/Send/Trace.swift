@@ -7,10 +7,10 @@ import Supervision
 
 /// `send --trace`: submits a transaction and watches how it spreads.
 enum Trace {
-    /// When to look for the first time whether the nodes have the transaction though no message showed it. Each later
-    /// look waits twice as long.
+    /// When to poll the pools for the first time, in case the nodes have the transaction though no message showed it.
+    /// The interval then doubles.
     private static let firstPollInterval: Duration = .milliseconds(250)
-    /// How long a look waits for the pools of all nodes.
+    /// How long one poll waits for the pools of all nodes.
     private static let maxPollInterval: Duration = .seconds(1)
     /// How long to wait for messages that were sent earlier and are reported later. Nodes report every 5 ms.
     private static let reorderWindow: Duration = .milliseconds(20)
@@ -92,7 +92,7 @@ struct Reach: Equatable {
         let ready = status.nodes.filter { $0.state == .ready }
         var links: [String: Set<String>] = [:]
         for node in ready {
-            // Whoever does not tell its peers may have any.
+            // A node that does not report its peers may be linked with any other.
             for peer in node.peers ?? ready.map(\.name) {
                 links[node.name, default: []].insert(peer)
                 links[peer, default: []].insert(node.name)

@@ -17,7 +17,7 @@ struct TransactionSender {
     private var batch: [(number: Int, text: [UInt8])] = []
     private var batchBytes = 0
     private var batchLines = 1
-    /// False once the daemon has turned out to be too old for them.
+    /// False once the daemon has turned out to be too old for batches.
     private var usesBatches = true
     /// Kept only for `--json`.
     private var ids: [String] = []

@@ -12,7 +12,7 @@ final class TerminalGuard {
     private static let socketNumber: Int32 = 3
 
     private let process: ProcessHandle
-    /// Its end tells the guard that this process is gone.
+    /// The socket to the guard. When it closes, the guard knows that this process is gone.
     private let ends: SocketPair
 
     /// Starts the guard for standard output.
@@ -44,7 +44,7 @@ final class TerminalGuard {
     }
 
     private func send(_ bytes: [UInt8]) {
-        // So few bytes always fit. If somebody has killed the guard, there is nobody to tell.
+        // Ignore errors: so few bytes always fit, and if somebody has killed the guard, there is nobody to tell.
         _ = try? bytes.withUnsafeBytes { try ends.first.send($0) }
     }
 
@@ -79,7 +79,7 @@ final class TerminalGuard {
         }
         let owner = Terminal.foregroundGroup(of: terminal.rawValue)
         guard let owner, owner != group else { return try reporting(terminal.write(Array(FullScreen.exit.utf8))) }
-        // The shell was faster: its prompt was on the screen that disappears now.
+        // The shell has already printed its prompt on the alternate screen, which disappears now.
         let note = "supervisor: top was killed; press Enter for a new prompt\r\n"
         try reporting(terminal.write(Array((FullScreen.exit + note).utf8)))
     }

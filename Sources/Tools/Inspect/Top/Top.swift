@@ -47,7 +47,7 @@ private final class TopSession {
 
     /// The least time between two drawings, except after a key.
     private static let pause: Duration = .milliseconds(200)
-    /// For a terminal that does not tell its size.
+    /// The size to assume for a terminal that does not report its own.
     private static let usualSize = Terminal.Size(columns: 80, rows: 24)
 
     private let console: Console
@@ -59,7 +59,7 @@ private final class TopSession {
     private var reader = KeyReader()
     private var state: TopState
     private var now = MonotonicClock.now()
-    /// When the last bytes of a key count as a key of their own.
+    /// When an incomplete escape sequence counts as a key of its own.
     private var keyDeadline = Instant.distantFuture
     private var drawnAt = Instant.origin
     private var isChanged = true
@@ -152,7 +152,7 @@ private final class TopSession {
     }
 }
 
-/// Follows the log of the node that `top` shows it of.
+/// Follows the log of the node that is chosen in `top`.
 private final class ChosenLog {
     private let layout: Layout
     private var node: String?

@@ -260,7 +260,7 @@ struct TopScreen {
         let length = { (keys: [(key: String, does: String)]) in
             keys.reduce(-2) { $0 + $1.key.count + $1.does.count + 3 }
         }
-        // The last ones are the way to all others, and out.
+        // Keep the last two keys, which show the help and quit.
         while keys.count > 2, length(keys) > size.columns { keys.removeFirst() }
         return keys.map { style(.strong, $0.key) + " " + style(.faint, $0.does) }.joined(separator: "  ")
     }

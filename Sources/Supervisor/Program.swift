@@ -7,6 +7,16 @@ import Inspect
 import Simulate
 import Posix
 
+// The way of a command line: ArgumentParser finds the Verb in `Verb.all`, and Program calls it with an Invocation. A
+// verb that fails throws a Failure, which has the message and the exit code. These types are in CommandKit.
+//
+//     Cluster/, Nodes/, Faults/   the verbs that change the cluster, single nodes, and links
+//     Init/, Export/, Lesson/     the verbs that write files
+//     Help/                       help texts and shell completions, both made from the verbs' declarations
+//     HiddenVerbs                 the daemon and its other processes, which run from this executable
+//
+// The verbs that watch, test and measure are in Sources/Tools.
+
 /// The command `supervisor`.
 enum Program {
     /// Runs a command line, given without the program's name, and returns the exit code.

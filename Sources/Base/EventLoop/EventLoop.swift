@@ -3,6 +3,15 @@ import CLinux
 import Glibc
 import Posix
 
+// Each long-lived process runs one EventLoop on one thread. The loop calls sources and timers.
+//
+//     EventSource       owns a descriptor, and is called when that is ready; its subclasses follow
+//     SignalSource      receives signals
+//     ChildExitSource   reports the exit of a process
+//     PacketChannel     exchanges messages and descriptors with another process
+//     NodeCommand       runs a command with a timeout, and collects its output
+//     DeadlineTimer     a timer whose deadline can move; the loop keeps all timers in a TimerQueue
+
 /// A single-threaded event loop over epoll(7): descriptors, timers, and a hook at the end of each turn.
 ///
 /// A turn waits for the first event or deadline, passes at most ``eventsPerTurn`` events to their sources, runs the

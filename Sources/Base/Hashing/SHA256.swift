@@ -1,5 +1,11 @@
 import CIntrinsics
 
+// The hash functions and the text forms of their results.
+//
+//     SHA256                hashes one message to a Digest256; SHA256Batch hashes several at once, and HMAC adds a key
+//     SHA1                  serves only the WebSocket handshake; it shares BlockBuffer with SHA256
+//     Base64, Hexadecimal   write bytes as text, and read them back
+
 /// SHA-256 of a message in pieces (FIPS 180-4, section 6.2). It allocates nothing.
 package struct SHA256: Sendable {
     private var state = State()

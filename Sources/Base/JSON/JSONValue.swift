@@ -1,3 +1,11 @@
+// There is one parser, and several ways to read what it finds.
+//
+//     JSONTape          a parsed text as a flat list of entries, for hot paths; it also writes the canonical form
+//     JSONValue         a tree for small documents, built from a tape; it also writes JSON
+//     JSONParser        fills a tape, and has KeyOrder sort the keys of each object
+//     JSONArrayReader   splits a large file into the texts of its elements, for a tape to parse one by one
+//     JSONPeek          finds one member without parsing the rest
+
 /// A JSON value as a tree, for small documents. Read bulk data from a `JSONTape`.
 package enum JSONValue: Sendable, Equatable {
     case null

@@ -1,3 +1,9 @@
+// `YAMLNode.parse` reads a document into a tree, or throws a YAMLError with line and column.
+//
+//     YAMLSource   decodes the text and checks its characters
+//     YAMLParser   walks over it with a YAMLCursor; its extensions hold the grammar
+//     YAMLNode     the resulting tree; a YAMLScalar keeps its text, and resolves its type on demand
+
 /// A value of a document and its position.
 package struct YAMLNode: Equatable, Sendable {
     /// The beginning of the value; for an empty value, where it would begin.

@@ -1,5 +1,16 @@
 import Posix
 
+// The files of a cluster, as both the daemon and the commands use them. Layout names their paths.
+//
+//     Discovery/   finds the cluster that a user means, and a program of their own in it
+//     Loading/     loads cluster.yaml and a node's `.env`
+//     Template/    makes a node's folder from the template
+//     State/       state.json, the recent events and the saved pools, which outlive a daemon
+//     Ownership/   tells the cluster's folders and processes from others, and returns root's files to their owner
+//     Sockets/     decides where the control socket lies
+//     Logs/        reads, follows and rotates the nodes' logs
+//     Copy/        makes the temporary copy for `hunt` and `check`
+
 /// The paths of a cluster's files.
 package struct Layout: Equatable, Sendable {
     /// Nil for the working directory, wherever it is moved.

@@ -6,6 +6,17 @@ import Transport
 import WebSocket
 import WireModel
 
+// The program `node-worker`. Worker passes the events of its connections to a GossipNode (Worker+Connections), carries
+// out the node's actions (Worker+Gossip), and stores each turn's transactions (Worker+Transactions).
+//
+//     Start/            reads the command line and the settings, and runs the worker
+//     Pool/             keeps the transactions in transactions.json
+//     HTTPServer/       answers HTTP requests, among them those for health and metrics
+//     HTTPLinks/        carries links over HTTP instead of WebSocket
+//     AccessControl/    refuses web pages, and strangers in a mesh with a secret
+//     SupervisorLink/   reports to the daemon, and receives its requests
+//     Faults/           cuts links, and delays or drops their messages
+
 /// Runs a node as a process: connects the gossip state machine to the event loop, the pool file and the network.
 ///
 /// The state machine collects the transactions of each turn of the loop in a batch. At the end of the turn the worker

@@ -2,6 +2,15 @@ import Basics
 import JSON
 import WebSocket
 
+// GossipNode decides what a node does, and returns GossipActions. The worker and the simulator carry them out.
+//
+//     Addresses/                AddressBook decides which address to dial, and when
+//     Links/                    HANDSHAKE identifies the peer of each link; LinkTable keeps one link to each
+//     Messages/                 reads and writes the messages
+//     Transactions/             checks the transactions of a turn, and adds them to the PoolIndex
+//     AntiEntropy/              compares pools, to find what a push has missed
+//     FullMesh/, PartialMesh/   choose peers, and whom to push to; GossipNode+Topology calls one or the other
+
 /// A node of the mesh, as a state machine. It decides whom to dial, what to send, and which transactions are new.
 ///
 /// Every node must end up with every transaction, although links break and nodes crash. Pushing a new transaction to

@@ -2,6 +2,14 @@ import Basics
 import Gossip
 import WebSocket
 
+// Simulator takes events from an EventQueue in order of simulated time, and passes them to the production GossipNode.
+//
+//     Nodes/     a Host has a node and a Disk; the simulator carries out the node's actions as the worker would
+//     Network/   opens and breaks connections, and delays, loses or reorders messages
+//     Checks/    checks safety after each event, against the Ledger of all transactions
+//     Runs/      a SimulationRun gives the orders of a SimulationPlan (Simulator+Orders), and returns a
+//                SimulationReport
+
 /// Runs real gossip nodes on a simulated network.
 ///
 /// Events execute in order of simulated time, and all randomness comes from one seed. The same seed and the same orders

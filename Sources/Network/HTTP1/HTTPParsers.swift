@@ -1,3 +1,10 @@
+// HTTP/1.1 without input and output: callers pass bytes in, and get events or bytes back.
+//
+//     HTTPRequestParser, HTTPResponseParser   turn bytes into events: a head, pieces of the body, the end
+//     HeadReader, BodyDecoder                 do the work of both parsers, within HTTPLimits
+//     HTTPRequestHead, HTTPResponse           the messages with their HTTPFields, which also write themselves
+//     ServerSentEvent                         an event of a streamed response, with its own parser
+
 /// An event of a parser. Each message is a head, any number of pieces of the body, and the end.
 package enum HTTPEvent<Head> {
     /// The start line and all fields.

@@ -4,6 +4,13 @@ import HTTP1
 import Posix
 import WebSocket
 
+// Transport connects the parsers of HTTP1 and WebSocket to sockets. It owns all connections of a process, and reports
+// their events to one ConnectionDelegate.
+//
+//     Connection/   a Connection reads into the parsers, collects output in an OutputQueue, and keeps its timeouts
+//     Server/       an Acceptor makes connections within the limit of its Listener; they answer requests or upgrade
+//     Client/       a dialled connection resolves its host, connects, then opens a session or sends requests
+
 /// All connections of a process, on one event loop: HTTP and WebSocket over TCP and Unix sockets, listening and
 /// dialling.
 package final class Transport {

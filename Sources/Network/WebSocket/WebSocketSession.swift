@@ -1,5 +1,14 @@
 import Basics
 
+// WebSocket without input and output. Transport connects these parts to sockets.
+//
+//     ClientHandshake, ServerHandshake   open a connection; MeshSecret and FirstMessage add fields to their messages
+//     WebSocketSession                   takes over from there: turns received bytes and timeouts into actions
+//     FrameDecoder                       gives the session whole messages; FrameAssembly collects those that arrive in
+//                                        parts
+//     Liveness                           tells the session when to ping a silent peer, and when to give it up
+//     FrameEncoder                       writes frames
+
 /// The state machine of one end of a WebSocket connection (RFC 6455). It takes received bytes and the time, and returns
 /// actions; the caller does the input and output.
 ///

@@ -6,6 +6,10 @@ import ControlAPI
 import Inspect
 import Posix
 
+// `up` has DaemonStart find or start the daemon, asks it for the nodes, and has Formation wait for the mesh; both are
+// in CommandKit. With `--foreground` or `--watch`, Foreground then follows the logs, and restarts the nodes when
+// SourceWatch reports an edit.
+
 extension Verb {
     static let up = Verb(
         name: "up",

@@ -5,6 +5,13 @@ import CommandKit
 import ControlAPI
 import Posix
 
+// `export` turns cluster.yaml into a Deployment, and writes that in the format of the target.
+//
+//     NodeExporter                    fills in each node's command and variables with the hosts and ports of a Place
+//     Deployment                      the resulting nodes, with notes on what the export leaves to the user (Omissions)
+//     KubernetesManifest              writes a StatefulSet for each NodeSet; PodNames keeps their names stable
+//     ComposeManifest, SystemdUnits   write a service for each node
+
 extension Verb {
     static let export = Verb(
         name: "export",

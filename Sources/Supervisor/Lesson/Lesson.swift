@@ -6,6 +6,12 @@ import Inspect
 import JSON
 import Posix
 
+// `lesson` starts a cluster and opens its page. The steps of the lesson run in the browser: see lesson.js in
+// CPage/files.
+//
+//     LessonFolder     finds or creates the cluster's directory
+//     LearnerProgram   the node that the class edits, which is written into that directory
+
 extension Verb {
     static let lesson = Verb(
         name: "lesson",

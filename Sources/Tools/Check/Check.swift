@@ -6,6 +6,14 @@ import JSON
 import Posix
 import WebSocket
 
+// `check` tests a node against the rules of the protocol. The rules and their tests are in Rules/.
+//
+//     MeshCheck     runs the user's program in a TemporaryMesh; a node at a given address needs none
+//     Rule          a demand, with the function that tests it; Rule+All lists them
+//     NodeCheck     runs these functions, and plays each Client and Peer of the node; a Verdict is the result
+//     Mistake       recognises the usual causes of a broken rule
+//     CheckReport   prints the verdicts
+
 extension Verb {
     package static let checkNode = Verb(
         name: "check",

@@ -4,6 +4,9 @@ import ClusterFiles
 import CommandKit
 import Posix
 
+// `logs` reads the nodes' files itself, so it works without a daemon. LogFollower, in ClusterFiles, merges and follows
+// them; LogPrinter filters the lines and prints them.
+
 extension Verb {
     package static let logs = Verb(
         name: "logs",

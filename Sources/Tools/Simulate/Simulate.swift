@@ -6,6 +6,9 @@ import Inspect
 import Posix
 import Simulation
 
+// `simulate` is the command line of the target Simulation. SimulateOptions makes a SimulationPlan for each seed, and a
+// SimulationRun carries it out. SimulationOutput.swift shows the progress and the figures.
+
 extension Verb {
     package static let simulate = Verb(
         name: "simulate",

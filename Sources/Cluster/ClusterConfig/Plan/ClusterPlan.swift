@@ -1,5 +1,12 @@
 import Supervision
 
+// This target turns the text of cluster.yaml and of the template into values. It opens no file; ClusterFiles does.
+//
+//     Plan/       ClusterPlan holds every setting, and derives the NodeSettings of each node
+//     Reading/    parses and validates cluster.yaml
+//     Template/   fills in the placeholders of a node's files and commands, and reads `.env`
+//     Writing/    writes a plan as YAML or JSON
+
 /// The contents of cluster.yaml, validated and with all defaults filled in.
 package struct ClusterPlan: Equatable, Sendable {
     /// 1 to 63 of `a`…`z`, `0`…`9` and `-`, with no `-` at either end.

@@ -1,6 +1,13 @@
 import Supervision
 import YAML
 
+// `ClusterPlan.parse` has YAML build a tree, and then reads it with these parts.
+//
+//     Variables          replaces `${NAME}` in the values
+//     ConfigSection      reads one mapping, and checks each value against a ConfigValueKind
+//     ConfigProblems     collects all errors, so that the user sees them at once; NearestName suggests keys
+//     PlaceholderCheck   tries the placeholders of commands, variables and lists before any node starts
+
 extension ClusterPlan {
     /// Parses and validates cluster.yaml.
     ///

@@ -1,6 +1,13 @@
 import Basics
 import YAML
 
+// How the texts of a template become those of one node.
+//
+//     NodeTemplate       holds the files, and renders them for a node; DefaultTemplate is the built-in one
+//     TemplateRenderer   finds the placeholders in a text
+//     TemplateValues     gives their values for the node; NodeList defines those that list other nodes
+//     DotEnv             reads a `.env`, and sets the node's PORT in it
+
 /// The files from which every node's folder is made.
 package struct NodeTemplate: Equatable, Sendable {
     /// The file in a node's folder that identifies it as made by the supervisor.

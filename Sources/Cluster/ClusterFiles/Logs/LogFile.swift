@@ -1,6 +1,15 @@
 import Basics
 import Posix
 
+// A node writes its log itself. Readers address its bytes by position, counted from the first byte ever written.
+//
+//     LogSegment            one file of a log, with its range of positions
+//     LogFile               reads one log across its segments, as LogLines
+//     LogFollower           follows the logs of several nodes; LogMerge orders their history by time
+//     LineTime, LogGrowth   tell when a line was written: from its text, or else from when the log grew
+//     LogRotation           moves old bytes to a new segment while the node keeps writing
+//     StrayLog              copies the lines back if the log was deleted or moved
+
 /// Reads a node's log from a point in its history and follows it through rotation, replacement and truncation.
 package final class LogFile {
     /// The size of one read, which bounds the memory for each log.

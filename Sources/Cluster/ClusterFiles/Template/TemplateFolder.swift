@@ -3,6 +3,12 @@ import ControlAPI
 import Glibc
 import Posix
 
+// How a template on disk becomes a node's folder.
+//
+//     TemplateWalk     reads the template's folder
+//     TemplateFolder   has NodeTemplate fill in the placeholders, and writes the resulting NodeFiles
+//     InstalledFiles   records what was written, so that an update replaces no file that the user has edited
+
 /// The template of the nodes, with the permissions of its files.
 package struct TemplateFolder: Sendable {
 

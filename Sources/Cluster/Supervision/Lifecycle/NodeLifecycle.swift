@@ -1,5 +1,12 @@
 import Basics
 
+// NodeLifecycle decides when a node's process is started, stopped or killed. The daemon is its shell.
+//
+//     +Requests, +Process, +Health   take the events: what users ask for, starts and exits, readiness and timeouts
+//     LifecycleAction                what the shell has to do in return
+//     +Queries                       derives the NodeState that users see, and the LifecycleRecord for the next daemon
+//     ../Policy                      the settings: when to restart, with which Backoff, and how to stop
+
 /// The lifecycle of one node as a state machine: its process, its deadline and what comes next.
 ///
 /// Every event is a method that returns the actions for the shell, in order. Events about an earlier process,

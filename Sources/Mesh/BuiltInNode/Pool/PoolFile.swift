@@ -1,6 +1,13 @@
 import Gossip
 import Posix
 
+// The pool on disk. PoolLoader opens it at the start, and hands the worker a PoolFile.
+//
+//     PoolFile      appends transactions, synchronises them, and reads them back
+//     PoolLoader    reads the file into the node, and repairs an end that a crash has torn
+//     PoolLines     the loader's fast path, for a file with one transaction per line
+//     PoolRewrite   its slow path, which converts JSON in any other layout
+
 /// `transactions.json`: a JSON array with one transaction per line, which any JSON tool can read at any time.
 ///
 /// ```

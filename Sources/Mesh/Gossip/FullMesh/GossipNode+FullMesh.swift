@@ -1,6 +1,11 @@
 import Basics
 import WebSocket
 
+// A full mesh has two parts.
+//
+//     GossipNode+FullMesh   exchanges addresses until every node has dialled every other, and pushes to all of them
+//     Relays                chooses the one node that forwards a transaction to a node that its sender cannot reach
+
 /// What a node does in a full mesh.
 ///
 /// The node dials every address that it learns, and tells its peers the addresses that it knows. It also forwards

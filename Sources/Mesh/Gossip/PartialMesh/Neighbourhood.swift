@@ -1,6 +1,15 @@
 import Basics
 import WebSocket
 
+// A partial mesh has two layers: membership (HyParView) chooses the links, and broadcast (Plumtree) uses them.
+//
+//     Neighbourhood              the state of the membership: neighbours, candidates and requests
+//     GossipNode+Neighbourhood   negotiates with a peer whether the two become neighbours
+//     GossipNode+Walks           finds candidates by random walks, and replaces lost neighbours
+//     BroadcastTree              the state of the broadcast: announced and missing transactions, and a Branch per
+//                                neighbour
+//     GossipNode+Tree            pushes along the tree, and repairs it with GRAFT and PRUNE
+
 /// A node's place in a partial mesh: its neighbours, the candidates for new ones, and the requests under way.
 ///
 /// The design follows HyParView (Leitão, Pereira and Rodrigues, 2007). Each node has a small active view of symmetric

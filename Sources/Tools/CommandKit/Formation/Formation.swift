@@ -3,6 +3,14 @@ import ControlAPI
 import Posix
 import Supervision
 
+// How `up` and `add` wait for the mesh.
+//
+//     Formation        subscribes to events, and passes them to FormationProgress until every node is ready or has
+//                      failed
+//     Shortfall        explains a timeout: nodes that are not ready, missing links, differing pools
+//     CrashDiagnosis   explains failed nodes, and reports once a crash that most of them share
+//     FormedCluster    the result, which prints the status
+
 /// Waits until the mesh has formed, and shows the progress.
 package struct Formation {
     private let client: ControlClient

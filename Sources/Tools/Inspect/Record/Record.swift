@@ -6,6 +6,13 @@ import JSON
 import Posix
 import Supervision
 
+// `record` collects a run in a SavedRun, and RunFile writes that into a page that opens without a server.
+//
+//     Record                collects what the daemon and the logs still have
+//     RunWatch              collects what happens from now on, for `--follow`
+//     SimulatedRun          makes the same documents from a simulation
+//     PublicConfiguration   adds cluster.yaml without its secrets
+
 extension Verb {
     package static let record = Verb(
         name: "record",

@@ -7,6 +7,13 @@ import Hashing
 import JSON
 import Posix
 
+// `send` submits transactions through the daemon.
+//
+//     TransactionSender   submits one transaction, or the lines of InputLines in batches
+//     Trace               submits one for `--trace`, and watches the messages until every node in Reach has it
+//     TransactionSpread   finds the transaction's way in these messages
+//     SpreadReport        prints that way as a tree
+
 extension Verb {
     package static let send = Verb(
         name: "send",

@@ -4,6 +4,14 @@ import CommandKit
 import ControlAPI
 import Posix
 
+// TopSession runs the loop of `top`: it applies news and keys to the state, and draws the state.
+//
+//     TopFeed, ChosenLog   bring the status, the messages and the chosen node's log
+//     KeyReader            turns the terminal's bytes into keys
+//     TopState             holds what is shown, and decides what a key does; Activity computes the rates
+//     TopScreen            turns the state into lines
+//     FullScreen           draws the lines, and restores the terminal; TerminalGuard does that if `top` is killed
+
 extension Verb {
     package static let top = Verb(
         name: "top",

@@ -1,0 +1,7 @@
+// Small values that every other target may use. None of them makes a system call.
+//
+//     Instant           a point in time on a monotonic clock, which state machines take as a parameter
+//     SeededGenerator   random numbers that a seed repeats
+//     Signal            a Linux signal by number and name; ExitStatus says how a process ended
+//     FIFOQueue         a first-in, first-out queue
+//     Text/             TextDecoder reads text however it was saved; ReadableText writes numbers and lists for people

@@ -2,7 +2,6 @@ import Basics
 import ClusterFiles
 import CommandKit
 import ControlAPI
-import Posix
 
 extension Verb {
     static let add = Verb(

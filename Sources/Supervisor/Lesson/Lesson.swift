@@ -4,7 +4,6 @@ import CommandKit
 import ControlAPI
 import Inspect
 import JSON
-import Posix
 
 // `lesson` starts a cluster and opens its page. The steps of the lesson run in the browser: see lesson.js in
 // CPage/files.

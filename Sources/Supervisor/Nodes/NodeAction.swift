@@ -4,7 +4,6 @@ import ClusterFiles
 import CommandKit
 import ControlAPI
 import JSON
-import Posix
 
 /// The common part of `start`, `stop`, `restart`, `kill`, `pause` and `resume`: requests the operation for each node, then
 /// waits until the status shows its effect.

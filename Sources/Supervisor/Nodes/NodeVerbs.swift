@@ -1,6 +1,5 @@
 import Basics
 import CommandKit
-import Posix
 
 extension Verb {
     static let start = Verb(

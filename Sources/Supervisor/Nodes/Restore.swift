@@ -1,7 +1,6 @@
 import ClusterFiles
 import CommandKit
 import ControlAPI
-import Posix
 import Supervision
 
 extension Verb {

@@ -1,5 +1,4 @@
 import Basics
-import Gossip
 
 /// The queue of requests for one HTTP link, which sends one request at a time.
 ///

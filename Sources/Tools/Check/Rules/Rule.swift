@@ -1,4 +1,3 @@
-import Basics
 import Supervision
 
 /// A rule that a node of the plain protocol keeps, and how to find out whether it does.

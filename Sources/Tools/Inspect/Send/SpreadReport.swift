@@ -3,7 +3,6 @@ import ClusterConfig
 import CommandKit
 import ControlAPI
 import JSON
-import Posix
 
 /// Shows how a transaction spread, as a tree next to a scale of time:
 ///

@@ -39,7 +39,7 @@ package struct LinkConditions {
     ///
     /// - Parameter type: the member `type` of the message in UTF-8; empty if it has none.
     package mutating func loses(type: UnsafeRawBufferPointer) -> Bool {
-        drops(type: type) || !impairment.retransmits && loses()
+        drops(type: type) || !impairment.retransmits && drawLoss()
     }
 
     /// Decides by ``LinkImpairment/drops`` alone whether a message is lost, and counts it if so.
@@ -53,7 +53,7 @@ package struct LinkConditions {
     }
 
     /// Decides by ``LinkImpairment/loss`` alone whether the next message is lost.
-    package mutating func loses() -> Bool {
+    package mutating func drawLoss() -> Bool {
         impairment.loss > 0 && Double.random(in: 0..<1, using: &chance) < impairment.loss
     }
 

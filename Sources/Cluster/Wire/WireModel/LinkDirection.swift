@@ -65,7 +65,7 @@ package final class LinkDirection {
         if conditions?.impairment.loss == 1 { return .distantFuture }
         var wait = Self.retransmission
         for _ in 0..<Self.maxRetransmissions {
-            guard conditions?.loses() == true else { break }
+            guard conditions?.drawLoss() == true else { break }
             arrival = arrival + wait
             wait *= 2
         }

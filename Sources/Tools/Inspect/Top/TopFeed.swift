@@ -9,7 +9,7 @@ import Posix
 /// Nothing here waits for the daemon, except briefly when it connects.
 final class TopFeed {
     /// The longest wait for the daemon when connecting.
-    private static let waiter: Duration = .milliseconds(500)
+    private static let timeout: Duration = .milliseconds(500)
     /// The least time between two requests of the status, which is large in a large mesh.
     private static let pause: Duration = .milliseconds(200)
     /// After this time without a status, the daemon counts as silent.
@@ -65,7 +65,7 @@ final class TopFeed {
     }
 
     private var waiter: DaemonWaiter {
-        DaemonWaiter(layout, console, until: MonotonicClock.now() + Self.waiter)
+        DaemonWaiter(layout, console, until: MonotonicClock.now() + Self.timeout)
     }
 
     private func connect() throws(Failure) {

@@ -39,7 +39,7 @@ import WireModel
     @Test func theSeedChoosesWhatIsLost() {
         func lost(seed: UInt64) -> [Bool] {
             var link = conditions(LinkImpairment(loss: 0.5), seed: seed)
-            return (0..<64).map { _ in link.loses() }
+            return (0..<64).map { _ in link.drawLoss() }
         }
         #expect(lost(seed: 1) == lost(seed: 1))
         #expect(lost(seed: 1) != lost(seed: 2))
@@ -48,11 +48,11 @@ import WireModel
 
     @Test func aChangedFaultDoesNotLoseTheSameMessagesAgain() {
         var whole = conditions(LinkImpairment(loss: 0.5))
-        let all = (0..<32).map { _ in whole.loses() }
+        let all = (0..<32).map { _ in whole.drawLoss() }
         var first = conditions(LinkImpairment(loss: 0.5))
-        let begin = (0..<16).map { _ in first.loses() }
+        let begin = (0..<16).map { _ in first.drawLoss() }
         var second = conditions(LinkImpairment(delayMilliseconds: 1, loss: 0.5), replacing: first)
-        #expect(begin + (0..<16).map { _ in second.loses() } == all)
+        #expect(begin + (0..<16).map { _ in second.drawLoss() } == all)
     }
 
     @Test func aNewRateBeginsWithAnIdleLink() {

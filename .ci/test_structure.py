@@ -1,0 +1,97 @@
+"""The rules of structure that docs/internals/architecture.md states."""
+
+import json
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+
+ROOT = Path(__file__).resolve().parents[1]
+ARCHITECTURE = (ROOT / "docs/internals/architecture.md").read_text()
+LEVELS = {"Supervisor": 5, "NodeWorker": 5, "Tools": 4, "Cluster": 3, "Mesh": 2, "Network": 1, "Base": 0}
+
+
+@pytest.fixture(scope="module")
+def targets(tmp_path_factory):
+    """The folder of each target in Sources, and the targets that it lists."""
+    command = ["swift", "package", "--scratch-path", tmp_path_factory.mktemp("package"), "dump-package"]
+    return {
+        target["name"]: (Path(target["path"]), {next(iter(each.values()))[0] for each in target["dependencies"]})
+        for target in json.loads(subprocess.check_output(command, cwd=ROOT))["targets"]
+        if target["path"].startswith("Sources/")
+    }
+
+
+def files_with(pattern, folder="Sources"):
+    return {file for file in (ROOT / folder).rglob("*.swift") if re.search(pattern, file.read_text(), re.MULTILINE)}
+
+
+def imports(folder):
+    text = "".join(file.read_text() for file in (ROOT / folder).rglob("*.swift"))
+    return set(re.findall(r"^import (\w+)", text, re.MULTILINE))
+
+
+def below(name, targets):
+    return {lower for direct in targets[name][1] for lower in {direct} | below(direct, targets)}
+
+
+def kinds():
+    """The last column of the table of targets, by target."""
+    rows = re.findall(r"^\| (`.*?) \|.*\| (pure|shell) \|$", ARCHITECTURE, re.MULTILINE)
+    return {name: kind for names, kind in rows for name in re.findall(r"(\w+)`", names)}
+
+
+@pytest.mark.parametrize("folder", ["Sources", "Tests"])
+def test_the_tree_shows_the_seven_folders(folder):
+    tree = re.search(rf"^{folder}/\n((?:  .*\n)+)", ARCHITECTURE, re.MULTILINE)[1]
+    tracked = subprocess.check_output(["git", "ls-files", folder], cwd=ROOT, text=True).splitlines()
+    folders = {Path(path).parts[1] for path in tracked if len(Path(path).parts) > 2}
+    assert set(re.findall(r"^  (\w+)/", tree, re.MULTILINE)) == folders
+    assert len(folders) == 7
+
+
+def test_the_table_has_every_target(targets):
+    assert set(kinds()) == set(targets)
+
+
+def test_a_target_imports_only_what_is_below_it(targets):
+    allowed = {name: below(name, targets) | {"Glibc"} for name in targets}
+    assert [(name, other) for name, (path, _) in targets.items() for other in imports(path) - allowed[name]] == []
+
+
+def test_only_the_built_in_node_depends_on_a_higher_folder(targets):
+    def level(name):
+        return LEVELS[targets[name][0].parts[1]]
+
+    upwards = {(name, level(other)) for name in targets for other in targets[name][1] if level(other) > level(name)}
+    assert upwards == {("BuiltInNode", LEVELS["Cluster"])}
+
+
+def test_a_pure_target_imports_only_pure_ones(targets):
+    pure = {name for name, kind in kinds().items() if kind == "pure"}
+    assert [(name, other) for name in sorted(pure) for other in imports(targets[name][0]) - pure] == []
+
+
+def test_the_table_of_processes_has_every_hidden_verb():
+    hidden = sum(file.read_text().count("isHidden: true") for file in files_with("isHidden: true"))
+    assert len(re.findall(r"^\| `supervisor [a-z-]+` \|", ARCHITECTURE, re.MULTILINE)) == hidden
+
+
+def test_each_station_of_a_way_is_a_file():
+    ways = ARCHITECTURE.split("## Six ways")[1].split("```")[1]
+    assert set(re.findall(r"\b[A-Z][\w+]+", ways)) - {file.stem for file in files_with("")} == set()
+
+
+def test_no_caller_spells_a_route():
+    assert {file.name for file in files_with(r'"/v1/')} == {"Route.swift", "PageRules.swift"}
+
+
+def test_only_a_node_chooses_its_driver():
+    code = files_with(r"^(?!\s*//).*\b(ObservedNode|ReportingNode)\b")
+    assert {file.name for file in code if file.parent.name not in {"ObservedNodes", "ReportingNodes"}} == {"Node.swift"}
+
+
+def test_only_the_reader_of_hunt_yaml_names_a_checker():
+    code = files_with(r"^(?!\s*//).*\b[A-Z]\w+Checker\b")
+    assert {file.name for file in code if file.parent.name != "Checkers"} == {"HuntPlan+Parsing.swift"}

@@ -19,7 +19,7 @@ extension Verb {
             Lists such as 1,3 or 2-5, and `all`, select several links. `heal A B` clears the faults.
 
             --loss loses whole messages, which a story of the hunt calls drop. A story's loss is --loss with --resend: TCP
-            sends the lost packets again, so every message arrives, but late.
+            sends the lost packets again, so every message arrives, but late. Built-in nodes need `wire: all` for that.
 
             \(Link.networks) Other options replace a part of that.
             """,

@@ -142,6 +142,19 @@ def test_later_lines_reach_the_log_once(own_program, command):
     assert cluster.node(1)["pid"] == pid
 
 
+def test_an_edited_log_does_not_repeat_a_line_that_the_daemon_had_not_seen(own_program):
+    cluster = counter(own_program)
+    log, daemon = cluster.folder(1) / "node.log", cluster.status()["supervisor"]["pid"]
+    os.kill(daemon, signal.SIGSTOP)
+    try:
+        (cluster.directory / "count").write_text("3")
+        eventually(lambda: "line 3" in log.read_text(), "line 3 is in the log")
+        subprocess.run(["sed", "-i", "s/nothing//", log], check=True)
+    finally:
+        os.kill(daemon, signal.SIGCONT)
+    assert count_to(cluster, 4) == [1, 2, 3, 4]
+
+
 @pytest.mark.parametrize("command", ["rm node.log", "mv node.log node.log.1 && touch node.log"])
 def test_a_follower_gets_every_line(own_program, command):
     cluster = counter(own_program)

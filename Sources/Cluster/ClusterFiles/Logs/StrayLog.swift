@@ -44,6 +44,16 @@ package final class StrayLog {
         start = LogStart(of: file)?.settled(dataFrom: first) ?? 0
         copied = min(max(first, last.end - start), info.sizeInBytes)
         self.file = file
+        try skipLinesInReplacement(upTo: info.sizeInBytes)
+    }
+
+    /// Skips the lines that a tool such as `sed -i` has copied into a new log, but that came after the caller's last look.
+    private func skipLinesInReplacement(upTo size: Int64) throws(SystemCallError) {
+        guard let found = try FileInfo.ifExists(at: path), found.kind == .regular, found.sizeInBytes > copied,
+            found.sizeInBytes <= min(size, copied + Self.portionBytes)
+        else { return }
+        let range = copied..<found.sizeInBytes
+        if try File.open(path, .reading).read(range) == file.read(range) { copied = range.upperBound }
     }
 
     /// A path by which the file can be watched.

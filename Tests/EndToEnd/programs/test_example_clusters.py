@@ -185,6 +185,8 @@ def test_redis_cluster(take: Callable[[str], Shelf]) -> None:
     assert redis(3, "get", "greeting") == "hello"
 
     eventually_replicated(3)
+    # Redis replicates asynchronously, so a replica whose link is up may still lack the key.
+    eventually(lambda: sum(redis(n, "keys", "greeting") == "greeting" for n in range(1, 7)) == 2, "the key is copied")
     # A replica takes over from a master that fails, and the old master follows it when it comes back.
     master = master_of("greeting", seen_by=6)
     other = next(number for number in (1, 2, 3) if number != master)

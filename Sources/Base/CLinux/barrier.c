@@ -81,7 +81,7 @@ static int make_namespace(void *argument) {
         && protect_except(making->protected, making->writable) == 0
         && (barrier->root = open("/", O_PATH | O_CLOEXEC)) >= 0
         && (barrier->mounts = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC)) >= 0;
-    // Try to join the namespace, because a sandbox may let an ordinary user create one and still forbid joining it.
+    // Test setns as well: a sandbox may allow an ordinary user to create a namespace, but not to enter it.
     making->code = is_made && setns(barrier->mounts, CLONE_NEWNS) == 0 ? 0 : errno;
     _exit(0);
 }

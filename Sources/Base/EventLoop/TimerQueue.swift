@@ -18,7 +18,7 @@ private struct TimerKey: Comparable {
 
 /// Timers ordered by deadline, and by the time of scheduling where deadlines are equal.
 ///
-/// The queue tracks the position of each timer in its heap, so that cancelling one removes it at once. Scheduling,
+/// The queue records each timer's position in the heap, so it can remove a cancelled timer at once. Scheduling,
 /// cancelling and taking are O(log n), the next deadline O(1).
 package struct TimerQueue<Payload> {
     private struct Slot {

@@ -13,7 +13,7 @@ import Hashing
 ///            nonce=…, proof=…              →
 ///                                          ←     101  Authentication-Info: proof=…
 ///
-/// A proof is an HMAC over the side of the node that gives it, the names of both nodes, the address that was dialled,
+/// A proof is an HMAC of the sender's side (dialler or accepter), the names of both nodes, the dialled address,
 /// and both nonces. A recorded proof is useless on another connection, a node does not accept its own proof, and a
 /// stranger in between cannot pass a proof on, because the accepting node knows that the dialled address is not its own.
 package struct MeshSecret: Sendable {

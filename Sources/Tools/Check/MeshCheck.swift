@@ -8,7 +8,7 @@ import WebSocket
 /// Checks a program in nodes of a ``TemporaryMesh``: first one alone, then all three.
 struct MeshCheck {
     private static let logLineCount = 12
-    /// The most characters of a log line. Programs log the messages that they receive, and one of these has a million
+    /// The maximum length of a quoted log line. Programs may log what they receive, and one test message has a million
     /// characters.
     private static let maxLogLineLength = 200
 

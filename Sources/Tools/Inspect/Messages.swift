@@ -61,7 +61,7 @@ enum Messages {
             try showRecorded(count, &output, layout, invocation)
         }
         let stream = try EventStream<MessageEvent>(layout, DaemonWaiter(invocation, layout), after: cursor)
-        // Print this only now that every node reports, so that a script which waits for the line misses no message.
+        // Print this line after all nodes have begun to report, so that a script waiting for it misses no message.
         invocation.console.note("watching the messages between nodes; press Ctrl-C to stop")
         let end = invocation.endOfFollowing
         while try showNext(of: stream, until: end, &output) {

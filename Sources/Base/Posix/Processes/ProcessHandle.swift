@@ -34,7 +34,7 @@ package struct ProcessHandle: ~Copyable {
         return handle
     }
 
-    /// Throws unless the kernel has the three system calls that a handle needs. The last of them came with Linux 5.4.
+    /// Throws if the kernel lacks one of the three system calls that a handle needs. Linux has all three since 5.4.
     package static func checkSupport() throws(SystemCallError) {
         let own = try ProcessHandle(opening: CurrentProcess.pid)
         try own.send(Signal(rawValue: 0))

@@ -42,7 +42,7 @@ package struct Enclosure: Sendable {
         aliases = contents.aliases
         let writable = contents.shared + (originals.contains(where: root.isWithin) ? [root] : [])
         barrier = WriteBarrier.Kind.allCases.lazy.compactMap { [originals] in
-            // Ignore errors, because each system refuses a barrier in its own way. The user is warned if no kind works.
+            // Any error means that this system lacks this kind of barrier. The command warns the user if no kind works.
             try? WriteBarrier($0, protecting: originals, except: writable)
         }.first { _ in true }
         let description: JSONValue = [

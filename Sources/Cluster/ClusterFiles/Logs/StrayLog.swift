@@ -2,7 +2,7 @@ import Posix
 
 /// A log that was deleted, moved or replaced while a process writes to it.
 ///
-/// The process still writes to the old file, which readers no longer find. This class copies those lines to a new file
+/// The process keeps writing to the old file, which readers cannot find. This class copies its new lines to a file
 /// at the log's path until the process exits. Byte positions (``LogSegment``) continue from the old file, so readers
 /// show no line twice, even if the user has renamed the old file to `node.log.1`.
 package final class StrayLog {

@@ -5,7 +5,7 @@ import Posix
 // this file saves and distributes the new value, and the reply waits until everybody has confirmed it.
 //
 //     links, without a wire   each ReportingNode sends its node's share, and the node applies it
-//     links, with a wire      the Connector applies cuts to new connections, and the wire process all faults to open ones
+//     links, with a wire      the Connector blocks new connections on cut links; the wire process impairs open ones
 //     single messages         TrapRequests arms traps in the wire process
 //     a node's clock          ClockChange writes a ClockPatch into each of the node's processes
 //     a node's disk           SlowDisk delays the answer to intercepted calls of `fsync`

@@ -6,7 +6,7 @@ import ControlAPI
 /// Nodes start at the same instant, which their programs may never have met when started by hand. So besides applying
 /// faults, the rules hide that in one of two ways:
 /// - A program that dials its known peers only once would find nobody. Its connection is held until the peer listens.
-/// - A server such as etcd listens, queries its peers, and only then answers, so all would wait for each other. With
+/// - Servers such as etcd query their peers before they answer anyone, so starting together would deadlock them. With
 ///   `mesh.start: independent`, the first dial to a later node is refused, as if that node had not started yet.
 struct ConnectRules {
     enum FirstStep {

@@ -1,7 +1,7 @@
 import Basics
 import WireModel
 
-/// Decides whether a link between two programs survives the end of its connection, and explains the links that were lost.
+/// Decides whether two programs still count as linked after their connection closes, and explains lost links.
 ///
 /// Some programs make a connection for each request; their link outlasts it. Others keep one WebSocket connection, and
 /// have lost the link until they dial again.

@@ -102,7 +102,7 @@ final class NodeCalls: EventSource {
         }
     }
 
-    /// Tells the wire process of a call that is about to be answered, so that its program does not hang if the daemon
+    /// Announces a call to the wire process before answering it, so that the calling program does not hang if the daemon
     /// is killed now. The kernel numbers the calls in sequence, so announcing a few of them is enough.
     private func announceIfDue(_ call: UInt64) {
         latest = call

@@ -7,7 +7,7 @@ import Posix
 /// Rotates logs that have reached their maximum size, and rescues those that were deleted or moved (``LogRescue``).
 ///
 /// A log is watched for one write, then checked after ``pause``. An idle log costs nothing, a busy one a check per
-/// second. Lines of the user's own programs may have no time, so the rotator checks their logs more often and notes when
+/// second. A user's program may log without timestamps, so the rotator checks such logs more often and records when
 /// they grow. A separate process performs the rotation (``LogRotation/verb``), because it waits for the disk.
 final class LogRotator: EventSource {
     /// The time between two checks of a log.

@@ -6,7 +6,7 @@ import EventLoop
 import Posix
 import Supervision
 
-/// Prepares the start of a program of the user's own, and finds out why it has ended. Both drivers use it.
+/// Prepares a user's program for its start, and explains why it exited. Both node drivers use this class.
 final class OwnProgram {
     /// How long a program may take to listen on its port before the supervisor looks for a reason.
     static let timeToListen: Duration = .seconds(2)

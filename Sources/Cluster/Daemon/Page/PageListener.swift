@@ -144,7 +144,7 @@ final class PageListener {
 
     private func readPass() {
         pass = nil
-        // A page for other machines gets no pass: only its key protects it, and `down` has to revoke that access.
+        // A page that other machines can reach gets no pass. Only its key protects it, so access must end with `down`.
         guard access.isLocal else { return }
         DaemonLog.noting { () throws(SystemCallError) in
             guard let address, let secret = try PageSecret.read() else { return }

@@ -18,7 +18,7 @@ struct DescriptorNeed {
 
     /// The need of the process that needs the most.
     ///
-    /// For each node the daemon has a pidfd and a connection, and two more to intercept its calls and to redirect
+    /// The daemon needs four descriptors per node: a pidfd, a connection, one to intercept its calls, and one to redirect
     /// connections to it. In a full mesh a node has one link to each other node, or two while both have dialled. The
     /// wire process has two sockets for each link, and each node's calls.
     var count: Int { Self.reserve + nodes * (isObserved ? max(4, nodes) : 2) }

@@ -189,7 +189,7 @@ package final class WireProcess: EventSource {
         findLoop()
     }
 
-    /// Slows down a cycle of repeating nodes at once, before they are flooded, and reports it when it has proved endless.
+    /// Finds nodes that forward a transaction in a cycle. Throttles them at once, and reports the cycle if it persists.
     private func findLoop() {
         let ends = repeating.values.flatMap(\.ends)
         let suspects = LinkDirection.sendersInLoop(ends.filter { $0.stream.repetitions.stage >= .burst }.map(\.link))

@@ -33,7 +33,7 @@ package final class ControlClient {
 
     /// Returns the cluster's status.
     ///
-    /// - Parameter timeout: how long to wait for a fresh pool report of every node; nil to use the latest reports.
+    /// - Parameter timeout: how long to wait until every node has reported its pool again; nil to use the last reports.
     package func status(syncingFor timeout: Duration? = nil) throws(Failure) -> ClusterStatus {
         let bytes = try statusDocument(syncingFor: timeout)
         return try Self.read(ClusterStatus(parsing: bytes))

@@ -151,7 +151,7 @@ package struct ClusterWatch {
     private let console: Console?
 
     /// - Parameters:
-    ///   - needsPools: whether each look waits for a fresh pool report of every node.
+    ///   - needsPools: whether each check waits until every node has reported its pool again.
     ///   - console: where to print warnings about nodes during the wait; nil for nowhere.
     package init(_ client: ControlClient, needsPools: Bool = false, console: Console? = nil) throws(Failure) {
         self.client = client

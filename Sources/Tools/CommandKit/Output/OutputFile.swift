@@ -99,7 +99,7 @@ package struct OutputFile {
         return start.starts(with: "#!".utf8) || start.starts(with: "\u{7F}ELF".utf8)
     }
 
-    /// Whether the folder or one of its parents has a node's marker files. The user's own node-1 may lack them.
+    /// Returns whether the folder is in a node's folder, judged by its marker files. A hand-made node-1 may lack them.
     private static func isInNode(_ folder: String) -> Bool {
         [NodeTemplate.idFile, NodeTemplate.filesRecord].contains { exists("\(folder)/\($0)") }
             || folder != "/" && isInNode(File.split(folder).folder)

@@ -57,7 +57,7 @@ package final class WorkloadClient {
         }
     }
 
-    /// Offers a write to one node after the other while they refuse it, as a client does that looks for the leader.
+    /// Tries the nodes in order until one does not refuse the write, like a client that looks for the leader.
     package func write(
         _ value: String,
         key: String,

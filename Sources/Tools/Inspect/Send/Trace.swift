@@ -7,7 +7,7 @@ import Supervision
 
 /// `send --trace`: submits a transaction and watches how it spreads.
 enum Trace {
-    /// When to poll the pools for the first time, in case the nodes have the transaction though no message showed it.
+    /// The delay before the first poll of the pools. Polling finds a transaction that arrived without a visible message.
     /// The interval then doubles.
     private static let firstPollInterval: Duration = .milliseconds(250)
     /// How long one poll waits for the pools of all nodes.

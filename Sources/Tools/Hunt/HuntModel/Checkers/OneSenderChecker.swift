@@ -36,7 +36,7 @@ package struct OneSenderChecker: Checker {
         return isMatched ? nil : "no message of type \(type) had the member \(member)"
     }
 
-    /// Returns the member as JSON; nil for another type of message, and for one that was too long to be recorded whole.
+    /// Returns the member's value as JSON. Returns nil if the message has another type, lacks the member, or was truncated.
     private func value(in message: NodeMessage) -> String? {
         guard message.type == type else { return nil }
         // The text of an HTTP message begins with its method and path.

@@ -222,7 +222,7 @@ extension NodeLifecycle {
         return spawn()
     }
 
-    /// Restarts the node by policy, which counts then the limit.
+    /// Restarts the node by policy, which counts towards the limit.
     mutating func respawn(at now: Instant) -> [LifecycleAction] {
         if restarts < .max { restarts += 1 }
         window.restarted(at: now)

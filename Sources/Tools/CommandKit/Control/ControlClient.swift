@@ -134,7 +134,7 @@ package final class ControlClient {
         return try reporting(connection.daemon())
     }
 
-    /// Sends a request, and returns the body of its response. The parameters are those of ``answer(lacking:)``.
+    /// Sends a request, and returns the body of its response. ``answer(lacking:)`` explains `lack`.
     @discardableResult
     package func request(_ call: APICall, lacking lack: String? = nil) throws(Failure) -> [UInt8] {
         try send(call)

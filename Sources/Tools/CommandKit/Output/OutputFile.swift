@@ -22,8 +22,8 @@ package struct OutputFile {
         if existing?.kind == .folder || path.hasSuffix("/") {
             throw Failure(.failed, "\(path) is a folder", advice: "Name a file in it")
         }
-        if let side = side(in: layout) {
-            throw Failure(.usage, "\(path) is \(side); nothing was written", advice: "Name another file")
+        if let purpose = purpose(in: layout) {
+            throw Failure(.usage, "\(path) is \(purpose); nothing was written", advice: "Name another file")
         }
         let folder = File.split(target).folder
         if !isStream, try reporting(FileInfo.ifExists(at: folder))?.kind != .folder {
@@ -66,7 +66,7 @@ package struct OutputFile {
     }
 
     /// Returns what the file is to a cluster; nil if it is none of its files.
-    private func side(in layout: Layout) -> String? {
+    private func purpose(in layout: Layout) -> String? {
         let (folder, name) = File.split(target)
         let names = [name, File.split(path).name]
         if names.contains(where: ["cluster.yaml", "hunt.yaml"].contains)

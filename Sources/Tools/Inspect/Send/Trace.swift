@@ -11,7 +11,7 @@ enum Trace {
     /// The interval then doubles.
     private static let firstPollInterval: Duration = .milliseconds(250)
     /// How long one poll waits for the pools of all nodes.
-    private static let maxPollInterval: Duration = .seconds(1)
+    private static let pollTimeout: Duration = .seconds(1)
     /// How long to wait for messages that were sent earlier and are reported later. Nodes report every 5 ms.
     private static let reorderWindow: Duration = .milliseconds(20)
 
@@ -56,7 +56,7 @@ enum Trace {
             let now = MonotonicClock.now()
             if now >= deadline { break }
             if now >= nextPoll {
-                let status = try client.status(syncingFor: maxPollInterval)
+                let status = try client.status(syncingFor: pollTimeout)
                 reach = Reach(status, from: spread.origin)
                 if reach.areAllEqual { break }
                 pause = pause * 2

@@ -19,20 +19,21 @@ let executables: [Target] = [
 /// What a person does with a cluster.
 let tools: [Target] = [
     .library("Tools/Hunt/HuntRunner", on: ["Inspect", "Workload"], .unoptimised),
-    .library("Tools/Hunt/Workload", on: ["ClusterFiles", "HuntModel", "Transport"]),
+    .library("Tools/Hunt/Workload", on: ["HuntModel", "Transport", "WireCalls"]),
     .library("Tools/Hunt/HuntModel", on: ["ClusterConfig", "ControlAPI"], .unoptimised),
     // `check` sends the transactions of `bench`.
     .library("Tools/Check", on: ["Bench"], .unoptimised),
     .library("Tools/Bench", on: ["CommandKit", "Transport"]),
     .library("Tools/Simulate", on: ["Inspect"], .unoptimised),
     .library("Tools/Inspect", on: ["CommandKit", "PageFiles", "Simulation"]),
-    .library("Tools/CommandKit", on: ["ClusterFiles", "HTTP1"]),
+    .library("Tools/CommandKit", on: ["WireCalls"]),
 ]
 
 /// What keeps a cluster running, whatever program its nodes run.
 let cluster: [Target] = [
-    .library("Cluster/Daemon", on: ["ClusterFiles", "Gossip", "PageFiles", "Transport", "WireModel"]),
-    .library("Cluster/Wire/WireProcess", on: ["EventLoop", "WireModel"]),
+    .library("Cluster/Daemon", on: ["Gossip", "PageFiles", "Transport", "WireCalls"]),
+    .library("Cluster/Wire/WireProcess", on: ["WireCalls"]),
+    .library("Cluster/Wire/WireCalls", on: ["ClusterFiles", "EventLoop", "WireModel"]),
     .library("Cluster/Wire/WireModel", on: ["ControlAPI", "WebSocket"]),
     .library("Cluster/Page/PageFiles", on: ["CPage", "Hashing"]),
     .cLibrary("Cluster/Page/CPage", exclude: ["files"]),
@@ -72,8 +73,9 @@ let tests: [Target] =
         "Supervisor",
         "Tools/Hunt/Workload", "Tools/Hunt/HuntModel", "Tools/Check", "Tools/Simulate", "Tools/Inspect",
         "Tools/CommandKit",
-        "Cluster/Daemon", "Cluster/Wire/WireProcess", "Cluster/Wire/WireModel", "Cluster/Page/PageFiles",
-        "Cluster/ClusterFiles", "Cluster/ClusterConfig", "Cluster/ControlAPI", "Cluster/Supervision",
+        "Cluster/Daemon", "Cluster/Wire/WireProcess", "Cluster/Wire/WireCalls", "Cluster/Wire/WireModel",
+        "Cluster/Page/PageFiles", "Cluster/ClusterFiles", "Cluster/ClusterConfig", "Cluster/ControlAPI",
+        "Cluster/Supervision",
         "Mesh/BuiltInNode", "Mesh/Simulation", "Mesh/Gossip",
         "Network/Transport", "Network/WebSocket", "Network/HTTP1",
         "Base/EventLoop", "Base/Posix", "Base/JSON", "Base/YAML", "Base/Hashing", "Base/Basics",

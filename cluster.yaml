@@ -3,6 +3,7 @@
 name: mesh
 nodes: 3                    # how many nodes `supervisor up` starts
 base_port: 4000             # node N listens on base_port + N
+hosts: shared               # separate: each node has an address of its own, so all may use the same ports
 template: templates/node    # copied into each node-N; *.template files are rendered and lose that ending
 
 worker:

@@ -4,9 +4,11 @@
 //     sink                    drops all bytes, and answers the end
 //     measure WHAT PORT COUNT measures the node at PORT, and answers with the seconds that it took
 //
-// WHAT is `messages`, `megabytes`, or one of those whose median is told: `echoes` (messages there and back, one at a time)
-// and `connects`.
+// WHAT is `messages`, `megabytes`, `datagrams`, or one of those whose median is told: `echoes` (messages there and back, one
+// at a time), `sendmsg-echoes` (the same, written with sendmsg), `datagram-echoes` and `connects`.
 // The messages are JSON text of MESSAGE bytes with their frame's header.
+//
+// It also takes datagrams on PORT, and answers those of the type ASK with the number of the others since the last answer.
 
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -18,7 +20,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { MESSAGE = 100, AT_ONCE = 1 << 16 };
+enum { MESSAGE = 100, AT_ONCE = 1 << 16, DATAGRAMS_AT_ONCE = 64 };
 
 static void check(int succeeded, const char *what) {
     if (succeeded) return;
@@ -117,14 +119,16 @@ static double median(double *seconds, long count) {
     return middle;
 }
 
-static double measure_echoes(int port, long count) {
+static double measure_echoes(int port, long count, int uses_sendmsg) {
     char message[MESSAGE], answer[MESSAGE];
     double *seconds = calloc(count, sizeof *seconds);
     make_message(message, 1);
     int link = open_websocket(port, "/echo");
     for (long i = 0; i < count; i++) {
         double start = now();
-        write_all(link, message, MESSAGE);
+        struct msghdr whole = {.msg_iov = &(struct iovec){message, MESSAGE}, .msg_iovlen = 1};
+        if (uses_sendmsg) check(sendmsg(link, &whole, MSG_NOSIGNAL) == MESSAGE, "sendmsg");
+        else write_all(link, message, MESSAGE);
         check(read_all(link, answer, MESSAGE), "echo");
         seconds[i] = now() - start;
     }
@@ -149,9 +153,52 @@ static double measure_connects(int port, long count) {
     return median(seconds, count);
 }
 
+static const char asking[MESSAGE] = "{\"type\":\"ASK\"}", telling[MESSAGE] = "{\"type\":\"TELL\"}";
+
+// Sends `told` datagrams and a question, and returns the seconds until the answer says that all have arrived.
+static double exchange_datagrams(int socket, int port, int told) {
+    struct sockaddr_in name = address_of(port);
+    char answer[MESSAGE];
+    double start = now();
+    for (int i = 0; i <= told; i++)
+        check(sendto(socket, i < told ? telling : asking, MESSAGE, 0, (void *)&name, sizeof name) == MESSAGE, "sendto");
+    check(recv(socket, answer, MESSAGE, 0) == MESSAGE && atoi(answer) == told, "lost datagrams");
+    return now() - start;
+}
+
+// Asks after every few datagrams, so that the receiver's buffer never overflows and only delivered ones count.
+static double measure_datagrams(int port, long count, int is_flood) {
+    int own = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    long rounds = is_flood ? count / DATAGRAMS_AT_ONCE : count;
+    double *seconds = calloc(rounds, sizeof *seconds), total = 0;
+    for (long i = 0; i < rounds; i++) total += seconds[i] = exchange_datagrams(own, port, is_flood ? DATAGRAMS_AT_ONCE - 1 : 0);
+    close(own);
+    double middle = median(seconds, rounds);
+    return is_flood ? total : middle;
+}
+
+static void *serve_datagrams(void *argument) {
+    char bytes[MESSAGE];
+    for (int own = (int)(long)argument, told = 0;;) {
+        struct sockaddr_in sender;
+        socklen_t size = sizeof sender;
+        check(recvfrom(own, bytes, MESSAGE, 0, (void *)&sender, &size) >= 0, "recvfrom");
+        if (memcmp(bytes, asking, MESSAGE) != 0) {
+            told++;
+            continue;
+        }
+        snprintf(bytes, MESSAGE, "%-*d", MESSAGE - 1, told);
+        check(sendto(own, bytes, MESSAGE, 0, (void *)&sender, size) == MESSAGE, "sendto");
+        told = 0;
+    }
+}
+
 static double measure(const char *what, int port, long count) {
     static char bytes[AT_ONCE / MESSAGE * MESSAGE];
-    if (!strcmp(what, "echoes")) return measure_echoes(port, count);
+    if (!strcmp(what, "echoes")) return measure_echoes(port, count, 0);
+    if (!strcmp(what, "sendmsg-echoes")) return measure_echoes(port, count, 1);
+    if (!strcmp(what, "datagram-echoes")) return measure_datagrams(port, count, 0);
+    if (!strcmp(what, "datagrams")) return measure_datagrams(port, count, 1);
     if (!strcmp(what, "connects")) return measure_connects(port, count);
     if (!strcmp(what, "messages")) {
         for (size_t i = 0; i < sizeof bytes; i += MESSAGE) make_message(bytes + i, 1);
@@ -195,6 +242,10 @@ int main(void) {
     struct sockaddr_in name = address_of(atoi(getenv("PORT")));
     setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
     check(bind(listener, (void *)&name, sizeof name) == 0, "bind");
+    pthread_t receiver;
+    int datagrams = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    check(bind(datagrams, (void *)&name, sizeof name) == 0, "bind");
+    check(pthread_create(&receiver, NULL, serve_datagrams, (void *)(long)datagrams) == 0, "pthread_create");
     check(listen(listener, 1024) == 0, "listen");
     for (;;) {
         pthread_t thread;

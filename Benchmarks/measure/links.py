@@ -75,6 +75,7 @@ def links(runs: int) -> Iterator[Figure]:
                 if way != "looked at":
                     sample |= {
                         "a message of 100 bytes and its answer": mesh.measure("echoes", echoes) * 1e6,
+                        "a message of 100 bytes from `sendmsg` and its answer": mesh.measure("sendmsg-echoes", echoes) * 1e6,
                         "bytes in one direction": megabytes / 1000 / mesh.measure("megabytes", megabytes),
                         "messages of 100 bytes in one direction": messages / mesh.measure("messages", messages),
                     }
@@ -85,6 +86,46 @@ def links(runs: int) -> Iterator[Figure]:
     names = {"direct": "direct link (`wire: off`)", "observed": "observed link", "looked at": "connection to no node"}
     for (what, way), samples in sorted(taken.items()):
         yield Figure(what, names[way], units.get(what, "µs"), tuple(samples))
+
+
+def datagrams(runs: int) -> Iterator[Figure]:
+    """Compares observed datagrams with direct ones, in turns."""
+    with ExitStack() as stack:
+        directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="peer-")))
+        if (peer := compiled("wire", REPOSITORY / "Benchmarks/peer.c", directory)) is None:
+            return
+        ways = {"direct link (`wire: off`)": "off", "observed link": "on"}
+        meshes = {way: stack.enter_context(PeerMesh(peer, wire)) for way, wire in ways.items()}
+        echoes, flood = 5_000, 64_000
+        taken: dict[str, list[tuple[float, float]]] = {way: [] for way in ways}
+        for _ in range(runs + 1):
+            for way, mesh in meshes.items():
+                taken[way].append((mesh.measure("datagram-echoes", echoes) * 1e6, flood / mesh.measure("datagrams", flood)))
+    for index, (what, unit) in enumerate([("a datagram of 100 bytes and its answer", "µs"), ("datagrams in one direction", "/s")]):
+        for way, samples in taken.items():
+            yield Figure(what, way, unit, tuple(sample[index] for sample in samples[1:]))  # the first one warms up
+
+
+class HostsMesh(SupervisorMesh):
+    """Built-in nodes whose links are observed, on shared or separate hosts."""
+
+    def __init__(self, nodes: int, hosts: str) -> None:
+        super().__init__(nodes)
+        setting = "hosts: separate" if hosts == "separate" else "wire: all"
+        (self.directory / "cluster.yaml").write_text(f"base_port: {self.base_port}\n{setting}\n")
+
+    def form(self) -> None:
+        self.run("up", self.nodes)
+
+
+def hosts(nodes: int, runs: int) -> list[Figure]:
+    """Seconds until a mesh is formed on separate hosts and on shared ones, in turns; the first run is not counted."""
+    samples: dict[str, list[float]] = {"shared": [], "separate": []}
+    for run in range(runs + 1):
+        for kind in sorted(samples, reverse=run % 2 == 1):
+            with HostsMesh(nodes, kind) as mesh:
+                samples[kind].append(mesh.formation_seconds)
+    return [Figure(f"observed mesh of {nodes} formed", f"`hosts: {kind}`", "s", tuple(taken[1:])) for kind, taken in samples.items()]
 
 
 class ByHand(ChildMesh):

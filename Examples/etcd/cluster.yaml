@@ -1,32 +1,31 @@
 # A key-value store. A write succeeds once a majority of the nodes has it.
 #
 # Debian packages: etcd-server etcd-client
-# Try: ETCDCTL_API=3 etcdctl --endpoints=127.0.0.1:5001 put greeting hello
+# Try: supervisor exec 1 etcdctl put greeting hello
 
 name: etcd
 nodes: 3
 template: none   # the servers need no files
+hosts: separate  # each node has an address and a name, as on a machine of its own
 
 worker:
   command: [etcd]
-  ports: [client]   # node-1 talks to the others on port 4001, and to clients on 5001
+  port: 2380
+  ports: {client: 2379}
   env:
     ETCD_NAME: "{{name}}"
-    ETCD_DATA_DIR: data
-    ETCD_LISTEN_PEER_URLS: http://127.0.0.1:{{port}}
-    ETCD_INITIAL_ADVERTISE_PEER_URLS: http://127.0.0.1:{{port}}
-    ETCD_LISTEN_CLIENT_URLS: http://127.0.0.1:{{port.client}}
-    ETCD_ADVERTISE_CLIENT_URLS: http://127.0.0.1:{{port.client}}
+    ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
+    ETCD_INITIAL_ADVERTISE_PEER_URLS: http://{{name}}:2380
     ETCD_INITIAL_CLUSTER: "{{list.members}}"
     ETCD_STRICT_RECONFIG_CHECK: "false"   # otherwise members cannot be added in the first seconds
-    ETCDCTL_API: "3"   # for the commands below; the default from etcd 3.4 on
+    ETCDCTL_API: "3"   # for etcdctl; the default from etcd 3.4 on
 
 lists:
-  members: {each: "{{name}}=http://127.0.0.1:{{port}}", join: ","}
-  others: {of: others, each: "127.0.0.1:{{port.client}}", join: ","}
+  members: {each: "{{name}}=http://{{name}}:2380", join: ","}
+  others: {of: others, each: "{{name}}:2379", join: ","}
 
 health:
-  ready: [etcdctl, "--endpoints=127.0.0.1:{{port.client}}", endpoint, health]
+  ready: [etcdctl, endpoint, health]
 
 mesh: {start: independent}   # a starting member expects to be refused by those that are not up yet
 
@@ -38,8 +37,8 @@ hooks:
     - sh
     - -ec
     - |
-      etcdctl --endpoints={{list.others}} member list | grep -q http://127.0.0.1:{{port}}, ||
-        etcdctl --endpoints={{list.others}} member add {{name}} --peer-urls=http://127.0.0.1:{{port}}
+      etcdctl --endpoints={{list.others}} member list | grep -q http://{{name}}:2380, ||
+        etcdctl --endpoints={{list.others}} member add {{name}} --peer-urls=http://{{name}}:2380
       echo ETCD_INITIAL_CLUSTER_STATE=existing >> .env
   removed:
     - sh

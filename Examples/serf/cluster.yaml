@@ -21,5 +21,3 @@ worker:
 
 lists:
   joins: {of: known, each: "-retry-join=127.0.0.1:{{port}}"}
-
-mesh: {links: none}   # Serf keeps no connections: it sends single packets

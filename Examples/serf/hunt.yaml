@@ -4,5 +4,4 @@ write:
 read:
   command: [serf, members, "-rpc-addr=127.0.0.1:{port.rpc}"]
 keep: equal   # all agents end up seeing the same tags
-faults: [kill, pause]   # Serf gossips over UDP, which faults of links do not reach
 settle: 60s   # agents compare all that they know only now and then

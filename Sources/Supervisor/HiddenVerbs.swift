@@ -3,6 +3,7 @@ import ClusterFiles
 import CommandKit
 import Daemon
 import Posix
+import WireCalls
 import WireProcess
 
 extension Verb {
@@ -42,6 +43,16 @@ extension Verb {
             let process = try reporting(WireProcess(FileDescriptor(owning: 3)))
             try reporting(process.run())
         }
+    )
+
+    /// What ``InterceptionTest`` runs.
+    static let testInterception = Verb(
+        name: InterceptionTest.verb,
+        summary: "make one system call for the parent to intercept",
+        details: "The daemon runs this; you need not do so yourself.",
+        examples: [("test-interception", "exits at once if nobody intercepts the call")],
+        isHidden: true,
+        run: { _ throws(Failure) in try reporting(InterceptionTest.makeCall()) }
     )
 
     /// What ``LogRotator`` runs in a process of its own, so that a slow disk does not block the daemon.

@@ -99,7 +99,9 @@ extension Verb {
     ]
 
     static let all: [Verb] =
-        groups.flatMap(\.verbs) + [.daemon, .rotateLog, .syncFolders, .copyTerminal, .wire, .guardTerminal]
+        groups.flatMap(\.verbs) + [
+            .daemon, .rotateLog, .syncFolders, .copyTerminal, .wire, .testInterception, .guardTerminal,
+        ]
 
     /// Whether the verb deletes, replaces or stops something in the user's cluster.
     fileprivate var destroys: Bool {

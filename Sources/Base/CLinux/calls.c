@@ -47,12 +47,8 @@ int linux_next_call(int intercepted, struct linux_call *call) {
     if (ioctl(intercepted, SECCOMP_IOCTL_NOTIF_RECV, &notification) != 0) return -1;
     call->id = notification.id;
     call->thread = (pid_t)notification.pid;
-    call->is_listen = notification.data.nr == __NR_listen;
-    call->is_sync = notification.data.nr == __NR_fsync || notification.data.nr == __NR_fdatasync;
-    call->is_ring_setup = notification.data.nr == __NR_io_uring_setup;
-    call->socket = (int)notification.data.args[0];
-    call->address = notification.data.args[1];
-    call->address_bytes = call->is_sync || call->is_ring_setup ? 0 : (uint32_t)notification.data.args[2];
+    call->number = notification.data.nr;
+    memcpy(call->arguments, notification.data.args, sizeof call->arguments);
     return 0;
 }
 
@@ -65,25 +61,71 @@ int linux_continue_call(int intercepted, uint64_t id) {
     return ioctl(intercepted, SECCOMP_IOCTL_NOTIF_SEND, &response);
 }
 
-int linux_end_call(int intercepted, uint64_t id, int code) {
-    struct seccomp_notif_resp response = {.id = id, .error = -code};
+int linux_end_call(int intercepted, uint64_t id, int64_t value, int code) {
+    struct seccomp_notif_resp response = {.id = id, .val = value, .error = -code};
     return ioctl(intercepted, SECCOMP_IOCTL_NOTIF_SEND, &response);
+}
+
+// Returns 1 if a thread has no descriptor with this number, 0 if it has one, or -1 and errno.
+static int is_free(pid_t thread, int number) {
+    char path[48];
+    struct stat status;
+    snprintf(path, sizeof path, "/proc/%d/fd/%d", thread, number);
+    return lstat(path, &status) == 0 ? 0 : errno == ENOENT ? 1 : -1;
+}
+
+int linux_give_watched_descriptor(int intercepted, const struct linux_call *call, int descriptor, int closes_on_exec) {
+    // The kernel replaces whatever has the chosen number. It hands out the lowest free number itself, so while one below
+    // the range is free, no other thread gets the chosen one in the meantime.
+    int room = is_free(call->thread, LINUX_FIRST_WATCHED_DESCRIPTOR - 1);
+    for (int number = LINUX_LAST_WATCHED_DESCRIPTOR; room == 1 && number >= LINUX_FIRST_WATCHED_DESCRIPTOR; number--) {
+        if (is_free(call->thread, number) != 1) continue;
+        struct seccomp_notif_addfd addition = {
+            .id = call->id,
+            .flags = SECCOMP_ADDFD_FLAG_SETFD,
+            .srcfd = (uint32_t)descriptor,
+            .newfd = (uint32_t)number,
+            .newfd_flags = closes_on_exec ? O_CLOEXEC : 0,
+        };
+        return ioctl(intercepted, SECCOMP_IOCTL_NOTIF_ADDFD, &addition);
+    }
+    if (room >= 0) errno = EMFILE;
+    return -1;
+}
+
+// Moves bytes through /proc, because some sandboxes refuse the system calls but allow the file.
+static ssize_t use_memory_file(pid_t process, uint64_t address, void *bytes, size_t count, int mode) {
+    char path[32];
+    snprintf(path, sizeof path, "/proc/%d/mem", process);
+    int file = open(path, mode | O_CLOEXEC);
+    if (file < 0) return -1;
+    ssize_t length = mode == O_RDONLY ? pread(file, bytes, count, (off_t)address) : pwrite(file, bytes, count, (off_t)address);
+    int code = errno;
+    close(file);
+    errno = code;
+    return length;
 }
 
 ssize_t linux_read_memory(pid_t process, uint64_t address, void *bytes, size_t count) {
     struct iovec here = {bytes, count}, there = {(void *)(uintptr_t)address, count};
     ssize_t length = process_vm_readv(process, &here, 1, &there, 1, 0);
     if (length >= 0 || (errno != EPERM && errno != ENOSYS)) return length;
-    // Fall back to /proc, because some sandboxes refuse the system call but allow reading the file.
-    char path[32];
-    snprintf(path, sizeof path, "/proc/%d/mem", process);
-    int file = open(path, O_RDONLY | O_CLOEXEC);
-    if (file < 0) return -1;
-    length = pread(file, bytes, count, (off_t)address);
-    int code = errno;
-    close(file);
-    errno = code;
-    return length;
+    return use_memory_file(process, address, bytes, count, O_RDONLY);
+}
+
+ssize_t linux_write_memory(pid_t process, uint64_t address, const void *bytes, size_t count) {
+    struct iovec here = {(void *)bytes, count}, there = {(void *)(uintptr_t)address, count};
+    ssize_t length = process_vm_writev(process, &here, 1, &there, 1, 0);
+    if (length >= 0 || (errno != EPERM && errno != ENOSYS)) return length;
+    return use_memory_file(process, address, (void *)bytes, count, O_WRONLY);
+}
+
+int linux_duplicate_closes_on_exec(const struct linux_call *call) {
+    return call->number == __NR_fcntl && (int)call->arguments[1] == F_DUPFD_CLOEXEC;
+}
+
+int linux_lowest_duplicate(const struct linux_call *call) {
+    return call->number == __NR_fcntl ? (int)call->arguments[2] : 0;
 }
 
 int linux_take_descriptor(int process, int number) {

@@ -3,9 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/audit.h>
-#include <linux/filter.h>
-#include <linux/seccomp.h>
 #include <sched.h>
 #include <signal.h>
 #include <stddef.h>
@@ -16,46 +13,6 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-#if defined(__x86_64__)
-#define NATIVE_ARCHITECTURE AUDIT_ARCH_X86_64
-#elif defined(__aarch64__)
-#define NATIVE_ARCHITECTURE AUDIT_ARCH_AARCH64
-#endif
-
-// Linux 5.19; an older kernel refuses it, and then the filter is installed without.
-#ifndef SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
-#define SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV (1UL << 5)
-#endif
-
-// Suspends connect(2) and listen(2) until they are answered through the returned descriptor. io_uring could connect without
-// either, so io_uring_setup(2) is suspended to be refused; the daemon then knows which programs have asked for it. If
-// wanted, fsync(2) and fdatasync(2) are suspended, too.
-static int install_filter(int includes_syncs) {
-#ifdef NATIVE_ARCHITECTURE
-    struct sock_filter code[] = {
-        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, NATIVE_ARCHITECTURE, 0, 6),
-        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_fsync, includes_syncs ? 5 : 0, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_fdatasync, includes_syncs ? 4 : 0, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_connect, 3, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_listen, 2, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_io_uring_setup, 1, 0),
-        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
-        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
-    };
-    struct sock_fprog program = {sizeof code / sizeof *code, code};
-    unsigned long flags = SECCOMP_FILTER_FLAG_NEW_LISTENER | SECCOMP_FILTER_FLAG_SPEC_ALLOW;
-    int listener = (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER,
-                                flags | SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV, &program);
-    if (listener >= 0 || errno != EINVAL) return listener;
-    return (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags, &program);
-#else
-    errno = ENOSYS;
-    return -1;
-#endif
-}
 
 // What parent and child share while the child runs in the parent's memory.
 struct start {
@@ -72,13 +29,13 @@ static int fail(struct start *start, const char *step) {
 }
 
 static int intercept(struct start *start) {
-    // Allow any process to trace this one, so that a later daemon, which is not the parent, can read the addresses that
-    // connect(2) is called with. The call fails on a kernel without Yama, where no permission is needed.
+    // Allow any process to trace this one, so that a later daemon, which is not the parent, and the wire process can read the
+    // arguments of its calls. The call fails on a kernel without Yama, where no permission is needed.
     prctl(PR_SET_PTRACER, PR_SET_PTRACER_ANY, 0, 0, 0);
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) return fail(start, "prctl");
     // Install the filter while the child still shares the parent's descriptor table, so that the parent gets the
     // filter's descriptor.
-    start->intercepted = install_filter(start->wanted->intercepts > 1);
+    start->intercepted = linux_install_filter(start->wanted->intercepts);
     if (start->intercepted < 0) return fail(start, "seccomp");
     // This empty range closes nothing, but gives the child its own descriptor table. unshare(2) is only the fallback
     // for kernels before 5.9, because Docker's default profile refuses it.

@@ -40,6 +40,7 @@ package final class NodeCommand: EventSource {
     /// - Parameters:
     ///   - command: the program and its arguments.
     ///   - request: how the node's own process would be started.
+    ///   - spawn: starts the process.
     ///   - report: called if the command cannot be killed.
     ///   - done: called once, in a later turn of the loop, unless the command is cancelled.
     package init(
@@ -47,6 +48,7 @@ package final class NodeCommand: EventSource {
         like request: SpawnRequest,
         timeout: Duration,
         loop: EventLoop,
+        spawn: (SpawnRequest) throws(SpawnError) -> ProcessHandle = SpawnRequest.plainly,
         report: @escaping (SystemCallError) -> Void,
         done: @escaping (Result) -> Void
     ) {
@@ -59,7 +61,7 @@ package final class NodeCommand: EventSource {
         request.arguments = Array(command.dropFirst())
         request.standing = .groupLeader
         do {
-            let handle = try request.spawn { reader in output = consume reader }
+            let handle = try request.spawn(with: spawn) { reader in output = consume reader }
             process = try ChildExitSource(handle, loop: loop) { [weak self] status in self?.ended(status) }
             if let number = output?.rawValue { try loop.register(number, source: self, interest: .readable) }
             timer = loop.schedule(after: timeout) { [weak self] in

@@ -101,6 +101,11 @@ package final class PacketChannel: EventSource {
         }
     }
 
+    /// Reads everything that has arrived, without waiting for a turn of the loop.
+    package func readRest() {
+        while isRegistered, readPacket() {}
+    }
+
     /// Returns false if nothing more can be read now.
     private func readPacket() -> Bool {
         withUnsafeTemporaryAllocation(byteCount: Self.maxPieceBytes + 1, alignment: 16) { buffer in

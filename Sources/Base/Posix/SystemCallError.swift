@@ -24,6 +24,11 @@ package struct SystemCallError: Error, Equatable, Sendable {
         SystemCallError(deed, subject, code: EMFILE)
     }
 
+    /// Returns the error for a payload that fits into no datagram.
+    package static func tooLong(datagram address: SocketAddress) -> SystemCallError {
+        SystemCallError("send", "\(address)", code: EMSGSIZE)
+    }
+
     /// Returns the error for a file of ours that cannot be read as what it should be.
     package static func damaged(_ path: String) -> SystemCallError { SystemCallError("read", path, code: EBADMSG) }
 
@@ -98,6 +103,9 @@ extension SystemCallError {
 
     /// Whether nobody listens at the address.
     package var isConnectionRefused: Bool { code == ECONNREFUSED }
+
+    /// Whether another socket has the address.
+    package var isAddressInUse: Bool { code == EADDRINUSE }
 
     /// Whether this machine lacks the IP address, or its whole family.
     package var isMissingAddress: Bool { code == EADDRNOTAVAIL || code == EAFNOSUPPORT }

@@ -53,6 +53,12 @@ static const struct example_file files[] = {
 #include "../Page/CPage/entry.h"
 #define EMBEDDED "../../../../Examples/backup/node.py"
 #include "../Page/CPage/entry.h"
+#define EMBEDDED "../../../../Examples/swim/cluster.yaml"
+#include "../Page/CPage/entry.h"
+#define EMBEDDED "../../../../Examples/swim/hunt.yaml"
+#include "../Page/CPage/entry.h"
+#define EMBEDDED "../../../../Examples/swim/node.py"
+#include "../Page/CPage/entry.h"
 };
 
 const struct example_file *example_file(unsigned long index) {

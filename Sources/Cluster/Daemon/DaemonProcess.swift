@@ -1,9 +1,11 @@
 import Basics
+import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import EventLoop
 import Posix
 import Transport
+import WireCalls
 
 // The daemon is one thread with one event loop. A request or an exit becomes an event for a node's NodeLifecycle, the Node
 // carries out the actions that it returns, and the end of the turn answers the requests that waited for the change.
@@ -77,15 +79,20 @@ private struct RunningDaemon {
     private let cluster: Cluster
     private let server: ControlServer
     private let signals: SignalSource
+    private let hosts: HostClaim?
 
     /// - Parameter isForStopping: whether the daemon only stops the nodes of an earlier one.
     init(_ layout: Layout, isForStopping: Bool) throws(APIError) {
         var record = try StateMigration(layout: layout).load()
-        let setup = isForStopping ? try ClusterSetup.forStopping(layout) : try ClusterSetup.load(layout)
+        var setup = isForStopping ? try ClusterSetup.forStopping(layout) : try ClusterSetup.load(layout)
+        // A temporary copy has a loopback of its own, so its addresses are in nobody's way.
+        let needsHosts = setup.plan.hosts == .separate && setup.canStart && (try? TemporaryRoot(around: layout)) == nil
+        hosts = needsHosts ? try HostClaim(layout, recorded: record?.hosts) : nil
+        setup.plan.hostBlock = hosts?.block ?? record?.hosts ?? setup.plan.hostBlock
         let need = record.map { DescriptorNeed($0.nodes.count, of: setup.plan) }
         if let record, setup.canStart {
             try need?.check()
-            try Preflight(layout, setup).checkRestart(of: record)
+            try Preflight(layout, setup, Loopback(hosts: setup.plan.separateHosts)).checkRestart(of: record)
         }
         do throws(SystemCallError) {
             var stopped: [String] = []
@@ -128,7 +135,7 @@ private struct RunningDaemon {
             }
         }
         DaemonLog.noting { () throws(SystemCallError) in
-            try loop.run()
+            try withExtendedLifetime(hosts) { () throws(SystemCallError) in try loop.run() }
             try server.transport.writeRest(until: MonotonicClock.now() + Self.readerTimeout)
         }
         signals.cancel()

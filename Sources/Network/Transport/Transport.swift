@@ -169,11 +169,16 @@ package final class Transport {
 
     /// Dials a WebSocket session. The delegate's `opened` or `ended` reports the result, never before this returns.
     ///
-    /// - Parameter firstMessage: a text message to send first. The opening request contains it if it is short. So do not
-    ///   pass a message that only members of a mesh with a secret may read: the server has proved nothing yet.
-    package func dial(_ url: WebSocketURL, firstMessage: [UInt8]? = nil) -> Connection {
+    /// - Parameters:
+    ///   - addresses: where to connect, if not to the URL's host and port.
+    ///   - firstMessage: a text message to send first. The opening request contains it if it is short. So do not pass a
+    ///     message that only members of a mesh with a secret may read: the server has proved nothing yet.
+    package func dial(_ url: WebSocketURL, via addresses: [SocketAddress]? = nil, firstMessage: [UInt8]? = nil)
+        -> Connection
+    {
         let fields = firstMessage.flatMap(FirstMessage.fieldValue).map { [(name: FirstMessage.field, value: $0)] } ?? []
-        let connection = dial(url, ClientHandshake(to: url, fields: fields, secret: secret, using: &maskingKeys))
+        let handshake = ClientHandshake(to: url, fields: fields, secret: secret, using: &maskingKeys)
+        let connection = addresses.map { dial($0, handshake) } ?? dial(url, handshake)
         connection.dial?.firstMessage = firstMessage
         return connection
     }
@@ -186,8 +191,8 @@ package final class Transport {
 
     /// Dials a connection for HTTP requests. The first request may be sent at once; the delegate's `opened` follows
     /// when the connection is established.
-    package func dial(requestsTo url: WebSocketURL) -> Connection {
-        let connection = dial(url, nil)
+    package func dial(requestsTo url: WebSocketURL, via addresses: [SocketAddress]? = nil) -> Connection {
+        let connection = addresses.map { dial($0, nil) } ?? dial(url, nil)
         connection.client = HTTPClient(limits: limits.http)
         return connection
     }

@@ -55,9 +55,11 @@ struct FaultChange {
         }
     }
 
-    /// Prints the new faults as JSON, or the lines for people.
-    func show(_ faults: Faults, _ lines: [String]) throws(Failure) {
-        if invocation.wantsJSON { return try invocation.console.print(faults.json) }
-        for line in lines { invocation.console.note(line) }
+    /// Prints the new faults as JSON, or the lines for people. Then warns of the traffic that they do not reach.
+    func show(_ faults: Faults, _ lines: [String], unreached: [String] = []) throws(Failure) {
+        if invocation.wantsJSON { try invocation.console.print(faults.json) }
+        for line in (invocation.wantsJSON ? [] : lines) + unreached.map({ "warning: \($0)" }) {
+            invocation.console.note(line)
+        }
     }
 }

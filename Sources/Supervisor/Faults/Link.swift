@@ -11,8 +11,9 @@ extension Verb {
         operands: "NODE NODE",
         operandCount: 2...2,
         options: [
-            Link.like, Link.delay, Link.rate, Link.loss, Link.resend, Link.drop, Link.first, Link.oneWay, Link.down,
-            Link.silent, Link.seed,
+            Link.like, Link.delay, Link.rate, Link.loss, Link.resend, Link.drop, Link.first, Link.duplicate,
+            Link.reorder,
+            Link.oneWay, Link.down, Link.silent, Link.seed,
         ],
         details: """
             Replaces the faults of the link, in both directions unless --one-way is given. Without options it shows them.
@@ -20,6 +21,7 @@ extension Verb {
 
             --loss loses whole messages, which a story of the hunt calls drop. A story's loss is --loss with --resend: TCP
             sends the lost packets again, so every message arrives, but late. Built-in nodes need `wire: all` for that.
+            Nothing sends a lost UDP datagram again, and only datagrams can be duplicated or reordered.
 
             \(Link.networks) Other options replace a part of that.
             """,
@@ -48,10 +50,12 @@ enum Link {
     static let resend = CommandOption("resend", "with --loss: lose packets instead, which TCP sends again")
     static let drop = CommandOption("drop", value: "TYPE", "lose messages of this type, such as TRANSACTION")
     static let first = CommandOption("first", value: "COUNT", "with --drop: only the first ones in each direction")
+    static let duplicate = CommandOption("duplicate", value: "SHARE", "deliver this share of the datagrams twice")
+    static let reorder = CommandOption("reorder", value: "SHARE", "deliver this share of the datagrams after the next")
     static let down = CommandOption("down", "cut the link, and refuse new ones")
     static let silent = CommandOption("silent", "with --down: let new connections hang instead of refusing them")
     static let oneWay = CommandOption("one-way", "affect only messages from the first node to the second")
-    static let seed = CommandOption("seed", value: "NUMBER", "with --loss: decides which messages are lost (0)")
+    static let seed = CommandOption("seed", value: "NUMBER", "decides which messages a share hits (0)")
 
     /// What each network does to a link, as a sentence.
     fileprivate static var networks: String {
@@ -66,6 +70,8 @@ enum Link {
         let change = try FaultChange(invocation)
         // An earlier daemon would ignore the option, and lose the messages.
         if invocation.arguments.has(resend) { try change.requireDaemon(since: "0.3.1") }
+        let needsDatagrams = [duplicate, reorder].contains(where: invocation.arguments.has)
+        if needsDatagrams { try change.requireDaemon(since: "0.5.0") }
         func carryOut(_ order: LinkOrder) throws(Failure) -> (before: ClusterStatus, faults: Faults) {
             try change.make(between: ends) { faults, status throws(FaultError) in
                 for (one, other) in ends.pairs(in: status) { try order.apply(to: &faults, one, other) }
@@ -73,8 +79,21 @@ enum Link {
         }
         if let preparation = order.preparation { _ = try carryOut(preparation) }
         let (before, faults) = try carryOut(order)
-        try change.show(faults, LinkReport(faults, ends.pairs(in: before), among: before.nodes.count).lines)
+        let lines = LinkReport(faults, ends.pairs(in: before), among: before.nodes.count).lines
+        try change.show(
+            faults,
+            lines,
+            unreached: before.unreached + (needsDatagrams ? withoutDatagrams(ends, before) : [])
+        )
         if let doubt = invocation.arguments[drop].flatMap(doubt) { invocation.console.note(doubt) }
+    }
+
+    /// Returns a warning if none of the nodes has a socket for datagrams.
+    private static func withoutDatagrams(_ ends: LinkEnds, _ status: ClusterStatus) -> [String] {
+        let names = Set(ends.pairs(in: status).flatMap { [$0.0, $0.1] })
+        let sockets = status.nodes.filter { names.contains($0.name) }.flatMap { $0.listens ?? [] }
+        if sockets.contains(where: { $0.transport == "udp" }) { return [] }
+        return ["these nodes listen on no UDP port, and TCP neither duplicates nor reorders"]
     }
 
     /// Returns a question if a type looks mistyped. It is no error, because a program may have types of its own.
@@ -100,7 +119,9 @@ enum LinkOrder: Equatable {
     case impair(LinkImpairment, oneWay: Bool, seed: UInt64?)
 
     init(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) {
-        let impairing = [Link.like, Link.delay, Link.rate, Link.loss, Link.drop].filter(arguments.has)
+        let impairing = [Link.like, Link.delay, Link.rate, Link.loss, Link.drop, Link.duplicate, Link.reorder].filter(
+            arguments.has
+        )
         for (option, needed, example) in [
             (Link.silent, Link.down, "--down --silent"), (Link.first, Link.drop, "--drop TRANSACTION --first 2"),
             (Link.resend, Link.loss, "--loss 30% --resend"),
@@ -163,6 +184,10 @@ extension LinkOrder {
             drops: try drops(arguments, of: verb)
         )
         impairment.retransmits = arguments.has(Link.resend) && impairment.loss > 0
+        for (option, share) in [(Link.duplicate, \LinkImpairment.duplication), (Link.reorder, \.reordering)]
+        where arguments.has(option) {
+            impairment[keyPath: share] = try arguments.share(option, mayBeAll: true, of: verb)
+        }
         return impairment
     }
 

@@ -11,7 +11,7 @@ extension Verb {
         details: """
             Everything after NODE belongs to the command, which gets your input and output and decides the exit code: 127 if
             it is not found, 126 if it cannot run. The node may be stopped. The command is no part of the node, so faults do
-            not reach it, and `down` does not end it.
+            not reach it, and `down` does not end it. With `hosts: separate`, its localhost is the node.
             """,
         examples: [
             ("exec node-1 ls -l", "the files of node-1"),
@@ -32,7 +32,8 @@ enum Exec {
             throw .usage("--timeout cannot end the command; write: supervisor exec NODE timeout 10 COMMAND", of: verb)
         }
         let name = try NodeSelection.name(operands[0], of: verb)
-        var node = try ControlClient(invocation).surroundings(of: name)
+        let client = try ControlClient(invocation)
+        var node = try client.surroundings(of: name)
         let own = CurrentProcess.environment()
         for variable in terminalVariables { node.variables[variable] = own[variable] }
         node.variables["PWD"] = node.directory
@@ -42,7 +43,13 @@ enum Exec {
             environment: node.variables,
             workingDirectory: node.directory
         )
-        let error = request.replaceCurrentProcess()
+        let view = NodeView(of: name, in: try client.status())
+        let error: SpawnError
+        switch try reporting(view?.run(request)) {
+        case .success(let code): CurrentProcess.exit(code)
+        case .failure(let failure): error = failure
+        case nil: error = request.replaceCurrentProcess()
+        }
         invocation.console.report(Failure(.failed, "cannot run the command in \(name): \(error)"))
         // The exit codes of a shell (POSIX, "2.8.2 Exit Status for Commands").
         if case .commandNotFound = error { CurrentProcess.exit(127) }

@@ -141,7 +141,7 @@ extension BroadcastBench {
     ///
     /// - Returns: nil if there is no response with status 200 in time: not every program speaks HTTP.
     private static func get(_ path: String, from target: Target, timeout: Duration) -> [UInt8]? {
-        let host = "localhost:\(target.port)"
+        let host = "\(target.host):\(target.port)"
         guard let url = try? WebSocketURL("http://\(host)"), let loop = try? EventLoop() else { return nil }
         var limits = TransportLimits()
         (limits.dialTimeout, limits.responseTimeout) = (timeout, timeout)

@@ -26,6 +26,7 @@ package final class BroadcastBench {
     /// A node under test.
     package struct Target {
         package let name: String
+        let host: String
         package let port: Int
         /// The WebSocket address; nil if the node has none.
         package let address: WebSocketURL?
@@ -71,7 +72,12 @@ package final class BroadcastBench {
         self.load = load
         targets = status.nodes.filter { $0.state == .ready }.map { node in
             let address = node.address.flatMap { try? WebSocketURL($0) }
-            return Target(name: node.name, port: node.port, address: address?.scheme == .webSocket ? address : nil)
+            return Target(
+                name: node.name,
+                host: node.host,
+                port: node.port,
+                address: address?.scheme == .webSocket ? address : nil
+            )
         }
         sources = try Self.sources(load.sources, targets, outOf: status.nodes)
         // Needed in case a connection closes before the measured nodes are known.

@@ -20,7 +20,7 @@ extension Verb {
         summary: "check a node program against the rules of the protocol",
         options: [Check.address, Check.only, Check.list, TemporaryMesh.copy],
         details: """
-            Runs the program of cluster.yaml in up to three nodes of a temporary mesh, on free ports, and plays their clients and
+            Runs the program of cluster.yaml in up to three nodes of a temporary mesh, and plays their clients and
             peers. Your own nodes and files stay as they are. For each rule that the program breaks it prints what was sent,
             expected and received, and a hint at the usual cause. Exits with code 1 if a rule is broken.
             """,

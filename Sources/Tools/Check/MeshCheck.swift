@@ -4,6 +4,7 @@ import CommandKit
 import ControlAPI
 import Supervision
 import WebSocket
+import WireCalls
 
 /// Checks a program in nodes of a ``TemporaryMesh``: first one alone, then all three.
 struct MeshCheck {
@@ -82,7 +83,8 @@ struct MeshCheck {
         )
         do {
             let check = try NodeCheck(try nodes(count), control, until: deadline)
-            if count == 1 { try check.watchStart(withPeersAt: (2...3).map { UInt16(mesh.node($0).port) }) }
+            check.loopback = mesh.loopback
+            if count == 1 { try check.watchStart(playing: Array(try nodes(TemporaryMesh.nodeCount).dropFirst())) }
             for rule in rules {
                 report(rule)
                 verdicts.append(try check.verdict(on: rule, after: verdicts))
@@ -98,7 +100,9 @@ struct MeshCheck {
             let node = mesh.node(number)
             do {
                 let address = try WebSocketURL(node.address)
-                return CheckedNode(name: node.name, address: address, folder: mesh.layout.nodePath(node.name))
+                let (folder, loopback) = (mesh.layout.nodePath(node.name), mesh.loopback)
+                let actual = loopback.isPlain ? nil : loopback.actualAddresses(of: number, port: address.port).first
+                return CheckedNode(name: node.name, address: address, folder: folder, actualAddress: actual)
             } catch {
                 throw .control("\(node.name) has no WebSocket address: \(error)")
             }

@@ -14,6 +14,9 @@ struct MessageLines {
     private static let minTextWidth = 24
     /// Longer types are cut.
     private static let maxTypeLength = 24
+    private static let markWords: [(MessageBatch.Marks, String)] = [
+        (.duplicated, "duplicated"), (.reordered, "reordered"),
+    ]
     private static let gap = "  "
     private static let timeWidth = "10:34:01.123456".count
     private static let sizeWidth = "999 kB".count
@@ -30,7 +33,7 @@ struct MessageLines {
     mutating func text(of messages: [NodeMessage], width: Int?) -> [String] {
         for message in messages {
             nodeWidth = max(nodeWidth, message.from.count, message.to.count)
-            typeWidth = max(typeWidth, min(message.type?.count ?? 0, Self.maxTypeLength))
+            typeWidth = max(typeWidth, min((message.type ?? message.kind).count, Self.maxTypeLength))
         }
         var room = width.map { $0 - 2 * nodeWidth - " → ".count - typeWidth - 2 * Self.gap.count } ?? .max
         let (time, size) = (Self.timeWidth + Self.gap.count, Self.sizeWidth + Self.gap.count)
@@ -42,7 +45,7 @@ struct MessageLines {
     }
 
     private func line(_ message: NodeMessage, showsTime: Bool, showsSize: Bool, room: Int) -> String {
-        let type = Self.cut(ReadableText.onOneLine(message.type ?? "–"), to: Self.maxTypeLength)
+        let type = Self.cut(ReadableText.onOneLine(message.type ?? message.kind), to: Self.maxTypeLength)
         let size = ReadableText.byteCount(message.bytes)
         let columns = [
             showsTime ? style(.faint, String(message.time.dropFirst("2026-11-21T".count).dropLast())) : nil,
@@ -63,12 +66,15 @@ struct MessageLines {
         var remark = ""
         if message.count > 1 { remark = "\(message.count) messages, too many to show each" }
         if message.delaySeconds > 0 { remark = "delayed \(ReadableText.span(.seconds(message.delaySeconds)))" }
+        for (mark, word) in Self.markWords where message.marks.contains(mark) {
+            remark += remark.isEmpty ? word : ", \(word)"
+        }
         if message.isLost { remark = remark.isEmpty ? "lost" : "lost: " + remark }
         remark = Self.cut(remark, to: room)
         // Only what is shown is worth escaping; one character more shows that the text is cut.
         let limit = min(room, MessageBatch.maxTextBytes) + 1
         let data = ReadableText.onOneLine(Self.data(of: message, limit: limit))
-        let isCut = message.text.map { $0.utf8.count < message.bytes } ?? false
+        let isCut = (message.text?.utf8.count ?? message.hex.map { $0.utf8.count / 2 } ?? .max) < message.bytes
         let left = remark.isEmpty ? room : room - remark.count - Self.gap.count
         let shown = left > 0 ? Self.cut(isCut ? data + "…" : data, to: left) : ""
         return [style(message.isLost ? .bad : .caution, remark), shown].filter { !$0.isEmpty }.joined(
@@ -79,7 +85,7 @@ struct MessageLines {
     /// Returns the beginning of the message's data, or of its whole text without the type, which has a column of its
     /// own.
     private static func data(of message: NodeMessage, limit: Int) -> String {
-        guard let text = message.text else { return "" }
+        guard let text = message.text else { return message.firstBytes }
         let start = "{\"type\":\"\(message.type ?? "")\","
         guard text.hasPrefix(start) else { return String(text.prefix(limit)) }
         let rest = text.dropFirst(start.count)
@@ -96,6 +102,17 @@ struct MessageLines {
     private static func cut(_ text: String, to width: Int) -> String {
         if width <= 0 { return "" }
         return text.count > width ? text.prefix(width - 1) + "…" : text
+    }
+}
+
+extension NodeMessage {
+    /// What stands in place of a type: `text`, `bytes` or `datagram`.
+    var kind: String { marks.contains(.datagram) ? "datagram" : text != nil ? "text" : hex != nil ? "bytes" : "–" }
+
+    /// `0c 8a 01`; empty for text.
+    fileprivate var firstBytes: String {
+        let digits = Array(hex ?? "")
+        return stride(from: 0, to: digits.count - 1, by: 2).map { String(digits[$0...$0 + 1]) }.joined(separator: " ")
     }
 }
 

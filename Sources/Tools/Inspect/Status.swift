@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ClusterFiles
 import CommandKit
 import ControlAPI
@@ -185,6 +186,7 @@ extension ClusterRecord {
                 isPublic: !node.isPrivateByRequest,
                 directory: layout.nodePath(node.name)
             )
+            status.host = hosts?.host(of: node.number) ?? status.host
             status.pid = pid.map { Int($0) }
             status.restarts = node.restarts
             statuses.append(status)

@@ -113,9 +113,9 @@ struct linux_spawn {
     enum linux_standing standing;
     /// The child's soft limit on open files.
     unsigned long open_files;
-    /// Whether connect(2) and listen(2) are intercepted, in the child and in its descendants. The child can gain no
-    /// privileges then, so sudo does not work in it. With 2 instead of 1, fsync(2) and fdatasync(2) are intercepted, too.
-    int intercepts;
+    /// The kinds of call that are intercepted in the child and in its descendants, a bit for each linux_call_kind. With
+    /// any of them, the child can gain no privileges, so sudo does not work in it.
+    unsigned intercepts;
     struct linux_barrier barrier;
     /// Whether the kernel kills the child when the calling thread exits.
     int ends_with_parent;
@@ -136,19 +136,41 @@ int linux_spawn(const struct linux_spawn *wanted, struct linux_spawned *spawned,
 
 // Intercepted calls (seccomp_unotify(2)). Each suspends its thread until it is answered.
 
-/// A call of connect(2), listen(2), fsync(2), fdatasync(2) or io_uring_setup(2).
+/// What a call does. filter.c lists the calls of each kind.
+enum linux_call_kind {
+    LINUX_CALL_SOCKET,
+    LINUX_CALL_DUPLICATE,
+    LINUX_CALL_RENUMBER,
+    LINUX_CALL_BIND,
+    LINUX_CALL_LISTEN,
+    LINUX_CALL_CONNECT,
+    LINUX_CALL_SEND,
+    LINUX_CALL_OWN_ADDRESS,
+    LINUX_CALL_SYNC,
+    LINUX_CALL_RING_SETUP,
+    LINUX_CALL_OTHER,
+};
+
+/// The descriptors on which every write is suspended. UDP sockets get these numbers, so that writes to TCP sockets and
+/// files need not be suspended. The range ends where select(2) and the usual limit on open files do.
+enum { LINUX_FIRST_WATCHED_DESCRIPTOR = 896, LINUX_LAST_WATCHED_DESCRIPTOR = 1023 };
+
+/// A suspended call. Daemon and wire process send these bytes to each other, so the layout must not change.
 struct linux_call {
     uint64_t id;
     pid_t thread;
-    int is_listen;
-    int is_sync;
-    int is_ring_setup;
-    /// The thread's number of the socket.
-    int socket;
-    /// Where the thread's memory has the address, for connect(2).
-    uint64_t address;
-    uint32_t address_bytes;
+    int number;
+    uint64_t arguments[6];
 };
+
+/// Suspends the calling thread's calls of these kinds from now on: the descriptor at which they arrive, or -1 and errno.
+int linux_install_filter(unsigned kinds);
+
+enum linux_call_kind linux_kind_of_call(const struct linux_call *call);
+
+/// What a call of the kind LINUX_CALL_DUPLICATE asks of the new descriptor.
+int linux_duplicate_closes_on_exec(const struct linux_call *call);
+int linux_lowest_duplicate(const struct linux_call *call);
 
 /// Makes answers faster where the kernel can.
 void linux_hasten_answers(int intercepted);
@@ -162,11 +184,15 @@ int linux_call_waits(int intercepted, uint64_t id);
 /// Lets the kernel carry the call out: 0, or -1 and errno.
 int linux_continue_call(int intercepted, uint64_t id);
 
-/// Ends the call in place of the kernel, successfully or with an errno: 0, or -1 and errno.
-int linux_end_call(int intercepted, uint64_t id, int code);
+/// Ends the call in place of the kernel, with a value or an errno: 0, or -1 and errno.
+int linux_end_call(int intercepted, uint64_t id, int64_t value, int code);
 
-/// Reads the memory of a process: the number of bytes, or -1 and errno.
+/// Gives the caller a duplicate of a descriptor under a watched number: that number, or -1 and errno.
+int linux_give_watched_descriptor(int intercepted, const struct linux_call *call, int descriptor, int closes_on_exec);
+
+/// Reads or writes the memory of a process: the number of bytes, or -1 and errno.
 ssize_t linux_read_memory(pid_t process, uint64_t address, void *bytes, size_t count);
+ssize_t linux_write_memory(pid_t process, uint64_t address, const void *bytes, size_t count);
 
 /// pidfd_getfd(2): a duplicate of another process's descriptor, or -1 and errno.
 int linux_take_descriptor(int process, int number);
@@ -185,6 +211,49 @@ struct linux_tcp_socket {
 /// Finds a TCP socket by its addresses (sock_diag(7)), which are of the same family; a listener if `remote` is NULL. 0, or
 /// -1 and errno; ENOENT if there is none, or if the kernel cannot look for it.
 int linux_find_tcp_socket(const struct sockaddr *local, const struct sockaddr *remote, struct linux_tcp_socket *found);
+
+// Datagrams.
+
+enum {
+    /// The most pieces of a payload, and the most bytes of control messages, that are read from a caller.
+    LINUX_DATAGRAM_PIECES = 1022,
+    LINUX_DATAGRAM_CONTROL_BYTES = 1024,
+    /// The size of a buffer that holds any datagram with its address and its control messages.
+    LINUX_DATAGRAM_BUFFER_BYTES = 68 << 10,
+};
+
+/// UDP_SEGMENT.
+extern const int LINUX_UDP_SEGMENT;
+
+/// A datagram with everything that its sender has given to the kernel.
+struct linux_datagram {
+    struct sockaddr_storage address;
+    /// 0 if the datagram goes to the peer of a connected socket.
+    socklen_t address_bytes;
+    int flags;
+    const void *payload;
+    size_t payload_bytes;
+    const void *control;
+    size_t control_bytes;
+    /// The size of the datagrams into which a control message splits the payload; 0 if none does.
+    uint16_t segment_bytes;
+};
+
+/// Returns how many datagrams a call of the kind LINUX_CALL_SEND has.
+int linux_datagram_count(const struct linux_call *call);
+
+/// Reads one of them into an aligned buffer of LINUX_DATAGRAM_BUFFER_BYTES: 0, or -1 and errno.
+int linux_read_datagram(const struct linux_call *call, int index, void *buffer, struct linux_datagram *datagram);
+
+/// Whether the call is sendmmsg(2), which returns the number of datagrams, and stores the size of each.
+int linux_is_batch(const struct linux_call *call);
+
+/// Stores the size of a sent datagram as sendmmsg(2) does: 0, or -1 and errno.
+int linux_note_sent_bytes(const struct linux_call *call, int index, unsigned bytes);
+
+/// Sends a datagram without waiting: its size, or -1 and errno. With a `source`, the datagram comes from that address of
+/// this machine, and its control messages are left out.
+ssize_t linux_send_datagram(int socket, const struct linux_datagram *datagram, const struct sockaddr *source);
 
 // Packets with descriptors, over Unix sockets.
 

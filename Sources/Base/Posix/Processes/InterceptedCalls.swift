@@ -1,7 +1,7 @@
 import CLinux
 import Glibc
 
-/// The calls of `connect` and `listen` in a process and its descendants (seccomp_unotify(2)).
+/// The suspended system calls of a process and its descendants (seccomp_unotify(2)).
 ///
 /// Each call suspends its thread until it is answered, by whoever holds a duplicate of the descriptor. When nobody
 /// holds one any more, all calls fail with ENOSYS.
@@ -35,42 +35,44 @@ package struct InterceptedCalls: ~Copyable {
 
     /// Ends the call in place of the kernel. Does nothing if its thread was killed meanwhile.
     package func end(_ id: UInt64, _ result: InterceptedCall.Result) {
-        _ = linux_end_call(descriptor.rawValue, id, result.code)
-    }
-
-    /// Returns the address that the caller of `connect` has given; nil for anything but TCP/IP.
-    ///
-    /// - Throws: EPERM or EACCES if this process may not read the caller's memory.
-    package func address(of call: InterceptedCall) throws(SystemCallError) -> SocketAddress? {
-        var storage = sockaddr_storage()
-        let count = min(Int(call.raw.address_bytes), MemoryLayout<sockaddr_storage>.size)
-        let (thread, place) = (call.raw.thread, call.raw.address)
-        _ = try systemCall("process_vm_readv", "thread \(thread)") {
-            withUnsafeMutableBytes(of: &storage) { linux_read_memory(thread, place, $0.baseAddress, count) }
+        switch result {
+        case .value(let value): _ = linux_end_call(descriptor.rawValue, id, Int64(value), 0)
+        case .failure(let code): _ = linux_end_call(descriptor.rawValue, id, 0, code)
         }
-        let address = SocketAddress(storage)
-        return address?.port == nil ? nil : address
     }
 
-    /// Returns a duplicate of the socket that the caller wants to connect; nil if it is no TCP socket, or is connected
-    /// already: programs "connect" UDP sockets to the same ports to find out their own address.
+    /// Whether the call has not been answered, and its thread still lives.
+    package func isWaiting(_ call: InterceptedCall) -> Bool { linux_call_waits(descriptor.rawValue, call.id) != 0 }
+
+    /// Returns a duplicate of the descriptor that the call is about.
     ///
     /// - Throws: EPERM if this process may not take descriptors of the caller.
-    package func socket(of call: InterceptedCall) throws(SystemCallError) -> FileDescriptor? {
+    package func descriptor(of call: InterceptedCall) throws(SystemCallError) -> FileDescriptor {
         let process = try process(of: call)
-        let number = try systemCall("pidfd_getfd", "thread \(call.raw.thread)") {
-            linux_take_descriptor(process.rawValue, call.raw.socket)
+        let number = try systemCall("pidfd_getfd", "thread \(call.thread)") {
+            linux_take_descriptor(process.rawValue, call.descriptor)
         }
-        let socket = FileDescriptor(owning: number)
-        guard linux_call_waits(descriptor.rawValue, call.id) != 0, linux_is_unused_tcp(number) != 0 else {
-            return nil
+        let taken = FileDescriptor(owning: number)
+        // The thread may have exited, and another one may have its id.
+        guard isWaiting(call) else { throw SystemCallError("pidfd_getfd", "thread \(call.thread)", code: ESRCH) }
+        return taken
+    }
+
+    /// Ends a call that makes a descriptor, with a duplicate of this one under a number whose writes are intercepted.
+    ///
+    /// - Throws: EMFILE if the caller has no room for it there. The call is not answered then.
+    package func end(_ call: InterceptedCall, giving given: borrowing FileDescriptor) throws(SystemCallError) {
+        var raw = call.raw
+        let (intercepted, given) = (descriptor.rawValue, given.rawValue)
+        let number = try systemCall("seccomp", "a descriptor for thread \(call.thread)") {
+            linux_give_watched_descriptor(intercepted, &raw, given, call.closesOnExec ? 1 : 0)
         }
-        return socket
+        end(call.id, .value(Int(number)))
     }
 
     /// Returns a pidfd of the calling thread. Before Linux 6.9 only the main thread has one, and /proc has to name it.
     private func process(of call: InterceptedCall) throws(SystemCallError) -> FileDescriptor {
-        let thread = call.raw.thread
+        let thread = call.thread
         for flags in [Self.anyThread, 0] {
             let direct = pidfd_open(thread, flags)
             if direct >= 0 { return FileDescriptor(owning: direct) }
@@ -80,50 +82,6 @@ package struct InterceptedCalls: ~Copyable {
         }
         return FileDescriptor(owning: try systemCall("pidfd_open", "process \(process)") { pidfd_open(process, 0) })
     }
-}
-
-/// A call of `connect`, `listen`, `fsync`, `fdatasync` or `io_uring_setup` that waits for an answer.
-package struct InterceptedCall {
-    /// How ``InterceptedCalls/end(_:_:)`` ends a call.
-    package enum Result {
-        case success
-        /// The connection is being established in the background, as for every nonblocking socket.
-        case inProgress
-        case refused
-        /// The kernel seems to lack the call.
-        case unsupported
-
-        fileprivate var code: Int32 {
-            switch self {
-            case .success: 0
-            case .inProgress: EINPROGRESS
-            case .refused: ECONNREFUSED
-            case .unsupported: ENOSYS
-            }
-        }
-    }
-
-    fileprivate let raw: linux_call
-
-    fileprivate init(_ raw: linux_call) {
-        self.raw = raw
-    }
-
-    /// The number with which the call is answered.
-    package var id: UInt64 { raw.id }
-
-    /// Whether it is a call of `listen`.
-    package var isListen: Bool { raw.is_listen != 0 }
-
-    /// Whether it is a call of `fsync` or `fdatasync`.
-    package var isSync: Bool { raw.is_sync != 0 }
-
-    /// Whether the call is `io_uring_setup`. The wire refuses it, because io_uring could open connections that the wire
-    /// does not see.
-    package var isRingSetup: Bool { raw.is_ring_setup != 0 }
-
-    /// The path of the caller's executable; nil if it cannot be read.
-    package var executable: String? { try? Directory.linkTarget("/proc/\(raw.thread)/exe") }
 }
 
 extension FileDescriptor {

@@ -98,6 +98,7 @@ extension ProcessActivity {
     /// `.constprop.0`, which depend on the compiler. Some kernels name the caller of `poll_schedule_timeout` instead.
     private static let waitsForEvents = [
         "do_epoll_wait", "ep_poll", "poll_schedule_timeout", "do_select", "do_sys_poll", "inet_csk_accept",
+        "__skb_wait_for_more_packets",
     ]
 
     /// Whether the process waits for events, such as a new connection. Of several threads only the main one counts.

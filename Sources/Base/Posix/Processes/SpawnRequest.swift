@@ -19,6 +19,9 @@ package struct SpawnRequest: Sendable {
     /// Whether standard input is a pipe that never ends, to which others write at `/proc/PID/fd/0`; else /dev/null.
     package var takesInput: Bool
 
+    /// A descriptor that the caller keeps, as standard input in place of those two.
+    package var input: Int32?
+
     package var output: Output
 
     package var standing: Standing
@@ -76,30 +79,31 @@ package struct SpawnRequest: Sendable {
 extension SpawnRequest {
     /// Starts the process, and returns when the new program runs.
     package func spawn() throws(SpawnError) -> ProcessHandle {
-        let started = try start(intercepting: .nothing)
-        return started.process
+        try spawn(intercepting: []) { _, _ in }
     }
 
-    /// Starts the process, and intercepts the calls of `connect` and `listen` in it and its descendants. Each of them
-    /// suspends its thread until it is answered.
+    /// Starts the process, and suspends some kinds of call in it and its descendants until they are answered.
     ///
-    /// - Parameters:
-    ///   - includingSyncs: whether to intercept `fsync` and `fdatasync`, too.
-    ///   - take: called once with the process's id and its calls.
+    /// - Parameter take: called once with the process's id and its calls, unless there are no kinds.
     /// - Throws: ``SpawnError/system(_:)`` with the call `seccomp` or `prctl` if the system does not allow that.
-    package func spawnIntercepted(
-        includingSyncs: Bool = false,
+    package func spawn(
+        intercepting kinds: [InterceptedCall.Kind],
         _ take: (Int32, consuming InterceptedCalls) -> Void
     ) throws(SpawnError) -> ProcessHandle {
-        let started = try start(intercepting: includingSyncs ? .socketsAndSyncs : .sockets)
+        let started = try start(intercepting: kinds.reduce(0) { $0 | 1 << $1.rawValue })
         if let calls = started.calls { take(started.process.pid, calls) }
         return started.process
     }
 
     /// Starts the process, and sends its output into a pipe.
     ///
-    /// - Parameter take: called once with the end of the pipe to read from. Reading does not block.
-    package func spawn(readingOutput take: (consuming FileDescriptor) -> Void) throws(SpawnError) -> ProcessHandle {
+    /// - Parameters:
+    ///   - start: starts the request that writes into the pipe.
+    ///   - take: called once with the end of the pipe to read from. Reading does not block.
+    package func spawn(
+        with start: (SpawnRequest) throws(SpawnError) -> ProcessHandle = SpawnRequest.plainly,
+        readingOutput take: (consuming FileDescriptor) -> Void
+    ) throws(SpawnError) -> ProcessHandle {
         var ends: [Int32] = [-1, -1]
         do throws(SystemCallError) {
             _ = try systemCall("pipe", command) { pipe(&ends) }
@@ -112,10 +116,13 @@ extension SpawnRequest {
         _ = fcntl(reader.rawValue, F_SETFL, O_NONBLOCK)
         var request = self
         request.output = .descriptors(output: writer.rawValue, error: writer.rawValue)
-        let process = try request.spawn()
+        let process = try start(request)
         take(reader)
         return process
     }
+
+    /// Starts a request without intercepting its calls.
+    package static func plainly(_ request: SpawnRequest) throws(SpawnError) -> ProcessHandle { try request.spawn() }
 
     /// Runs the program in place of this process, with its descriptors, its group and its terminal. Returns only if that fails.
     package func replaceCurrentProcess() -> SpawnError {
@@ -138,16 +145,13 @@ extension SpawnRequest {
 
     private var variables: [String] { environment.map { "\($0.key)=\($0.value)" }.sorted() }
 
-    /// The values of `linux_spawn.intercepts`.
-    private enum Interception: Int32 { case nothing, sockets, socketsAndSyncs }
-
     private struct StartedProcess: ~Copyable {
         let process: ProcessHandle
         /// Nil if no calls are intercepted.
         let calls: InterceptedCalls?
     }
 
-    private func start(intercepting: Interception) throws(SpawnError) -> StartedProcess {
+    private func start(intercepting: UInt32) throws(SpawnError) -> StartedProcess {
         try checkTexts()
         let folder = try absoluteWorkingDirectory()
         let executable = try ExecutableSearch(workingDirectory: folder, environment: environment).find(command)
@@ -161,7 +165,7 @@ extension SpawnRequest {
     private func start(
         _ executable: String,
         in folder: String,
-        intercepting: Interception
+        intercepting: UInt32
     ) throws(SystemCallError) -> StartedProcess {
         let input = try openInput()
         let file = try openOutput()
@@ -169,7 +173,7 @@ extension SpawnRequest {
             if case .descriptors(let output, let error) = output { [output, error] } else {
                 [file.rawValue, file.rawValue]
             }
-        let descriptors = [input.rawValue] + outputs + inherited
+        let descriptors = [self.input ?? input.rawValue] + outputs + inherited
         var spawned = linux_spawned()
         var step: UnsafePointer<CChar>?
         let code = withCStrings([command] + arguments) { arguments in
@@ -186,7 +190,7 @@ extension SpawnRequest {
                                 descriptor_count: Int32(descriptors.count),
                                 standing: standing.number,
                                 open_files: CurrentProcess.inheritedLimit,
-                                intercepts: intercepting.rawValue,
+                                intercepts: intercepting,
                                 barrier: barrier?.descriptors ?? WriteBarrier.noDescriptors,
                                 ends_with_parent: endsWithParent ? 1 : 0
                             )

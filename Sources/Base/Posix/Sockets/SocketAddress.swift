@@ -1,6 +1,6 @@
 import Glibc
 
-/// The address of a stream socket: an IP address and port, or the path of a Unix socket.
+/// The address of a socket: an IP address and port, or the path of a Unix socket.
 package enum SocketAddress: Hashable, Sendable {
     /// The address as a number: 127.0.0.1 is 0x7F00_0001.
     case ipv4(UInt32, port: UInt16)
@@ -50,6 +50,12 @@ package enum SocketAddress: Hashable, Sendable {
         }
     }
 
+    /// Reads what ``description`` gives for an IP address; nil for anything else.
+    package init?(literalWithPort text: String) {
+        guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[colon...].dropFirst()) else { return nil }
+        self.init(literal: String(text[..<colon]), port: port)
+    }
+
     /// The port; nil for a Unix socket.
     package var port: UInt16? {
         switch self {
@@ -71,15 +77,14 @@ package enum SocketAddress: Hashable, Sendable {
 
 extension SocketAddress: CustomStringConvertible {
     /// `127.0.0.1:4001`, `[::1]:4001`, or the path.
-    package var description: String {
+    package var description: String { host + (port.map { ":\($0)" } ?? "") }
+
+    /// `127.0.0.1`, `[::1]`, or the path.
+    package var host: String {
         switch self {
-        case .ipv4(let number, let port):
-            let address = in_addr(s_addr: number.bigEndian)
-            return "\(Self.text(AF_INET, address)):\(port)"
-        case .ipv6(let high, let low, let port):
-            return "[\(Self.text(AF_INET6, (high.bigEndian, low.bigEndian)))]:\(port)"
-        case .unix(let path):
-            return path
+        case .ipv4(let number, _): Self.text(AF_INET, in_addr(s_addr: number.bigEndian))
+        case .ipv6(let high, let low, _): "[\(Self.text(AF_INET6, (high.bigEndian, low.bigEndian)))]"
+        case .unix(let path): path
         }
     }
 
@@ -155,7 +160,9 @@ extension SocketAddress {
                 let address = bytes.loadUnaligned(as: sockaddr_in6.self)
                 return .ipv6(address.sin6_addr, port: UInt16(bigEndian: address.sin6_port))
             case AF_UNIX:
-                let path = bytes.dropFirst(MemoryLayout<sa_family_t>.size).prefix { $0 != 0 }
+                let name = bytes.dropFirst(MemoryLayout<sa_family_t>.size)
+                let rest = name.dropFirst().prefix { $0 != 0 }
+                let path = name.first == 0 && rest.isEmpty ? rest : name.prefix(1 + rest.count)
                 return .unix(path: String(decoding: path, as: UTF8.self))
             default:
                 return nil
@@ -174,76 +181,6 @@ extension SocketAddress {
                 generic throws(SystemCallError) in
                 try body(generic, socklen_t(MemoryLayout<Address>.size))
             }
-        }
-    }
-}
-
-/// What redirecting a connection needs to know about its address.
-extension SocketAddress {
-    /// The protocol that carries a connection.
-    package enum IPFamily: Hashable, Sendable {
-        case ipv4
-        case ipv6
-
-        /// The loopback address, with a port that the system chooses.
-        package var loopback: SocketAddress {
-            switch self {
-            case .ipv4: .loopbackIPv4(port: 0)
-            case .ipv6: .loopbackIPv6(port: 0)
-            }
-        }
-    }
-
-    /// Connections to an IPv4 address in IPv6 form, such as `::ffff:127.0.0.1`, are IPv4 connections.
-    package var ipFamily: IPFamily {
-        if case .ipv6(let high, let low, _) = self, high != 0 || low >> 32 != 0xFFFF { return .ipv6 }
-        return .ipv4
-    }
-
-    /// Returns this IPv4 address in IPv6 form if `other` is an IPv6 address, so that a socket for `other` can use it.
-    package func mapped(like other: SocketAddress) -> SocketAddress {
-        guard case .ipv4(let number, let port) = self, case .ipv6 = other else { return self }
-        return .ipv6(high: 0, low: 0xFFFF_0000_0000 | UInt64(number), port: port)
-    }
-
-    /// Whether only this machine can reach the address.
-    package var isLoopback: Bool {
-        switch self {
-        case .ipv4(let number, _): number >> 24 == 127
-        case .ipv6(let high, let low, _): (high, low) == (0, 1)
-        case .unix: true
-        }
-    }
-
-    /// Whether this stands for all addresses of the machine, as 0.0.0.0 does.
-    package var isAny: Bool {
-        switch self {
-        case .ipv4(0, _), .ipv6(0, 0, _): true
-        case .ipv4, .ipv6, .unix: false
-        }
-    }
-
-    /// Whether connections to the address stay on this machine.
-    package var isOfThisMachine: Bool {
-        isLoopback || isAny || tryBinding() == 0
-    }
-
-    /// Returns 0 if a socket can have this address, as only those of this machine can; otherwise the error number.
-    private func tryBinding() -> Int32 {
-        let socket = socket(family, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-        guard socket >= 0 else { return errno }
-        let owned = FileDescriptor(owning: socket)
-        let code = try? withAnyPort.withSystemAddress { pointer, length throws(SystemCallError) in
-            bind(owned.rawValue, pointer, length) == 0 ? 0 : errno
-        }
-        return code ?? EINVAL
-    }
-
-    private var withAnyPort: SocketAddress {
-        switch self {
-        case .ipv4(let number, _): .ipv4(number, port: 0)
-        case .ipv6(let high, let low, _): .ipv6(high: high, low: low, port: 0)
-        case .unix: self
         }
     }
 }

@@ -26,28 +26,40 @@ package enum StreamSocket {
         backlog: Int32 = 1_024
     ) throws(SystemCallError) -> FileDescriptor {
         let listener = try make(for: address)
-        try listener.set(SOL_SOCKET, SO_REUSEADDR, 1, "SO_REUSEADDR")
+        try listener.allowSharingPort()
         if case .ipv6 = address { try listener.set(Int32(IPPROTO_IPV6), IPV6_V6ONLY, 1, "IPV6_V6ONLY") }
-        try bind(listener, to: address)
+        try listener.bind(to: address)
         try start(listener, at: address, backlog: backlog)
         return listener
     }
 
-    /// Returns whether a loopback port cannot be bound although nobody listens there; false if the kernel cannot tell.
+    /// Returns whether an address cannot be bound although nobody listens there; false if the kernel cannot tell.
     ///
     /// The connections of a listener without SO_REUSEADDR block its port even for sockets that have the option.
-    package static func isBlockedWithoutListener(port: UInt16) -> Bool {
-        SocketAddress.loopbacks(port: port).contains { address in
-            do throws(SystemCallError) {
-                guard try AcceptQueue.count(at: address) == nil else { return false }
-                let socket = try make(for: address)
-                try socket.set(SOL_SOCKET, SO_REUSEADDR, 1, "SO_REUSEADDR")
-                try bind(socket, to: address)
-                return false
-            } catch {
-                return error.code == EADDRINUSE
-            }
+    package static func isBlockedWithoutListener(at address: SocketAddress) -> Bool {
+        do throws(SystemCallError) {
+            guard try AcceptQueue.count(at: address) == nil else { return false }
+            let socket = try make(for: address)
+            try socket.allowSharingPort()
+            try socket.bind(to: address)
+            return false
+        } catch {
+            return error.isAddressInUse
         }
+    }
+
+    /// Returns a socket that holds an abstract name, and accepts nothing; nil if another socket holds it.
+    ///
+    /// Such names belong to a network namespace as ports do, and the kernel releases them when the process exits.
+    package static func claim(abstractName name: String) throws(SystemCallError) -> FileDescriptor? {
+        let address = SocketAddress.unix(path: "\0\(name)")
+        let socket = try make(for: address)
+        do {
+            try socket.bind(to: address)
+        } catch let error where error.isAddressInUse {
+            return nil
+        }
+        return socket
     }
 
     /// Creates a nonblocking Unix listener that only this user can connect to.
@@ -65,7 +77,7 @@ package enum StreamSocket {
         let type = forPackets ? SOCK_SEQPACKET : SOCK_STREAM
         let listener = try make(for: address, flags: SOCK_NONBLOCK.rawValue, type: type)
         _ = try systemCall("fchmod", path) { fchmod(listener.rawValue, 0o600) }
-        try bind(listener, to: address)
+        try listener.bind(to: address)
         try start(listener, at: address, backlog: backlog)
         return listener
     }
@@ -112,11 +124,6 @@ package enum StreamSocket {
         return socket
     }
 
-    /// Sets the address of a datagram socket that is closed again. This sends nothing, and succeeds for any address.
-    package static func connectDatagram(to address: SocketAddress) {
-        _ = try? make(for: address, flags: 0, type: SOCK_DGRAM).connect(to: address)
-    }
-
     /// Creates two connected nonblocking sockets.
     package static func pair() throws(SystemCallError) -> SocketPair {
         var numbers: [Int32] = [-1, -1]
@@ -125,19 +132,13 @@ package enum StreamSocket {
         return SocketPair(first: FileDescriptor(owning: numbers[0]), second: FileDescriptor(owning: numbers[1]))
     }
 
-    private static func make(
+    static func make(
         for address: SocketAddress,
         flags: UInt32,
         type: __socket_type = SOCK_STREAM
     ) throws(SystemCallError) -> FileDescriptor {
         let kind = Int32(type.rawValue | SOCK_CLOEXEC.rawValue | flags)
         return FileDescriptor(owning: try systemCall("socket", "\(address)") { socket(address.family, kind, 0) })
-    }
-
-    private static func bind(_ socket: borrowing FileDescriptor, to address: SocketAddress) throws(SystemCallError) {
-        try address.withSystemAddress { pointer, length throws(SystemCallError) in
-            _ = try systemCall("bind", "\(address)") { Glibc.bind(socket.rawValue, pointer, length) }
-        }
     }
 
     private static func start(

@@ -12,17 +12,31 @@ package struct TCPSocket: Equatable, Sendable {
     }
 
     /// The address at this end.
-    let local: SocketAddress
-    /// The port at this end.
-    package let localPort: UInt16
-    /// The port at the other end; 0 for a listener.
-    package let remotePort: UInt16
+    package let local: SocketAddress
+    /// The address at the other end; its port is 0 for a listener.
+    package let remote: SocketAddress
     /// The socket's inode, which `/proc/<pid>/fd` shows for the process that holds it.
     package let inode: UInt64
 
-    /// Returns the open connections that were dialled from this machine to one of the ports.
-    package static func dialled(to ports: Set<UInt16>) throws(SystemCallError) -> [TCPSocket] {
-        try all(.established).filter { ports.contains($0.remotePort) }
+    var localPort: UInt16 { local.port ?? 0 }
+
+    /// Returns both ends of each open connection of this machine.
+    package static func connected() throws(SystemCallError) -> [TCPSocket] { try all(.established) }
+
+    /// Returns the sockets that listen, or that take datagrams.
+    package static func serving(_ transport: IPProtocol) throws(SystemCallError) -> [TCPSocket] {
+        try transport == .tcp ? all(.listening) : all(.unconnected, .established, of: .udp)
+    }
+
+    /// Returns the inode of the socket that gets what is sent to an address of this machine; nil if there is none.
+    package static func inode(serving address: SocketAddress, _ transport: IPProtocol) throws(SystemCallError)
+        -> UInt64?
+    {
+        if transport == .tcp, AcceptQueue.isSupported {
+            return try AcceptQueue.find(address, nil).map { UInt64($0.inode) }
+        }
+        let sockets = try serving(transport).filter { $0.localPort == address.port }
+        return (sockets.first { $0.local == address } ?? sockets.first(where: \.local.isAny))?.inode
     }
 
     /// Returns a socket's inode, which is the same in every process that holds it.
@@ -39,7 +53,7 @@ package struct TCPSocket: Equatable, Sendable {
     ) throws(SystemCallError) -> (tcp: [SocketAddress], udp: [SocketAddress]) {
         let inodes = pids.reduce(into: Set<UInt64>()) { $0.formUnion(Self.inodes(heldBy: $1)) }
         let held = { (sockets: [TCPSocket]) in sockets.filter { inodes.contains($0.inode) }.map(\.local) }
-        return (held(try all(.listening)), held(try all(.unconnected, of: "udp")))
+        return (held(try all(.listening)), held(try all(.unconnected, of: .udp)))
     }
 
     /// Returns the inodes of the sockets that a process holds; none if the process has exited or belongs to another
@@ -67,17 +81,17 @@ package struct TCPSocket: Equatable, Sendable {
         }
     }
 
-    /// Returns the machine's sockets in the given state.
+    /// Returns the machine's sockets in the given states.
     ///
     /// The kernel lists listeners first, so a search for listeners stops reading at the first other socket.
-    static func all(_ state: State, of transport: String = "tcp") throws(SystemCallError) -> [TCPSocket] {
+    static func all(_ states: State..., of transport: IPProtocol = .tcp) throws(SystemCallError) -> [TCPSocket] {
         var rows: [TCPSocket] = []
         for table in ["/proc/net/\(transport)", "/proc/net/\(transport)6"] {
             do {
                 let text = try File.read(table, limitInBytes: maxTableBytes) {
-                    state == .listening && endsBehindListeners($0)
+                    states == [.listening] && endsBehindListeners($0)
                 }
-                rows += all(state, inTable: text)
+                rows += states.flatMap { all($0, inTable: text) }
             } catch let error where error.code == ENOENT {
                 // A kernel without IPv6 has no such table.
                 continue
@@ -127,8 +141,7 @@ package struct TCPSocket: Equatable, Sendable {
             let localPort = Self.port(local), let remotePort = Self.port(remote)
         else { return nil }
         self.local = Self.address(local, port: localPort)
-        self.localPort = localPort
-        self.remotePort = remotePort
+        self.remote = Self.address(remote, port: remotePort)
         self.inode = inode
     }
 
@@ -200,7 +213,7 @@ package enum AcceptQueue {
     }
 
     /// Whether the kernel can look up TCP sockets. Without its module for that, it reports every socket as missing.
-    private static let isSupported: Bool = {
+    static let isSupported: Bool = {
         guard let own = try? StreamSocket.listen(on: SocketAddress.loopbacks(port: 0)[0]),
             let address = try? own.localAddress()
         else { return false }
@@ -246,6 +259,12 @@ package struct PortHolder: Equatable, Sendable {
     /// Finds who listens on the port, on any address of either family.
     package static func find(port: UInt16) throws(SystemCallError) -> Answer {
         try find(ports: [port])[port] ?? .nobody
+    }
+
+    /// Finds who holds a socket; nil if it is another user, or if the socket is closed.
+    package static func find(inode: UInt64) throws(SystemCallError) -> PortHolder? {
+        let holder = try ProcessStat.all().first { TCPSocket.inodes(heldBy: $0.pid).contains(inode) }
+        return holder.map { PortHolder(pid: $0.pid, command: $0.command) }
     }
 
     /// Finds who listens on each of the ports, on any address of either family. Free ports are left out of the result.

@@ -15,6 +15,9 @@ package struct ClusterPlan: Equatable, Sendable {
     package var nodes = 3
     /// Node N listens on this port plus N.
     package var basePort = 4000
+    package var hosts = HostPolicy.shared
+    /// The addresses that separate hosts get. This is no key: the daemon chooses them, and keeps them in the state file.
+    package var hostBlock = HostBlock.ofCopies
     /// The folder that is copied into each node's folder; absolute, or relative to the cluster's directory.
     package var template = "templates/node"
     package var worker = WorkerPlan()
@@ -80,8 +83,12 @@ package struct WorkerPlan: Equatable, Sendable {
     package var command = NodeProgram.builtIn
     /// Environment variables of every node. They override the supervisor's own and those in the node's `.env`.
     package var environment: [String: String] = [:]
+    /// The port of every node, which needs separate hosts; nil if each has its own.
+    package var port: Int?
     /// The names of each node's additional ports.
     package var ports: [String] = []
+    /// Their numbers, if cluster.yaml gives them. That needs separate hosts, too.
+    package var portNumbers: [String: Int] = [:]
     /// Whether programs write to a terminal. Many then write each line at once, not a block of lines.
     package var usesTerminal = false
     /// Whether programs have a standard input that `supervisor attach` writes to.
@@ -111,6 +118,11 @@ package struct HookPlan: Equatable, Sendable {
     package var timeout: Duration = .seconds(30)
 
     package init() {}
+}
+
+/// Whether the nodes share the machine's addresses, or each has one of its own.
+package enum HostPolicy: String, CaseIterable, Sendable {
+    case shared, separate
 }
 
 /// Whether the connections between nodes pass through the wire.

@@ -71,6 +71,8 @@ package struct NodeSettings: Equatable, Sendable {
     package var number: Int
     /// `node-3`, also the name of the node's folder.
     package var name: String
+    /// `localhost`, or the node's own address with separate hosts.
+    package var host = NodeSettings.sharedHost
     package var port: Int
     /// `ws://localhost:4003`, or `http://localhost:4003` without WebSocket. A private node does not listen there.
     package var address: String
@@ -80,16 +82,16 @@ package struct NodeSettings: Equatable, Sendable {
     package var environment: [String: String]
     /// The names of the additional ports, in the order of cluster.yaml.
     var portNames: [String] = []
+    /// The numbers of those that are the same for all nodes.
+    var portNumbers: [String: Int] = [:]
 
-    /// The additional ports. Each lies a fixed distance above ``port``, so a node always has the same ones.
+    package static let sharedHost = "localhost"
+
+    /// The additional ports. Those without a number lie a fixed distance above ``port``, so a node always has the same.
     package var namedPorts: [NamedPort] {
-        portNames.enumerated().map { NamedPort(name: $1, port: port + ($0 + 1) * NamedPort.distance) }
-    }
-
-    /// Whether this is one of ``listeningPorts``.
-    package func listens(on port: Int) -> Bool {
-        let (index, rest) = (port - self.port).quotientAndRemainder(dividingBy: NamedPort.distance)
-        return rest == 0 && (0...portNames.count).contains(index) && (index > 0 || isPublic)
+        portNames.enumerated().map {
+            NamedPort(name: $1, port: portNumbers[$1] ?? port + ($0 + 1) * NamedPort.distance)
+        }
     }
 
     /// All ports on which the node may listen. A private node uses only its named ports.
@@ -100,22 +102,29 @@ extension ClusterPlan {
     private static let substitutePeers = 2
 
     /// The node numbers of this cluster: 1 to 1000, as long as there are ports.
-    package var nodeNumbers: ClosedRange<Int> { NodeName.numbers(basePort: basePort, named: worker.ports.count) }
+    package var nodeNumbers: ClosedRange<Int> { NodeName.numbers(basePort: basePort, named: worker.derivedPortCount) }
+
+    /// The addresses of the nodes; nil if they share those of the machine.
+    package var separateHosts: HostBlock? { hosts == .separate ? hostBlock : nil }
 
     /// - Parameter number: one of ``nodeNumbers``.
     package func node(_ number: Int) -> NodeSettings {
         let override = overrides[number] ?? NodeOverride()
-        let port = basePort + number
+        let (host, port) = (
+            separateHosts?.host(of: number) ?? NodeSettings.sharedHost, worker.port ?? basePort + number
+        )
         return NodeSettings(
             number: number,
             name: NodeName.name(of: number),
+            host: host,
             port: port,
-            address: "\(override.usesWebSocket ? "ws" : "http")://localhost:\(port)",
+            address: "\(override.usesWebSocket ? "ws" : "http")://\(host):\(port)",
             isPublic: override.isPublic,
             usesWebSocket: override.usesWebSocket,
             program: program(of: number),
             environment: worker.environment.merging(override.environment) { _, own in own },
-            portNames: worker.ports
+            portNames: worker.ports,
+            portNumbers: worker.portNumbers
         )
     }
 
@@ -135,7 +144,7 @@ extension ClusterPlan {
     package var expectedLinks: MeshPolicy.Links { runsOwnPrograms ? mesh.links : .full }
 
     /// Whether connections between nodes are to pass through the wire: a program of the user's own applies no faults.
-    package var observesConnections: Bool { wire == .all || runsOwnPrograms && wire == .on }
+    package var observesConnections: Bool { wire == .all || (runsOwnPrograms || hosts == .separate) && wire == .on }
 
     /// Returns the addresses that a node knows when it starts.
     ///
@@ -156,6 +165,11 @@ extension ClusterPlan {
         }
         return known
     }
+}
+
+extension WorkerPlan {
+    /// How many named ports follow from `base_port`.
+    var derivedPortCount: Int { port == nil && portNumbers.isEmpty ? ports.count : 0 }
 }
 
 extension NodeSettings {

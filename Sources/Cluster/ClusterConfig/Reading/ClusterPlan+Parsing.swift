@@ -49,8 +49,8 @@ extension ClusterPlan {
     }
 
     private static let keys = [
-        "name", "nodes", "base_port", "template", "worker", "lists", "wire", "ui", "restart", "stop", "health",
-        "hooks", "logs", "mesh", "overrides",
+        "name", "nodes", "base_port", "hosts", "template", "worker", "lists", "wire", "ui", "restart", "stop",
+        "health", "hooks", "logs", "mesh", "overrides",
     ]
 
     private init(_ root: YAMLNode, defaults: ClusterPlan, _ problems: ConfigProblems) {
@@ -59,11 +59,12 @@ extension ClusterPlan {
         name = file.value("name", as: .clusterName, default: name)
         nodes = file.value("nodes", as: .integer(1...ConfigLimits.nodes), default: nodes)
         basePort = file.value("base_port", as: .integer(ConfigLimits.basePort), default: basePort)
+        hosts = file.value("hosts", as: .oneOf, default: hosts)
         template = file.value("template", as: .folder, default: template)
         worker = WorkerPlan(in: file, defaults: worker)
         lists = NodeList.all(in: file)
         wire = file.value("wire", as: .oneOf, default: wire)
-        (pagePort, pageAccess) = file.page(basePort: basePort, named: worker.ports.count)
+        (pagePort, pageAccess) = file.page(basePort: basePort, named: worker.derivedPortCount)
         let health = file.section("health", keys: ["check", "interval", "timeout", "startup", "ready"])
         lifecycle = LifecyclePolicy(in: file, health: health)
         readiness = health.command("ready", example: "[etcdctl, endpoint, health]")
@@ -72,6 +73,7 @@ extension ClusterPlan {
         mesh = MeshPolicy(in: file, basePort: basePort)
         overrides = NodeOverride.all(in: file, basePort: basePort)
         checkPorts(file)
+        checkHosts(file)
         checkKnownPeers(file)
         checkNodeID(file)
         var placeholders = PlaceholderCheck(self, file.problems)
@@ -80,7 +82,7 @@ extension ClusterPlan {
     }
 
     private func checkPorts(_ file: ConfigSection) {
-        let names = worker.ports.count
+        let names = worker.derivedPortCount
         let last = basePort + names * NamedPort.distance + nodes
         if names > 0, last > ConfigLimits.port {
             file.problems.report(
@@ -96,6 +98,31 @@ extension ClusterPlan {
                 + "base_port + nodes must not exceed \(ConfigLimits.port)",
             at: file.position(of: file.node("base_port") == nil ? "nodes" : "base_port")
         )
+    }
+
+    /// Reports what needs separate hosts and lacks them, and what they need and lack.
+    private func checkHosts(_ file: ConfigSection) {
+        let position = { (key: String) in file.node("worker")?[key]?.position ?? file.position }
+        guard hosts == .separate else {
+            for key in [worker.port.map { _ in "port" }, worker.portNumbers.isEmpty ? nil : "ports"].compactMap(\.self)
+            {
+                let message =
+                    "worker.\(key) gives all nodes the same port, so each needs an address; add: hosts: separate"
+                file.problems.report(message, at: position(key))
+            }
+            return
+        }
+        if wire == .off {
+            let message = "hosts: separate needs the wire, which translates the addresses; delete `wire: off`"
+            file.problems.report(message, at: file.position(of: "wire"))
+        }
+        let ports = node(1).listeningPorts
+        if Set(ports).count < ports.count {
+            file.problems.report("worker.ports repeats a port; expected another for each name", at: position("ports"))
+        } else if worker.port != nil, let highest = ports.max(), highest > ConfigLimits.port {
+            let message = "a port in worker.ports would be \(highest); give each its number, as in {client: 2379}"
+            file.problems.report(message, at: position("ports"))
+        }
     }
 
     /// Reports a `NODE_ID` that no node would get: the daemon knows the built-in ones by it.
@@ -225,10 +252,27 @@ extension ConfigSection {
 extension WorkerPlan {
     fileprivate init(in file: ConfigSection, defaults: WorkerPlan) {
         self = defaults
-        let section = file.section("worker", keys: ["command", "env", "ports", "tty", "stdin", "reports"])
+        let section = file.section("worker", keys: ["command", "env", "port", "ports", "tty", "stdin", "reports"])
         command = section.command() ?? command
         environment = section.environment(default: environment)
-        ports = section.list("ports", of: .portName, example: "[client, admin]", default: ports)
+        let number = ConfigValueKind.integer(1...ConfigLimits.port)
+        port = section.node("port").flatMap { number.read($0, path: "worker.port", file.problems) } ?? port
+        if case .mapping(let entries) = section.node("ports")?.content {
+            ports = entries.map(\.key)
+            for entry in entries {
+                portNumbers[entry.key] = number.read(
+                    entry.value,
+                    path: "worker.ports.\(entry.key.abridged)",
+                    file.problems
+                )
+                if PlaceholderName.isValid(entry.key) { continue }
+                let message =
+                    "'\(entry.key.abridged)' in worker.ports is not a name; expected \(PlaceholderName.expectation)"
+                file.problems.report(message, at: entry.keyPosition)
+            }
+        } else {
+            ports = section.list("ports", of: .portName, example: "[client, admin]", default: ports)
+        }
         usesTerminal = section.value("tty", as: .boolean, default: usesTerminal)
         takesInput = section.value("stdin", as: .boolean, default: takesInput)
         reports = section.value("reports", as: .boolean, default: reports)

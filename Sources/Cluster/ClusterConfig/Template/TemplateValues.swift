@@ -2,7 +2,7 @@
 ///
 /// | placeholder | becomes |
 /// |---|---|
-/// | `{{name}}`, `{{number}}`, `{{port}}`, `{{address}}` | the node's own |
+/// | `{{name}}`, `{{number}}`, `{{host}}`, `{{port}}`, `{{address}}` | the node's own |
 /// | `{{port.client}}` | its port of that name |
 /// | `{{known_peers}}` | a JSON array of the addresses that it knows when it starts |
 /// | `{{list.members}}` | a list of nodes |
@@ -39,7 +39,7 @@ package struct TemplateValues: Equatable, Sendable {
     }
 
     /// Throws what ``fill(_:in:)`` would. Returns a complaint if all braces that stay hold plain words, such as
-    /// `{{host}}`, which were probably meant as placeholders.
+    /// `{{role}}`, which were probably meant as placeholders.
     func check(_ text: String, in place: Place) throws(TemplateError) -> TemplateError? {
         let values = at(place)
         var foreign: [String] = []
@@ -63,7 +63,9 @@ package struct TemplateValues: Equatable, Sendable {
         guard let inside else { return true }
         if ["port.", "list.", "env."].contains(where: inside.hasPrefix) { return false }
         let word = Self.trimmed(inside.prefix { $0 != "+" && $0 != "-" })
-        return !EnvironmentName.isValid(word) || NearestName.find(word, in: names) == nil
+        if word == "host" { return false }
+        // Earlier releases have passed words like `hosts` on, so they are no mistyped `host`.
+        return !EnvironmentName.isValid(word) || NearestName.find(word, in: names.filter { $0 != "host" }) == nil
     }
 
     /// Returns the node's settings with the placeholders of its command and its environment replaced.
@@ -102,6 +104,7 @@ package struct TemplateValues: Equatable, Sendable {
         if let number = try number(placeholder) { return String(number) }
         switch placeholder {
         case "name": return node.name
+        case "host": return node.host
         case "address": return node.address
         case "known_peers" where place != .list: return NodeList().joined(knownNodes.map(\.address))
         default: break
@@ -185,7 +188,7 @@ package struct TemplateValues: Equatable, Sendable {
 
     /// The placeholders that can be used in a place.
     private var names: [String] {
-        let own = ["port", "port.X", "name", "number", "address"]
+        let own = ["port", "port.X", "name", "number", "host", "address"]
         return switch place {
         case .list: own
         case .variable: own + ["known_peers", "list.X"]

@@ -12,12 +12,7 @@ extension ClusterPlan {
     package var json: JSONValue {
         [
             "name": .string(name), "nodes": .number(JSONNumber(nodes)), "base_port": .number(JSONNumber(basePort)),
-            "template": .string(template),
-            "worker": [
-                "command": .strings(worker.command), "env": .variables(worker.environment),
-                "ports": .strings(worker.ports), "tty": .bool(worker.usesTerminal), "stdin": .bool(worker.takesInput),
-                "reports": .bool(worker.reports),
-            ],
+            "hosts": .string(hosts.rawValue), "template": .string(template), "worker": worker.json,
             "lists": .members(lists.sorted { $0.key < $1.key }.map { ($0, $1.json) }),
             "wire": .string(wire.rawValue),
             "ui": page,
@@ -45,6 +40,19 @@ extension ClusterPlan {
     private var health: JSONValue {
         var members: JSONObject = lifecycle.health.map(\.json) ?? ["check": "none"]
         members["ready"] = readiness.map(JSONValue.strings)
+        return .object(members)
+    }
+}
+
+extension WorkerPlan {
+    fileprivate var json: JSONValue {
+        var members: JSONObject = ["command": .strings(command), "env": .variables(environment)]
+        members["port"] = port.map { .number(JSONNumber($0)) }
+        let numbered = ports.compactMap { name in portNumbers[name].map { (name, JSONValue.number(JSONNumber($0))) } }
+        members["ports"] = numbered.isEmpty ? .strings(ports) : .members(numbered)
+        (members["tty"], members["stdin"], members["reports"]) = (
+            .bool(usesTerminal), .bool(takesInput), .bool(reports)
+        )
         return .object(members)
     }
 }

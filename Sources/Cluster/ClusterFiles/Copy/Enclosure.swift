@@ -26,6 +26,8 @@ package struct Enclosure: Sendable {
     private let aliases: [String: String]
     /// Nil if this system offers no protection.
     package let barrier: WriteBarrier?
+    /// The first of the ports behind the copy's own loopback; nil if it has none.
+    package let loopbackPort: UInt16?
 
     /// The folder that stands for `/` in the copy.
     package var mirror: String { "\(root)/mesh" }
@@ -36,7 +38,8 @@ package struct Enclosure: Sendable {
     var cacheFolder: String { "\(temporaryFolder)/.cache" }
 
     /// Makes the best barrier that this system offers, and describes it in `root` for the daemon.
-    package init(in root: String, around contents: CopyContents) throws(SystemCallError) {
+    package init(in root: String, around contents: CopyContents, loopbackPort: UInt16? = nil) throws(SystemCallError) {
+        self.loopbackPort = loopbackPort
         self.root = root
         originals = contents.originals
         aliases = contents.aliases
@@ -49,6 +52,7 @@ package struct Enclosure: Sendable {
             "originals": .array(originals.map(JSONValue.string)), "writable": .array(writable.map(JSONValue.string)),
             "aliases": .array(aliases.map { [.string($0.key), .string($0.value)] }),
             "barrier": .optional(barrier?.kind.rawValue, JSONValue.string),
+            "loopback": .optional(loopbackPort, JSONValue.integer),
         ]
         try File.create("\(root)/\(Self.fileName)", with: description.bytes())
         try Directory.create(temporaryFolder)
@@ -66,6 +70,7 @@ package struct Enclosure: Sendable {
         self.root = root
         self.originals = originals
         aliases = pairs.reduce(into: [:]) { $0[$1.first ?? ""] = $1.last }
+        loopbackPort = (try? fields?.integer("loopback")).flatMap(UInt16.init(exactly:))
         let kind = fields?.json("barrier")?.string.flatMap(WriteBarrier.Kind.init)
         barrier = try kind.map { kind throws(SystemCallError) in
             try WriteBarrier(kind, protecting: originals, except: writable)

@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ControlAPI
 import JSON
 import Posix
@@ -11,6 +12,7 @@ extension ClusterRecord {
             "schema": .integer(Self.schema), "version": .string(version), "directory": .string(directory),
             "boot_id": .string(bootID), "name": .string(name),
             "nodes": .array(nodes.map(\.json)), "faults": faults.json, "page": page?.json ?? .null,
+            "hosts": .optional(hosts?.base, JSONValue.integer),
         ]
     }
 }
@@ -107,6 +109,9 @@ extension ClusterRecord {
         for node in try reader.objects("nodes") { nodes.append(try NodeRecord(node)) }
         if reader.has("faults") { faults = try Faults(try reader.object("faults")) }
         if reader.has("page") { page = try PageRecord(try reader.object("page")) }
+        if reader.has("hosts") {
+            hosts = HostBlock(base: UInt32(try reader.integer("hosts", in: 0x7F00_0000...0x7FFF_FFFF)))
+        }
     }
 }
 

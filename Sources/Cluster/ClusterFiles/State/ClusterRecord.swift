@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ControlAPI
 import Posix
 import Supervision
@@ -21,6 +22,8 @@ package struct ClusterRecord: Equatable, Sendable {
     package var faults = Faults()
     /// The latest address of the page; nil if the cluster never had one.
     package var page: PageRecord?
+    /// The addresses of the nodes; nil if they share those of the machine.
+    package var hosts: HostBlock?
 
     package init(
         directory: String,
@@ -28,7 +31,8 @@ package struct ClusterRecord: Equatable, Sendable {
         name: String,
         nodes: [NodeRecord],
         faults: Faults = Faults(),
-        page: PageRecord? = nil
+        page: PageRecord? = nil,
+        hosts: HostBlock? = nil
     ) {
         self.directory = directory
         self.bootID = bootID
@@ -36,6 +40,7 @@ package struct ClusterRecord: Equatable, Sendable {
         self.nodes = nodes
         self.faults = faults
         self.page = page
+        self.hosts = hosts
     }
 
     /// Returns the identity of a node's recorded process, or nil if it has none.

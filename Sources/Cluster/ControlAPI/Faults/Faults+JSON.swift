@@ -34,7 +34,9 @@ extension Faults {
     }
 
     private mutating func readLink(_ link: FieldReader, _ fields: FieldReader) throws(DocumentError) {
-        try link.expect(["from", "to", "delay_seconds", "loss", "retransmits", "bytes_per_second", "drop"])
+        try link.expect([
+            "from", "to", "delay_seconds", "loss", "retransmits", "duplicate", "reorder", "bytes_per_second", "drop",
+        ])
         let sender = try link.string("from")
         let receiver = try link.string("to")
         let impairment = try LinkImpairment(link)
@@ -79,8 +81,7 @@ extension LinkImpairment {
         guard (0...maxSeconds).contains(delay) else {
             throw fields.bad("delay_seconds", "a number from 0 to \(Int(maxSeconds))")
         }
-        let loss = try fields.optional("loss", fields.double) ?? 0
-        guard (0...1).contains(loss) else { throw fields.bad("loss", "a number from 0 to 1") }
+        let loss = try Self.probability("loss", fields)
         self.init(
             delayMilliseconds: Int((delay * 1_000).rounded()),
             loss: loss,
@@ -90,6 +91,14 @@ extension LinkImpairment {
             drops: try Self.drops(fields)
         )
         retransmits = try fields.optional("retransmits", fields.bool) == true && loss > 0
+        duplication = try Self.probability("duplicate", fields)
+        reordering = try Self.probability("reorder", fields)
+    }
+
+    private static func probability(_ name: String, _ fields: FieldReader) throws(DocumentError) -> Double {
+        let probability = try fields.optional(name, fields.double) ?? 0
+        guard (0...1).contains(probability) else { throw fields.bad(name, "a number from 0 to 1") }
+        return probability
     }
 
     private static func drops(_ fields: FieldReader) throws(DocumentError) -> [MessageDrop] {
@@ -113,6 +122,8 @@ extension LinkImpairment {
         document["delay_seconds"] = .seconds(Double(delayMilliseconds) / 1_000)
         document["loss"] = JSONNumber(loss).map(JSONValue.number) ?? .null
         if retransmits { document["retransmits"] = true }
+        if duplication > 0 { document["duplicate"] = JSONNumber(duplication).map(JSONValue.number) }
+        if reordering > 0 { document["reorder"] = JSONNumber(reordering).map(JSONValue.number) }
         document["bytes_per_second"] = .optional(bytesPerSecond, JSONValue.integer)
         document["drop"] = .array(
             drops.map { ["type": .string($0.type), "first": .optional($0.limit, JSONValue.integer)] }

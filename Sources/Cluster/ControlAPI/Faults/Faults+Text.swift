@@ -42,6 +42,9 @@ extension LinkImpairment {
         if delayMilliseconds > 0 { parts.append("delayed by \(delayMilliseconds) ms") }
         if let bytesPerSecond { parts.append("\(ReadableText.rate(bytesPerSecond)) at most") }
         if loss > 0 { parts.append("\(ReadableText.trimmed(loss * 100)) % lost" + (retransmits ? " and resent" : "")) }
+        for (share, word) in [(duplication, "duplicated"), (reordering, "reordered")] where share > 0 {
+            parts.append("\(ReadableText.trimmed(share * 100)) % of datagrams \(word)")
+        }
         return (parts + drops.map(\.text)).joined(separator: ", ")
     }
 }

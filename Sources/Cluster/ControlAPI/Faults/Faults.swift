@@ -167,6 +167,9 @@ package struct LinkImpairment: Hashable, Sendable {
     package var loss: Double
     /// Whether ``loss`` stalls WebSocket as TCP would, instead of dropping its messages. Only the wire can do that.
     package var retransmits = false
+    /// The probability that a datagram arrives twice, and that it arrives after the next one. TCP does neither.
+    package var duplication = 0.0
+    package var reordering = 0.0
     /// The most bytes that pass in a second; nil for no limit.
     package var bytesPerSecond: Int?
     /// The types of messages that are dropped, ordered by name, each of them once.
@@ -185,6 +188,9 @@ package struct LinkImpairment: Hashable, Sendable {
     }
 
     package static let none = LinkImpairment()
+
+    /// Whether anything happens that only datagrams can meet.
+    package var needsDatagrams: Bool { duplication > 0 || reordering > 0 }
 
     /// Whether messages can be lost, for whatever reason.
     package var losesMessages: Bool { loss > 0 && !retransmits || !drops.isEmpty }

@@ -8,6 +8,25 @@ package struct MessageBatch: Sendable {
     /// The longest name or type in bytes; longer ones are cut.
     package static let maxNameLength = 255
 
+    /// How many of the first bytes are reported of a message that is not text.
+    package static let maxBinaryBytes = 16
+
+    /// What else is known of a message. The values share a byte with ``Header/isLost``, which has the lowest bit.
+    package struct Marks: OptionSet, Hashable, Sendable {
+        package static let datagram = Marks(rawValue: 2)
+        package static let duplicated = Marks(rawValue: 4)
+        package static let reordered = Marks(rawValue: 8)
+        /// The entry has the first bytes of the message in place of a text.
+        package static let binary = Marks(rawValue: 16)
+        fileprivate static let all: Marks = [.datagram, .duplicated, .reordered, .binary]
+
+        package let rawValue: UInt8
+
+        package init(rawValue: UInt8) {
+            self.rawValue = rawValue
+        }
+    }
+
     /// The numbers of an entry.
     package struct Header: Equatable, Sendable {
         /// When the message was sent, in microseconds since 1970.
@@ -20,19 +39,22 @@ package struct MessageBatch: Sendable {
         package var delayMicroseconds: Int
         /// Whether a fault drops the message.
         package var isLost: Bool
+        package var marks: Marks
 
         package init(
             microseconds: Int64,
             bytes: Int,
             count: Int = 1,
             delayMicroseconds: Int = 0,
-            isLost: Bool = false
+            isLost: Bool = false,
+            marks: Marks = []
         ) {
             self.microseconds = microseconds
             self.bytes = bytes
             self.count = count
             self.delayMicroseconds = delayMicroseconds
             self.isLost = isLost
+            self.marks = marks
         }
     }
 
@@ -59,7 +81,7 @@ package struct MessageBatch: Sendable {
     ///   - from: the name of the sender.
     ///   - to: the name of the receiver.
     ///   - type: the message's type in UTF-8; empty if it has none.
-    ///   - text: the beginning of the message in UTF-8; empty if it is not text.
+    ///   - text: the beginning of the message in UTF-8, or its first bytes if it is marked as binary.
     package mutating func append(
         _ header: Header,
         from: String,
@@ -74,7 +96,7 @@ package struct MessageBatch: Sendable {
         append(UInt32(clamping: header.count))
         append(UInt32(clamping: header.delayMicroseconds))
         append(UInt16(text.count))
-        bytes.append(header.isLost ? 1 : 0)
+        bytes.append(header.marks.rawValue | (header.isLost ? 1 : 0))
         let (from, to) = (from.utf8.prefix(Self.maxNameLength), to.utf8.prefix(Self.maxNameLength))
         bytes.append(UInt8(from.count))
         bytes.append(UInt8(to.count))
@@ -126,10 +148,12 @@ package struct MessageBatchReader {
         guard rest.count >= Self.headerBytes else { throw DamagedMessageBatch() }
         let microseconds = take(Int64.self)
         let (bytes, count, delay) = (take(UInt64.self), take(UInt32.self), take(UInt32.self))
-        let (textCount, isLost) = (Int(take(UInt16.self)), take(UInt8.self))
+        let (textCount, flags) = (Int(take(UInt16.self)), take(UInt8.self))
+        let marks = MessageBatch.Marks(rawValue: flags & ~1)
         let (fromCount, toCount, typeCount) = (take(UInt8.self), take(UInt8.self), take(UInt8.self))
         guard
-            count > 0, isLost <= 1, textCount <= MessageBatch.maxTextBytes, let bytes = Int(exactly: bytes),
+            count > 0, marks.isSubset(of: .all), textCount <= MessageBatch.maxTextBytes,
+            let bytes = Int(exactly: bytes),
             rest.count >= Int(fromCount) + Int(toCount) + Int(typeCount) + textCount
         else { throw DamagedMessageBatch() }
         return Entry(
@@ -138,7 +162,8 @@ package struct MessageBatchReader {
                 bytes: bytes,
                 count: Int(count),
                 delayMicroseconds: Int(delay),
-                isLost: isLost == 1
+                isLost: flags & 1 == 1,
+                marks: marks
             ),
             from: take(Int(fromCount)),
             to: take(Int(toCount)),

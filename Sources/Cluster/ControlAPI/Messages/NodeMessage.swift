@@ -14,6 +14,10 @@ package struct NodeMessage: Equatable, Sendable {
     package var bytes: Int
     /// The beginning of the message, at most ``MessageBatch/maxTextBytes`` bytes; nil if it is not text.
     package var text: String?
+    /// The first bytes of a message that is not text, in hexadecimal.
+    package var hex: String?
+    /// Whether it is a UDP datagram, and what a fault did to it as such.
+    package var marks: MessageBatch.Marks = []
     /// Whether a fault dropped the message.
     package var isLost: Bool
     /// How long a fault delayed the message.
@@ -22,6 +26,11 @@ package struct NodeMessage: Equatable, Sendable {
     package var latencySeconds: Double?
     /// How many messages this one stands for: more than 1 if they were too many to report each.
     package var count: Int
+
+    /// The marks that are members of the document.
+    private static let markNames: [(mark: MessageBatch.Marks, name: String)] = [
+        (.datagram, "datagram"), (.duplicated, "duplicated"), (.reordered, "reordered"),
+    ]
 
     package init(
         cursor: Int,
@@ -55,6 +64,8 @@ package struct NodeMessage: Equatable, Sendable {
         type = try fields.optional("type", fields.string)
         bytes = try fields.integer("bytes", in: 0...Int.max)
         text = try fields.optional("text", fields.string)
+        hex = try fields.optional("hex", fields.string)
+        for (mark, name) in Self.markNames where try fields.optional(name, fields.bool) == true { marks.insert(mark) }
         isLost = try fields.optional("lost", fields.bool) ?? false
         delaySeconds = try fields.optional("delay_seconds", fields.double) ?? 0
         latencySeconds = try fields.optional("latency_seconds", fields.double)
@@ -80,6 +91,13 @@ package struct NodeMessage: Equatable, Sendable {
         output.append(contentsOf: String(bytes).utf8)
         output.append(literal: #","text":"#)
         Self.write(text, into: &output)
+        if let hex {
+            output.append(literal: #","hex":"#)
+            output.appendJSONString(hex)
+        }
+        if !marks.isEmpty {
+            for (mark, name) in Self.markNames where marks.contains(mark) { output += #","\#(name)":true"#.utf8 }
+        }
         if isLost { output.append(literal: #","lost":true"#) }
         if delaySeconds > 0 {
             output.append(literal: #","delay_seconds":"#)

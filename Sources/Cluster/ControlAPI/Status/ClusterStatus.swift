@@ -26,6 +26,10 @@ package struct ClusterStatus: Equatable, Sendable {
     package var nodes: [NodeStatus]
     /// What the supervisor cannot do for this cluster, why, and what to change; a sentence each.
     package var notes: [String] = []
+    /// Those of the notes that name traffic between nodes which faults do not reach.
+    package var unreached: [String] = []
+    /// Those that name something else that the programs meet only under the supervisor.
+    package var caveats: [String] = []
     /// The name of the configuration file, if its settings have changed since the daemon read it.
     package var unappliedConfiguration: String?
 
@@ -49,6 +53,8 @@ package struct ClusterStatus: Equatable, Sendable {
         nodes = []
         for node in try fields.objects("nodes") { nodes.append(try NodeStatus(node)) }
         notes = try fields.optional("notes") { name throws(DocumentError) in try fields.strings(name) } ?? []
+        unreached = try fields.optional("unreached", fields.strings) ?? []
+        caveats = try fields.optional("caveats", fields.strings) ?? []
         unappliedConfiguration = try fields.optional("unapplied_configuration", fields.string)
     }
 
@@ -56,7 +62,8 @@ package struct ClusterStatus: Equatable, Sendable {
         [
             "schema": .integer(Self.schema), "name": .string(name), "directory": .string(directory),
             "supervisor": .optional(supervisor, \.json), "mesh": mesh.json, "nodes": .array(nodes.map(\.json)),
-            "notes": .array(notes.map(JSONValue.string)),
+            "notes": .array(notes.map(JSONValue.string)), "unreached": .array(unreached.map(JSONValue.string)),
+            "caveats": .array(caveats.map(JSONValue.string)),
             "unapplied_configuration": .optional(unappliedConfiguration, JSONValue.string),
         ]
     }

@@ -8,7 +8,11 @@ package struct NodeStatus: Equatable, Sendable {
     package var number: Int
     package var state: NodeState
     package var pid: Int?
+    /// `localhost`, or the node's own address with separate hosts.
+    package var host = "localhost"
     package var port: Int
+    /// The sockets that the node has open for others; nil if its calls are not intercepted.
+    package var listens: [ListeningSocket]?
     /// The additional ports, by name.
     package var ports: [String: Int] = [:]
     /// `ws://localhost:4003`, or `http://localhost:4003` without WebSocket; nil for a private node.
@@ -58,6 +62,8 @@ package struct NodeStatus: Equatable, Sendable {
         self.state = state
         pid = try fields.optional("pid") { name throws(DocumentError) in try fields.integer(name) }
         port = try fields.integer("port", in: 0...65535)
+        host = try fields.optional("host", fields.string) ?? host
+        if fields.has("listens") { listens = try fields.objects("listens").map(ListeningSocket.init) }
         if fields.has("ports") {
             let named = try fields.object("ports")
             for name in named.names { ports[name] = try named.integer(name, in: 0...65535) }
@@ -84,7 +90,8 @@ package struct NodeStatus: Equatable, Sendable {
     package var json: JSONValue {
         [
             "name": .string(name), "number": .integer(number), "state": .string(state.rawValue),
-            "pid": .optional(pid, JSONValue.integer), "port": .integer(port),
+            "pid": .optional(pid, JSONValue.integer), "host": .string(host), "port": .integer(port),
+            "listens": .optional(listens) { .array($0.map(\.json)) },
             "ports": .object(
                 ports.sorted { $0.value < $1.value }.reduce(into: [:]) { $0[$1.key] = .integer($1.value) }
             ),

@@ -13,13 +13,14 @@ extension Cluster {
     /// - Returns: the nodes being started, and the paths that were skipped.
     func addNodes(_ request: AddNodes, updates: Bool) throws(APIError) -> NodeNames {
         try requireStarting()
+        try wire.requireForSeparateHosts()
         try checkMembers(request)
         // Reread the template, which may have been fixed since. Other changes to the configuration need a new daemon.
         let fresh = ClusterSetup(plan: setup.plan, template: try TemplateFolder.load(setup.plan, layout))
         let idle = nodes.filter(\.isIdle)
         let running = Set(nodes.map(\.number)).subtracting(idle.map(\.number))
         let leaving = nodes.filter { $0.lifecycle.state == .stopping }
-        let outcome = try Preflight(layout, fresh).check(
+        let outcome = try Preflight(layout, fresh, loopback).check(
             request,
             known: record.nodes,
             running: running,

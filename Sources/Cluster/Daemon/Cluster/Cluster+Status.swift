@@ -25,6 +25,11 @@ extension Cluster {
             nodes: nodes.map { $0.status(now: now) }
         )
         status.notes = setup.plan.warnings + interception.notes + hooks.notes + [noteOnOldWorkers].compactMap(\.self)
+        (status.unreached, status.caveats) = (interception.unreached, interception.caveats)
+        if interception.isActive {
+            var open = OpenSockets(interception.book)
+            for (index, node) in nodes.enumerated() { status.nodes[index].listens = open.described(of: node.number) }
+        }
         status.unappliedConfiguration = configurationCheck.unappliedFile()
         for (index, node) in nodes.enumerated() where !node.hasSynced(sync) {
             status.nodes[index].transactions = nil

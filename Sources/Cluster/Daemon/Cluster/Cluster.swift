@@ -7,6 +7,7 @@ import Posix
 import Supervision
 import Transport
 import WebSocket
+import WireCalls
 
 /// The nodes of the cluster and the state of their mesh.
 final class Cluster {
@@ -42,6 +43,8 @@ final class Cluster {
     var shutdown: Shutdown?
     /// Nil unless the cluster ends with the command that made it. Then nothing has to survive a power cut.
     let copy: TemporaryCopy?
+    /// How the nodes see the loopback.
+    let loopback: Loopback
     var isResetting = false
     var options = SupervisionOptions.standard
     /// Whether this daemon has started or adopted a node.
@@ -82,6 +85,8 @@ final class Cluster {
         loop = transport.loop
         copy = try TemporaryCopy(of: layout)
         let plan = setup.plan
+        let ownLoopback = copy?.enclosure.loopbackPort.map { Loopback.Copy(firstPort: $0, directory: layout.directory) }
+        loopback = Loopback(hosts: plan.separateHosts, copy: ownLoopback)
         formation = ClusterFormation(isPartial: plan.mesh.topology == .partial || plan.expectedLinks == .connected)
         messages = MessageLog(loop)
         folders = NodeFolders(layout: layout)
@@ -120,6 +125,7 @@ final class Cluster {
         if settings.isPublic, let address = try? WebSocketURL(settings.address) { names[address.place] = node.name }
         let reach: NodeReach = !settings.isPublic ? .dialsOnly : settings.usesWebSocket ? .webSocket : .http
         formation.nodeAdded(node.name, reach: reach, isNative: observer == nil)
+        interception.added(node)
     }
 
     func forget(_ node: Node) {
@@ -127,6 +133,7 @@ final class Cluster {
         names = names.filter { $0.value != node.name }
         linksCut = nil
         formation.nodeRemoved(node.name)
+        interception.removed(node)
         forgetFaults(of: node.name)
         stateChanged()
     }
@@ -251,7 +258,8 @@ final class Cluster {
             name: setup.plan.name,
             nodes: nodes.map(\.record),
             faults: faults,
-            page: page
+            page: page,
+            hosts: setup.plan.separateHosts
         )
     }
 

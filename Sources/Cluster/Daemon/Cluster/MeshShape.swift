@@ -28,6 +28,9 @@ final class MeshShape {
         guard plan.expectedLinks == .auto, plan.mesh.topology == .full else { return }
         let now = (links: cluster.formation.links, ready: cluster.formation.readyCount)
         guard now != seen else { return }
+        // Programs that gossip in datagrams pick their partners at random, and find new ones for a long time.
+        let keepsGrowing = cluster.interception.links.hasDatagrams && now.ready == seen.ready && now.links > seen.links
+        let deadline = keepsGrowing && timer.isSet ? timer.deadline : cluster.loop.now + Self.timeout
         seen = now
         timer.cancel()
         // Wait for all nodes: the first few may be fully linked even if the whole mesh never will be.
@@ -36,7 +39,7 @@ final class MeshShape {
             linkedCompletely = now.ready
             cluster.formation.isPartial = false
         } else if now.links > 0, now.ready > linkedCompletely, !cluster.formation.isPartial, cluster.shutdown == nil {
-            timer.set(after: Self.timeout)
+            timer.set(to: deadline)
         }
     }
 

@@ -1,4 +1,5 @@
 import ControlAPI
+import WireModel
 
 /// Requests about the faults of links, answered when every worker has applied them.
 extension ControlServer {
@@ -35,18 +36,32 @@ extension ControlServer {
         if !faults.isEmpty { try cluster.wire.require(for: "faults") }
         if !faults.areBasic, let note = cluster.noteOnOldWorkers { throw APIError(.conflict, note) }
         if faults.impaired.contains(where: \.impairment.retransmits) {
-            try cluster.wire.requireCurrentProcess(for: "retransmissions")
+            try cluster.wire.requireProcess(since: 1, for: "retransmissions")
         }
-        for (from, to, impairment) in faults.impaired where !impairment.drops.isEmpty {
-            guard let form = cluster.interception.links.otherProtocol(between: from, to) else { continue }
-            guard form == .lines else {
+        if faults.impaired.contains(where: \.impairment.needsDatagrams) {
+            guard cluster.wire.isNeeded else {
                 throw APIError(
                     .badRequest,
-                    "\(from) and \(to) speak \(form.name), and only messages of WebSocket and lines of JSON can be "
-                        + "dropped by type; use --loss, --delay or --down"
+                    "only datagrams can be duplicated or reordered, and built-in nodes send none"
                 )
             }
-            try cluster.wire.requireCurrentProcess(for: "dropped lines")
+            try cluster.wire.requireProcess(since: 2, for: "faults of datagrams")
         }
+        for (from, to, impairment) in faults.impaired where !impairment.drops.isEmpty {
+            try requireTypes(between: from, to)
+        }
+    }
+
+    /// Throws if two nodes have talked, and nothing that they have said could be dropped by its type.
+    private func requireTypes(between one: String, _ other: String) throws(APIError) {
+        let links = cluster.interception.links
+        let (form, datagrams) = (links.streamProtocol(between: one, other), links.haveTypedDatagrams(one, other))
+        if datagrams == true || form == .webSocket || form == nil && datagrams == nil { return }
+        if form?.canDropByType == true { return try cluster.wire.requireProcess(since: 1, for: "dropped lines") }
+        throw APIError(
+            .badRequest,
+            "\(one) and \(other) speak \(form?.name ?? "in datagrams without a type"), and only messages of WebSocket "
+                + "and of JSON can be dropped by type; use --loss, --delay or --down"
+        )
     }
 }

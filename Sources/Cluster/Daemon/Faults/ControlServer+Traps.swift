@@ -18,7 +18,7 @@ extension ControlServer {
             deliversHalf: try request.flag("half")
         )
         if let from = trap.from, from == trap.to { throw APIError(.badRequest, "\(FaultError.linkToItself(from))") }
-        try cluster.wire.requireCurrentProcess(for: "traps")
+        try cluster.wire.requireProcess(since: 1, for: "traps")
         try cluster.interception.traps.set(trap, named: name, for: connection.id, reply)
     }
 

@@ -3,6 +3,7 @@ import ControlAPI
 import EventLoop
 import Posix
 import Supervision
+import WireCalls
 import WireModel
 
 /// Carries out an intercepted `connect` from one node to another, as ``ConnectRules`` decides: dials the target, redirects
@@ -23,68 +24,58 @@ final class Connector {
         rules = ConnectRules(start: cluster.setup.plan.mesh.start)
     }
 
-    /// Returns the other node that listens at an address; nil if the program connects elsewhere.
-    func target(at address: SocketAddress, of dialler: String) -> String? {
-        guard cluster.wire.isActive, let port = address.port.map(Int.init) else { return nil }
-        let target = cluster.nodes.first { $0.settings.listens(on: port) }
-        guard let target, target.name != dialler, address.isOfThisMachine else { return nil }
-        return target.name
-    }
-
     /// Connects a program's socket to another node, as far as the faults allow.
     ///
     /// - Parameter answer: called once with the result of the program's call; nil if the kernel has to finish it.
     func connect(
         _ socket: consuming FileDescriptor,
-        from: String,
-        to: String,
-        at address: SocketAddress,
+        _ dial: Dial,
         answer: (InterceptedCall.Result?) -> Void
     ) throws(SystemCallError) {
+        let (from, to) = dial.names
         links.dialled(from: from, to: to)
         switch rules.connectCalled(from: from, to: to, cut: cluster.faults.cut(from, to), isStarting: isStarting) {
         case .refuse: answer(.refused)
         case .hang:
             hanging.add(socket: try TCPSocket.inode(of: socket), from: from, to: to)
-            try redirection.hang(socket, insteadOf: address, answer: answer)
-        case .dialTarget: try relayOrHold(socket, from: from, to: to, at: address, answer: answer)
+            try redirection.hang(socket, insteadOf: dial.dialled, answer: answer)
+        case .dialTarget: try relayOrHold(socket, dial, answer: answer)
         }
     }
 
     private func relayOrHold(
         _ socket: consuming FileDescriptor,
-        from: String,
-        to: String,
-        at address: SocketAddress,
+        _ dial: Dial,
         answer: (InterceptedCall.Result?) -> Void
     ) throws(SystemCallError) {
+        let (from, to) = dial.names
         let target: FileDescriptor?
         do {
-            target = try Self.dial(address)
+            target = try Self.reachTarget(of: dial)
         } catch let error where error.isConnectionRefused {
-            cluster.observer?[to]?.refusedDial(at: address, from: from)
-            guard stepAfterRefusal(from: from, to: to, at: address) == .hold else { return answer(.refused) }
+            cluster.observer?[to]?.refusedDial(at: dial.target, from: from)
+            guard stepAfterRefusal(from: from, to: to, at: dial.target) == .hold else { return answer(.refused) }
             target = nil
             explainHolding(from: from, to: to)
         }
         guard let target else {
-            return try redirection.redirect(socket, insteadOf: address, answer: answer) { [weak self] program in
-                self?.hold(program, from: from, to: to, at: address)
+            return try redirection.redirect(socket, insteadOf: dial.dialled, answer: answer) { [weak self] program in
+                self?.hold(program, dial)
             }
         }
         let box = DescriptorBox(target)
-        try redirection.redirect(socket, insteadOf: address, answer: answer) { [weak self] program in
+        try redirection.redirect(socket, insteadOf: dial.dialled, answer: answer) { [weak self] program in
             guard let self, let target = box.take() else { return }
             relay(program, target, from: from, to: to)
         }
     }
 
-    /// Connects to an address; nil if the connection is not established at once, as is usual on the loopback.
-    private static func dial(_ address: SocketAddress) throws(SystemCallError) -> FileDescriptor? {
-        let socket = try StreamSocket.make(for: address)
-        if try socket.connect(to: address) == .connected { return socket }
+    /// Connects to the target; nil if the connection is not established at once, as is usual on the loopback.
+    private static func reachTarget(of dial: Dial) throws(SystemCallError) -> FileDescriptor? {
+        let socket = try dial.makeSocket(for: dial.target)
+        if try socket.connect(to: dial.target) == .connected { return socket }
         if (try? socket.peerAddress()) != nil { return socket }
-        if let error = try socket.pendingError(about: "\(address)") { throw error }
+        if let error = try socket.pendingError(about: "\(dial.target)") { throw error }
         return nil
     }
 
@@ -128,9 +119,9 @@ final class Connector {
         for connection in Array(held.values) where connection.to == node { connection.cancel() }
     }
 
-    private func hold(_ program: consuming FileDescriptor, from: String, to: String, at address: SocketAddress) {
-        let connection = HeldConnection(program, from: from, to: to, at: address, loop: cluster.loop) {
-            [weak self] connection, ends in
+    private func hold(_ program: consuming FileDescriptor, _ dial: Dial) {
+        let (from, to) = dial.names
+        let connection = HeldConnection(program, dial, loop: cluster.loop) { [weak self] connection, ends in
             self?.held[ObjectIdentifier(connection)] = nil
             guard let self, let ends else { return }
             relay(ends.dialler, ends.accepter, from: from, to: to)
@@ -150,6 +141,17 @@ final class Connector {
             "\(from): dialled \(to) before it listened, and the wire held the call; to see how the program takes a "
             + "refusal, type: supervisor check --only 16"
         cluster.events.record(.nodeState, node: from, message: message)
+    }
+}
+
+extension Dial {
+    var names: (from: String, to: String) { (NodeName.name(of: from), NodeName.name(of: to)) }
+
+    /// Returns a socket for the daemon's half of the connection, which comes from the dialling node's address.
+    func makeSocket(for address: SocketAddress) throws(SystemCallError) -> FileDescriptor {
+        let socket = try StreamSocket.make(for: address)
+        if let source, source.ipFamily == address.ipFamily { try socket.bind(source: source) }
+        return socket
     }
 }
 

@@ -1,6 +1,7 @@
 import Basics
 import EventLoop
 import Posix
+import WireCalls
 
 /// A connection whose target cannot accept it yet: the program that dialled is connected to this process, and waits for
 /// the first answer.
@@ -14,8 +15,8 @@ final class HeldConnection: EventSource {
     private static let firstPause: Duration = .microseconds(50)
     private static let maxPause: Duration = .milliseconds(20)
 
-    let from: String
     let to: String
+    private let call: Dial
     /// This process's end of the connection to the program that has dialled.
     private var program: FileDescriptor?
     /// Where the program has dialled, then the other loopback. A program that dials `localhost` would try both, but holding
@@ -40,16 +41,14 @@ final class HeldConnection: EventSource {
 
     init(
         _ program: consuming FileDescriptor,
-        from: String,
-        to: String,
-        at address: SocketAddress,
+        _ call: Dial,
         loop: EventLoop,
         done: @escaping (HeldConnection, consuming ConnectionEnds?) -> Void
     ) {
         self.program = consume program
-        self.from = from
-        self.to = to
-        addresses = [address] + address.otherLoopbacks
+        self.call = call
+        to = call.names.to
+        addresses = [call.target] + call.target.otherLoopbacks
         self.loop = loop
         self.done = done
         super.init()
@@ -74,7 +73,7 @@ final class HeldConnection: EventSource {
         if untried.isEmpty { untried = addresses[...] }
         let address = untried.removeFirst()
         do throws(SystemCallError) {
-            let socket = try StreamSocket.make(for: address)
+            let socket = try call.makeSocket(for: address)
             switch try socket.connect(to: address) {
             case .connected: finish(socket)
             case .inProgress:

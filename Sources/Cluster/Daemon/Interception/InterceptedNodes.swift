@@ -1,6 +1,8 @@
+import Basics
 import ControlAPI
 import EventLoop
 import Posix
+import WireCalls
 
 /// The nodes whose system calls this daemon answers.
 final class InterceptedNodes {
@@ -18,25 +20,32 @@ final class InterceptedNodes {
 
     func contains(pid: Int32) -> Bool { calls[pid] != nil }
 
-    /// What `status` says about single nodes that are not observed.
+    subscript(pid pid: Int) -> NodeCalls? { Int32(exactly: pid).flatMap { calls[$0] } }
+
+    /// What `status` says about single nodes that are not observed, or only in part.
     var notes: [String] {
-        unobserved.sorted { NodePair.isBefore($0.key, $1.key) }.map { node, reason in
+        let old = calls.values.filter { !$0.isComplete }.map(\.node).sorted(by: NodePair.isBefore)
+        let ofOld =
+            "an earlier release has started \(ReadableText.few(old)), so datagrams from there are not observed; "
+            + "start them again with: supervisor restart all --rolling"
+        return unobserved.sorted { NodePair.isBefore($0.key, $1.key) }.map { node, reason in
             "the connections of \(node) are not observed until it is restarted: \(reason)"
-        }
+        } + (old.isEmpty ? [] : [ofOld])
     }
 
     /// Spawns a node's process with the filter on its system calls.
     func spawnIntercepted(_ request: SpawnRequest, for node: String) throws(SpawnError) -> ProcessHandle {
-        try request.spawnIntercepted(includingSyncs: cluster.setup.plan.wire == .all) { pid, intercepted in
-            add(intercepted, of: node, pid: pid)
+        let kinds = cluster.loopback.interceptedCalls + (cluster.setup.plan.wire == .all ? [.sync] : [])
+        return try request.spawn(intercepting: kinds) { pid, intercepted in
+            add(intercepted, of: node, pid: pid, isComplete: true)
             calls[pid]?.shareWithWire()
         }
     }
 
     /// Begins to answer the calls of a process that is new, or that the wire process has kept from an earlier daemon.
-    func add(_ intercepted: consuming InterceptedCalls, of node: String, pid: Int32) {
+    func add(_ intercepted: consuming InterceptedCalls, of node: String, pid: Int32, isComplete: Bool) {
         do throws(SystemCallError) {
-            let added = try NodeCalls(of: node, pid: pid, intercepted, cluster)
+            let added = try NodeCalls(of: node, pid: pid, isComplete: isComplete, intercepted, cluster)
             calls[pid] = added
             cluster.interception.connector.rules.processStarted(of: node)
             unobserved[node] = nil

@@ -1,16 +1,19 @@
 import Basics
+import ClusterConfig
 import ControlAPI
+import WireCalls
 import WireModel
 
-// A program of the user's own applies no faults and reports no messages. So the kernel suspends each of its calls of
-// `connect`, and the daemon leads connections between nodes through the wire process, which does both.
+// A program of the user's own applies no faults and reports no messages. So the kernel suspends its calls on sockets, and
+// the daemon leads connections and datagrams between nodes through the wire process, which does both.
 //
 //     WireSupervisor     starts the wire process or takes it over, and restarts it; WireHandle talks to it
 //     InterceptedNodes   spawns nodes with the filter on their system calls, and has a NodeCalls for each
-//     NodeCalls          receives the suspended calls of one node, and passes each `connect` to the Connector
+//     NodeCalls          receives the suspended calls of one node; the target WireCalls answers them, with an AddressBook
 //     Connector          refuses, holds or relays one connection, as the pure ConnectRules decide
 //     WireReports        passes each report of the wire process to the part that needs it
-//     RelayedLinks       turns relayed connections into the links of the mesh; LinkHistory explains lost ones
+//     RelayedLinks       turns connections and datagrams into the links of the mesh; LinkHistory explains lost ones
+//     OpenSockets        tells where a node listens now
 //     WireRecovery       repairs what has happened while no daemon ran
 //
 // docs/internals/wire.md explains the mechanism.
@@ -18,6 +21,7 @@ import WireModel
 /// Owns the parts that intercept connections, and tells them of changes that concern more than one.
 final class Interception {
     private unowned let cluster: Cluster
+    let book: AddressBook
     let nodes: InterceptedNodes
     let connector: Connector
     let links: RelayedLinks
@@ -26,15 +30,41 @@ final class Interception {
 
     init(_ cluster: Cluster) {
         self.cluster = cluster
+        book = AddressBook(cluster.loopback)
         nodes = InterceptedNodes(cluster)
         links = RelayedLinks(cluster)
         connector = Connector(cluster, links)
         traps = TrapRequests(cluster.wire.process)
         transactionLoop = TransactionLoop(cluster)
+        book.changed = { [unowned cluster] in cluster.wire.share($0) }
     }
 
-    /// What `status` says about connections that are not observed, and about mistakes that the observed ones show.
-    var notes: [String] { cluster.wire.notes + nodes.notes + transactionLoop.notes + links.notes }
+    /// Whether the calls of new processes are intercepted. Addresses are translated even without a wire process.
+    var isActive: Bool { cluster.wire.isActive || !book.loopback.isPlain }
+
+    /// Whether anybody asks the address book. A cluster of built-in nodes leaves it empty.
+    private var keepsBook: Bool { cluster.wire.isNeeded || !book.loopback.isPlain }
+
+    /// The traffic between nodes that is known to pass all faults, a sentence each.
+    var unreached: [String] { nodes.notes + cluster.wire.unreached + book.remarks.filter(\.limitsFaults).map(\.text) }
+
+    /// What else programs meet under the supervisor that they would not meet without it.
+    var caveats: [String] { book.remarks.filter { !$0.limitsFaults }.map(\.text) + links.overflows }
+
+    /// What `status` says about traffic that is not observed, and about mistakes that the observed traffic shows.
+    var notes: [String] { cluster.wire.notes + unreached + caveats + transactionLoop.notes + links.notes }
+
+    func added(_ node: Node) {
+        if keepsBook { book.record(.added(node: node.number, ports: node.settings.listeningPorts)) }
+    }
+
+    func exited(_ node: Node) {
+        if keepsBook { book.record(.exited(node: node.number)) }
+    }
+
+    func removed(_ node: Node) {
+        if keepsBook { book.record(.removed(node: node.number)) }
+    }
 
     /// Updates the links and the held connections of a node whose state may have changed.
     func stateChanged(of node: Node) {
@@ -68,8 +98,9 @@ final class Interception {
         cluster.wire.process.send(.faults(cluster.faults))
     }
 
-    /// Forgets the traps, connections and loops that have ended with the wire process.
+    /// Forgets the traps, connections and loops that have ended with the wire process, and takes back its calls.
     func wireExited() {
+        for calls in nodes.all { calls.takeBackFromWire() }
         traps.releaseAll()
         links.wireExited()
         transactionLoop.reported(senders: [])

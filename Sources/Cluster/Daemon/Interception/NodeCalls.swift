@@ -1,30 +1,43 @@
+import ClusterConfig
 import EventLoop
 import Posix
+import WireCalls
 import WireModel
 
-/// Receives and answers the intercepted calls of one node's processes: `connect`, `listen`, `io_uring_setup` and, with
-/// `wire: all`, `fsync`.
+/// Receives the intercepted calls of one node's processes, and has ``SocketCalls`` answer those about sockets.
+///
+/// From the node's first datagram on, the wire process receives the calls, and passes on those that need the daemon.
 final class NodeCalls: EventSource {
+    /// How many calls the wire process may have received after the last announcement that has arrived here. In a flood of
+    /// datagrams, announcements queue behind the reports of messages.
+    private static let unannouncedCalls: UInt64 = 8_192
+
     let node: String
     let pid: Int32
-    private let calls: InterceptedCalls
+    /// Whether the process has the filter of this release, and not that of one which knew only TCP.
+    let isComplete: Bool
+    private let sockets: SocketCalls
     private unowned let cluster: Cluster
-    /// The last call that was received, and the last one that the wire process was told of.
-    private var latest: UInt64?
+    /// The last call that is known to have been received, and the last one that the wire process was told of.
+    var latest: UInt64?
     private var announced: UInt64?
+    private var isWithWire = false
 
     init(
         of node: String,
         pid: Int32,
+        isComplete: Bool,
         _ calls: consuming InterceptedCalls,
         _ cluster: Cluster
     ) throws(SystemCallError) {
         self.node = node
         self.pid = pid
-        self.calls = calls
+        self.isComplete = isComplete
+        sockets = SocketCalls(calls, on: NodeName.number(ofName: node), cluster.interception.book)
         self.cluster = cluster
         super.init()
-        try cluster.loop.register(self.calls.descriptor.rawValue, source: self, interest: .readable)
+        sockets.traffic = self
+        try cluster.loop.register(sockets.calls.descriptor.rawValue, source: self, interest: .readable)
     }
 
     /// Ends those of the connections that the node's processes hold, and returns how many there were.
@@ -39,67 +52,69 @@ final class NodeCalls: EventSource {
 
     override func ready(_ readiness: Readiness) {
         guard readiness.contains(.readable) else { return cluster.interception.nodes.remove(self) }
+        // The wire process may have taken the call, and waiting for another would block.
+        if isWithWire { return }
         do throws(SystemCallError) {
-            guard let call = try calls.next() else { return }
+            guard let call = try sockets.calls.next() else { return }
             announceIfDue(call.id)
-            if call.isListen {
-                answerListen(call)
-            } else if call.isRingSetup {
-                refuseRingSetup(call)
-            } else if call.isSync, let disk = cluster.node(node)?.disk {
-                disk.hold { [weak self] in self?.calls.proceed(call.id) }
-            } else {
-                answerConnect(call)
-            }
+            answer(call)
         } catch {
             DaemonLog.write("cannot receive a call of \(node): \(error)")
             cluster.interception.nodes.remove(self)
         }
     }
 
-    /// Lets the call proceed. The connections that wait for the node can now be made, and the node may be ready.
-    private func answerListen(_ call: InterceptedCall) {
-        calls.proceed(call.id)
-        cluster.interception.connector.retryHeldConnections(to: node)
-        cluster.observer?[node]?.probe?.retrySoon()
-    }
-
-    /// Refuses io_uring, and notes the refusal, which may explain the exit of the process.
-    private func refuseRingSetup(_ call: InterceptedCall) {
-        // Some releases of Node ask at every start, and do without.
-        let isNodeJS = call.executable.map { ["node", "nodejs"].contains(File.split($0).name) } ?? false
-        if !isNodeJS { cluster.node(node)?.wasRefusedRing = true }
-        calls.end(call.id, .unsupported)
-    }
-
-    private func answerConnect(_ call: InterceptedCall) {
-        let connector = cluster.interception.connector
-        do throws(SystemCallError) {
-            guard let address = try calls.address(of: call), let target = connector.target(at: address, of: node),
-                let socket = try calls.socket(of: call)
-            else { return calls.proceed(call.id) }
-            try connector.connect(socket, from: node, to: target, at: address) { result in
-                if let result { calls.end(call.id, result) } else { calls.proceed(call.id) }
-            }
+    func answer(_ call: InterceptedCall) {
+        if call.kind == .sync, let disk = cluster.node(node)?.disk {
+            return disk.hold { [weak self] in self?.sockets.calls.proceed(call.id) }
+        }
+        if call.kind == .ringSetup { noteRingSetup(call) }
+        do {
+            try sockets.answer(call)
         } catch {
             // The program has closed the socket or exited, or the daemon may not inspect it.
-            calls.proceed(call.id)
+            sockets.answerBlindly(call, after: error)
             if error.isPermissionDenied || error.isOutOfDescriptors {
                 cluster.interception.nodes.markUnobserved(node, because: error)
             }
         }
     }
 
-    // MARK: Surviving the daemon
+    /// Notes that io_uring is refused, which may explain the exit of the process.
+    private func noteRingSetup(_ call: InterceptedCall) {
+        // Some releases of Node ask at every start, and do without.
+        let isNodeJS = call.executable.map { ["node", "nodejs"].contains(File.split($0).name) } ?? false
+        if !isNodeJS { cluster.node(node)?.wasRefusedRing = true }
+    }
+
+    // MARK: Sharing the calls with the wire process
 
     /// Gives the wire process a duplicate of the descriptor, so that it can answer the calls while no daemon runs.
     func shareWithWire() {
         DaemonLog.noting { () throws(SystemCallError) in
-            let copy = try calls.descriptor.duplicate()
+            let copy = try sockets.calls.descriptor.duplicate()
             let ports = cluster.node(node)?.settings.listeningPorts ?? []
-            cluster.wire.process.send(.keepCalls(node: node, pid: Int(pid), ports: ports), owning: [copy.take()])
+            let order = WireOrder.keepCalls(node: node, pid: Int(pid), ports: ports, isComplete: isComplete)
+            cluster.wire.process.send(order, owning: [copy.take()])
             announceLatest()
         }
+    }
+
+    private func leaveToWire() {
+        guard !isWithWire else { return }
+        isWithWire = true
+        // Even without an interest, epoll reports the exit of the last process. This cannot fail for a registered one.
+        try? cluster.loop.modify(self, interest: [])
+        cluster.wire.process.send(.receiveCalls(pid: Int(pid)))
+    }
+
+    /// Receives the calls again, because the wire process cannot, and ends those that it has left open.
+    func takeBackFromWire() {
+        guard isWithWire else { return }
+        isWithWire = false
+        try? cluster.loop.modify(self, interest: .readable)
+        let isCut = cluster.nodes.contains { cluster.faults.isCut(node, $0.name) }
+        if let latest { sockets.endLostCalls(from: latest, count: Self.unannouncedCalls, isCut: isCut) }
     }
 
     /// Announces a call to the wire process before answering it, so that the calling program does not hang if the daemon
@@ -116,5 +131,31 @@ final class NodeCalls: EventSource {
         cluster.node(node)?.disk.releaseAll()
         announced = latest
         cluster.wire.process.send(.answering(pid: Int(pid), call: latest))
+    }
+}
+
+extension NodeCalls: NodeTraffic {
+    func connect(
+        _ socket: consuming FileDescriptor,
+        _ dial: Dial,
+        answer: (InterceptedCall.Result?) -> Void
+    ) throws(SystemCallError) {
+        guard cluster.wire.isActive else { return answer(dial.connectDirectly(socket)) }
+        try cluster.interception.connector.connect(socket, dial, answer: answer)
+    }
+
+    func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {
+        guard cluster.wire.sharesBook else { return !cluster.faults.isCut(node, NodeName.name(of: route.to)) }
+        cluster.wire.process.send(.datagram(route: route.json, Array(payload)))
+        leaveToWire()
+        return false
+    }
+
+    /// The connections that wait for the node can now be made, and the node may be ready.
+    func opened(_ asked: SocketAddress, _ transport: IPProtocol, error: SystemCallError?) {
+        cluster.node(node)?.refusedPort = error.map { RefusedPort(asked: asked, transport: transport, error: $0) }
+        guard error == nil else { return }
+        cluster.interception.connector.retryHeldConnections(to: node)
+        cluster.observer?[node]?.probe?.retrySoon()
     }
 }

@@ -9,8 +9,11 @@ final class Redirection {
     /// The pause after accepting has failed.
     private static let pause: Duration = .milliseconds(100)
 
+    /// How many listeners or blackholes are kept. Programs that listen on ports of the kernel's choice need ever new ones.
+    private static let maxListeners = 2_048
+
     /// What to do with a connection.
-    private final class Expected {
+    fileprivate final class Expected {
         let accepted: (consuming FileDescriptor) -> Void
 
         init(_ accepted: @escaping (consuming FileDescriptor) -> Void) {
@@ -23,8 +26,8 @@ final class Redirection {
         let address: SocketAddress
         private let socket: FileDescriptor
         private let loop: EventLoop
-        /// The next connections, by the port that they come from. Others are closed.
-        private var expected: [UInt16: Expected] = [:]
+        /// The next connections, by the address that they come from. Others are closed.
+        private(set) var expected: [SocketAddress: Expected] = [:]
 
         init(at address: SocketAddress, loop: EventLoop) throws(SystemCallError) {
             socket = try StreamSocket.listen(on: address, backlog: 4_096)
@@ -34,23 +37,23 @@ final class Redirection {
             try loop.register(socket.rawValue, source: self, interest: .readable)
         }
 
-        /// Accepts the connection from a port, now or as soon as it arrives.
-        func accept(from port: UInt16, _ accepted: @escaping (consuming FileDescriptor) -> Void) {
+        /// Accepts the connection from an address, now or as soon as it arrives.
+        func accept(from source: SocketAddress, _ accepted: @escaping (consuming FileDescriptor) -> Void) {
             let connection = Expected(accepted)
-            expected[port] = connection
+            expected[source] = connection
             ready(.readable)
-            guard expected[port] === connection else { return }
+            guard expected[source] === connection else { return }
             // It never arrives if the program has closed its socket already.
             loop.schedule(after: Redirection.timeout) { [weak self] in
-                if self?.expected[port] === connection { self?.expected[port] = nil }
+                if self?.expected[source] === connection { self?.expected[source] = nil }
             }
         }
 
         override func ready(_ readiness: Readiness) {
             do throws(SystemCallError) {
                 while let connection = try socket.accept() {
-                    guard let port = try? connection.peerAddress().port else { continue }
-                    expected.removeValue(forKey: port)?.accepted(connection)
+                    guard let source = try? connection.peerAddress() else { continue }
+                    expected.removeValue(forKey: source)?.accepted(connection)
                 }
             } catch {
                 DaemonLog.write("cannot accept a redirected connection: \(error)")
@@ -64,11 +67,11 @@ final class Redirection {
     }
 
     private let loop: EventLoop
-    /// One for each port that a node listens at. Some programs dial all peers from the port at which they listen
-    /// themselves, and can do so only if the peers' ports differ.
-    private var listeners: [SocketAddress.IPFamily: [UInt16: RedirectListener]] = [:]
-    /// Where connections hang, by the port that the program wanted to connect to.
-    private var blackholes: [SocketAddress.IPFamily: [UInt16: Blackhole]] = [:]
+    /// One for each address that is dialled. Some programs dial all peers from the port at which they listen themselves,
+    /// and can do so only if the peers' addresses differ.
+    private var listeners: [SocketAddress: RedirectListener] = [:]
+    /// Where connections hang, by the address that the program wanted to connect to.
+    private var blackholes: [SocketAddress: Blackhole] = [:]
 
     init(_ loop: EventLoop) {
         self.loop = loop
@@ -88,18 +91,23 @@ final class Redirection {
     ) throws(SystemCallError) {
         let listener = try listener(for: wanted)
         let result = try socket.connectInstead(to: listener.address.mapped(like: wanted))
-        let port = try socket.localAddress().port
+        let source = try socket.localAddress().unmapped
         answer(result)
         // The kernel wakes the program on this processor. Yielding lets it run before the daemon's remaining work.
         CurrentProcess.yieldProcessor()
-        if let port { listener.accept(from: port, accepted) }
+        listener.accept(from: source, accepted)
     }
 
     private func listener(for wanted: SocketAddress) throws(SystemCallError) -> RedirectListener {
-        let (family, port) = (wanted.ipFamily, wanted.port ?? 0)
-        if let known = listeners[family]?[port] { return known }
-        let listener = try RedirectListener(at: family.loopback, loop: loop)
-        listeners[family, default: [:]][port] = listener
+        if let known = listeners[wanted.unmapped] { return known }
+        if listeners.count >= Self.maxListeners {
+            for idle in listeners.values where idle.expected.isEmpty { loop.deregister(idle) }
+            listeners = listeners.filter(\.value.isRegistered)
+        }
+        // The program may ask for the address of its peer, so only the port differs from the one that it has dialled.
+        let place = wanted.isLoopback ? wanted.unmapped.with(port: 0) : wanted.ipFamily.loopback
+        let listener = try RedirectListener(at: place, loop: loop)
+        listeners[wanted.unmapped] = listener
         return listener
     }
 
@@ -115,10 +123,15 @@ final class Redirection {
     }
 
     private func blackhole(for wanted: SocketAddress) throws(SystemCallError) -> Blackhole {
-        let (family, port) = (wanted.ipFamily, wanted.port ?? 0)
-        if let known = blackholes[family]?[port] { return known }
-        let blackhole = try Blackhole(family)
-        blackholes[family, default: [:]][port] = blackhole
+        if let known = blackholes[wanted.unmapped] { return known }
+        // Closing a blackhole would refuse the attempts that hang at it, so further addresses share one.
+        if blackholes.count >= Self.maxListeners,
+            let other = blackholes.first(where: { $0.key.ipFamily == wanted.ipFamily })
+        {
+            return other.value
+        }
+        let blackhole = try Blackhole(wanted.ipFamily)
+        blackholes[wanted.unmapped] = blackhole
         return blackhole
     }
 }

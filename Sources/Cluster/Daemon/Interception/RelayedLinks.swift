@@ -4,7 +4,9 @@ import EventLoop
 import Supervision
 import WireModel
 
-/// Turns the connections in the wire process into the links of the mesh, and explains those that were lost.
+/// Turns the connections and datagrams in the wire process into the links of the mesh, and explains lost links.
+///
+/// A link of datagrams begins with the first one that finds a receiver. Nothing ends it but a cut or an exit.
 final class RelayedLinks {
     private typealias Ends = LinkHistory.Ends
 
@@ -15,6 +17,10 @@ final class RelayedLinks {
     private var connections: [Int: LinkHistory.Connection] = [:]
     /// How many of these connections have the same ends.
     private var counts: [Ends: Int] = [:]
+    /// The links of datagrams, and whether any datagram on them has had a type.
+    private var datagrams: [Ends: Bool] = [:]
+    /// How many datagrams were dropped since the faults have last changed, because too many waited.
+    private var overflow: [Ends: Int] = [:]
     private var nextID = 1
     private var history = LinkHistory()
     /// The process of each node, to notice its exit even if the next one starts at once.
@@ -65,6 +71,36 @@ final class RelayedLinks {
 
     func wireExited() {
         for id in connections.keys { closed(id, by: .exitOfWire) }
+        endDatagrams { _ in true }
+    }
+
+    // MARK: Datagrams
+
+    var hasDatagrams: Bool { !datagrams.isEmpty }
+
+    func sendsDatagrams(from: String, to: String, areTyped: Bool) {
+        let ends = Ends(from: from, to: to)
+        // The report may have crossed a cut or an exit.
+        guard cut(ends) == nil, [from, to].allSatisfy({ cluster.node($0)?.process != nil }) else { return }
+        datagrams[ends] = areTyped
+        cluster.observer?.linkChanged(from: from, to: to, isOpen: true)
+    }
+
+    func overflowed(from: String, to: String, count: Int) { overflow[Ends(from: from, to: to), default: 0] += count }
+
+    /// What `status` says about datagrams that no fault has meant to lose.
+    var overflows: [String] {
+        let limit = ReadableText.byteCount(DatagramQueue<Void>.maxBytes)
+        return overflow.sorted { $0.value > $1.value }.prefix(Self.maxFindings).map { ends, count in
+            "dropped \(ReadableText.count(count, "datagram")) from \(ends.from) to \(ends.to), because \(limit) waited already"
+        }
+    }
+
+    private func endDatagrams(where isBroken: (Ends) -> Bool) {
+        for ends in datagrams.keys where isBroken(ends) {
+            datagrams[ends] = nil
+            if !isOpen(ends), !history.lingers(ends) { unlink(ends) }
+        }
     }
 
     /// Notes the nodes that have lost their own connection to a peer, and send over the one that the peer has dialled.
@@ -98,9 +134,11 @@ final class RelayedLinks {
     func faultsChanged() {
         for name in ready { history.disturbed(name, now: loop.now) }
         expire { cut($0) != nil }
+        overflow = [:]
     }
 
     private func expire(orWhere isBroken: (Ends) -> Bool) {
+        endDatagrams(where: isBroken)
         for ends in history.expire(now: loop.now, orWhere: isBroken) where !isOpen(ends) { unlink(ends) }
         awaitExpiry()
     }
@@ -109,7 +147,9 @@ final class RelayedLinks {
         if !expiry.isSet, let next = history.nextExpiry { expiry.set(to: next) }
     }
 
-    private func unlink(_ ends: Ends) { cluster.observer?.linkChanged(from: ends.from, to: ends.to, isOpen: false) }
+    private func unlink(_ ends: Ends) {
+        if datagrams[ends] == nil { cluster.observer?.linkChanged(from: ends.from, to: ends.to, isOpen: false) }
+    }
 
     // MARK: Questions
 
@@ -130,12 +170,18 @@ final class RelayedLinks {
         ]
     }
 
-    /// Returns the protocol other than WebSocket that two nodes speak with each other; nil if it is WebSocket, or if
-    /// they have not said anything yet.
-    func otherProtocol(between one: String, _ other: String) -> StreamProtocol? {
+    /// Returns what two nodes speak with each other; if several protocols, one whose messages can be dropped by type.
+    /// Nil if they have not said anything yet.
+    func streamProtocol(between one: String, _ other: String) -> StreamProtocol? {
         let pair = NodePair(one, other)
         let forms = connections.values.filter { NodePair($0.ends.from, $0.ends.to) == pair }.compactMap(\.form)
-        return forms.contains(.webSocket) ? nil : forms.contains(.lines) ? .lines : forms.first
+        return forms.first { $0 == .webSocket } ?? forms.first(where: \.canDropByType) ?? forms.first
+    }
+
+    /// Returns whether any datagram between two nodes has had a type; nil if they have exchanged none.
+    func haveTypedDatagrams(_ one: String, _ other: String) -> Bool? {
+        let known = [Ends(from: one, to: other), Ends(from: other, to: one)].compactMap { datagrams[$0] }
+        return known.isEmpty ? nil : known.contains(true)
     }
 
     private func isOpen(_ ends: Ends) -> Bool { counts[ends] != nil }

@@ -3,11 +3,12 @@ import ClusterFiles
 import ControlAPI
 import EventLoop
 import Posix
+import WireCalls
 import WireModel
 
 /// The process that carries the connections between nodes, as the daemon sees it; its code is `WireProcess`.
 final class WireHandle {
-    /// How long the process may take to start, and to exit.
+    /// How long the process may take to exit.
     private static let timeout: Duration = .seconds(2)
 
     private let layout: Layout
@@ -19,8 +20,9 @@ final class WireHandle {
     /// Whether the process speaks another ``WireReport/version``. Only the reports that return the nodes' calls
     /// have to keep their form across versions. The daemon restarts nodes whose calls do not arrive.
     private(set) var isOfOtherVersion = false
-    /// Whether an upgrade has kept a process with a lower ``WireReport/revision``.
-    private(set) var isOutdated = false
+    /// Lower than ``WireReport/revision`` if an upgrade has kept an older process.
+    private(set) var revision = WireReport.revision
+    var isOutdated: Bool { revision < WireReport.revision }
 
     /// - Parameter exited: called when the process has exited, except through ``end()``.
     init(
@@ -65,7 +67,7 @@ final class WireHandle {
         do {
             let report = try WireReport(parsing: message)
             if case .hello(let version, let pid, let revision) = report {
-                isOutdated = revision < WireReport.revision
+                self.revision = revision
                 isOfOtherVersion = version != WireReport.version
                 watchAdopted(Int32(pid))
             }
@@ -88,56 +90,34 @@ final class WireHandle {
 
     // MARK: Start
 
-    /// Starts the process with the same filter as a node. Its first call tests whether the system permits interception.
+    /// Starts the process, if the system permits interception.
     func start() throws(WireObstacle) {
-        do throws(SystemCallError) {
-            try File.remove(socketPath)
-            let listener = try StreamSocket.listenPrivately(at: socketPath, forPackets: true)
-            let request = SpawnRequest(
-                command: try CurrentProcess.executablePath(),
-                arguments: [Layout.wireVerb],
-                output: .append(toFile: layout.daemonLogPath),
-                standing: .sessionLeader,
-                inherited: [listener.rawValue]
-            )
-            var problem: SystemCallError?
-            let process = try Self.spawn(request) { problem = Self.tryOut($0) }
-            exit = try ChildExitSource(process, loop: loop) { [unowned self] _ in ended() }
-            if let problem { throw problem }
+        let test = try InterceptionTest()
+        let started = Result { try spawn() }
+        do {
+            try test.finish()
+            try started.get()
             try connect()
+            revision = WireReport.revision
         } catch {
             end()
-            throw WireObstacle(error)
+            throw error as? WireObstacle ?? WireObstacle(error)
         }
     }
 
-    private static func spawn(
-        _ request: SpawnRequest,
-        _ take: (consuming InterceptedCalls) -> Void
-    ) throws(SystemCallError) -> ProcessHandle {
-        do {
-            return try request.spawnIntercepted { _, calls in take(calls) }
-        } catch {
-            if case .system(let error) = error { throw error }
-            throw SystemCallError("start", "\(error)", code: 0)
-        }
-    }
-
-    /// Reads the address and the socket of the first call, as for a node's call, and returns the error if that fails.
-    private static func tryOut(_ calls: borrowing InterceptedCalls) -> SystemCallError? {
-        do throws(SystemCallError) {
-            let deadline = MonotonicClock.now() + timeout
-            guard try Readable.wait(for: [calls.descriptor.rawValue], until: deadline), let call = try calls.next()
-            else {
-                return SystemCallError("connect", "wire process", code: 0)
-            }
-            defer { calls.proceed(call.id) }
-            _ = try calls.address(of: call)
-            _ = try calls.socket(of: call)
-            return nil
-        } catch {
-            return error
-        }
+    private func spawn() throws {
+        try File.remove(socketPath)
+        let listener = try StreamSocket.listenPrivately(at: socketPath, forPackets: true)
+        let request = SpawnRequest(
+            command: try CurrentProcess.executablePath(),
+            arguments: [Layout.wireVerb],
+            output: .append(toFile: layout.daemonLogPath),
+            standing: .sessionLeader,
+            inherited: [listener.rawValue]
+        )
+        // The request has only the listener's number, so the optimiser would close it before the spawn.
+        defer { withExtendedLifetime(listener) {} }
+        exit = try ChildExitSource(try request.spawn(), loop: loop) { [unowned self] _ in ended() }
     }
 
     // MARK: End
@@ -149,6 +129,8 @@ final class WireHandle {
     }
 
     private func ended() {
+        // The last reports tell which calls the process had received.
+        channel?.readRest()
         exit = nil
         channel?.cancel()
         channel = nil

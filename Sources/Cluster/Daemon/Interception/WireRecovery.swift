@@ -1,8 +1,10 @@
 import Basics
+import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import Posix
 import Supervision
+import WireCalls
 
 /// Finds the nodes and connections that have escaped the interception while no daemon ran, and brings them back under it.
 struct WireRecovery {
@@ -38,16 +40,41 @@ struct WireRecovery {
         }
     }
 
+    /// Enters the listeners that the address book lacks, because an earlier release has started their node, or because
+    /// the wire process was not allowed to inspect it.
+    func enterUnknownListeners() {
+        let (book, intercepted) = (cluster.interception.book, cluster.interception.nodes.all)
+        guard book.loopback.isPlain, !intercepted.isEmpty else { return }
+        DaemonLog.noting { () throws(SystemCallError) in
+            let unknown = try TCPSocket.serving(.tcp).filter { book.socket(.tcp, at: $0.local) == nil }
+            for calls in intercepted {
+                guard let node = NodeName.number(ofName: calls.node) else { continue }
+                let held = Set(ProcessTree.members(under: calls.pid).flatMap(TCPSocket.inodes))
+                for socket in unknown where held.contains(socket.inode) {
+                    let (address, inode) = (socket.local, socket.inode)
+                    book.record(
+                        .bound(
+                            Binding(node: node, .tcp, asked: address, actual: address, origin: .program, inode: inode)
+                        )
+                    )
+                }
+            }
+        }
+    }
+
     /// Closes the connections that programs have made while no daemon ran. The programs dial again, and the new
     /// connections are observed.
     func closeUnobservedConnections() {
         let intercepted = cluster.interception.nodes.all
         if intercepted.isEmpty { return }
-        let ports = cluster.nodes.flatMap(\.settings.listeningPorts).compactMap { UInt16(exactly: $0) }
+        let book = cluster.interception.book
         DaemonLog.noting { () throws(SystemCallError) in
-            let sockets = Set(try TCPSocket.dialled(to: Set(ports)).map(\.inode))
+            let dialled = try TCPSocket.connected().compactMap { socket in
+                book.node(listeningAt: socket.remote).map { (target: NodeName.name(of: $0), inode: socket.inode) }
+            }
+            if dialled.isEmpty { return }
             for calls in intercepted {
-                let count = calls.endConnections(sockets)
+                let count = calls.endConnections(Set(dialled.filter { $0.target != calls.node }.map(\.inode)))
                 guard count > 0 else { continue }
                 let what = ReadableText.count(count, "connection")
                 let message = "\(calls.node): closed \(what) made while no daemon ran, to observe the next ones"

@@ -1,5 +1,7 @@
+import ControlAPI
 import EventLoop
 import Posix
+import WireCalls
 import WireModel
 
 /// Passes each report of the wire process to the part of the daemon that needs it.
@@ -16,7 +18,16 @@ final class WireReports {
         let interception = cluster.interception
         switch report {
         case .hello: isInHandover = true
-        case .calls(let node, let pid): takeBackCalls(of: node, pid: pid, &descriptors)
+        case .calls(let node, let pid, let isComplete):
+            takeBackCalls(of: node, pid: pid, isComplete: isComplete, &descriptors)
+        case .call(let pid, let bytes):
+            if let call = InterceptedCall(bytes: bytes) { interception.nodes[pid: pid]?.answer(call) }
+        case .answering(let pid, let call): interception.nodes[pid: pid]?.latest = call
+        case .cannotReceive(let pid): interception.nodes[pid: pid]?.takeBackFromWire()
+        case .book(let change): DaemonLog.noting { apply(try BookChange(change)) }
+        case .sendsDatagrams(let from, let to, let areTyped):
+            interception.links.sendsDatagrams(from: from, to: to, areTyped: areTyped)
+        case .overflowed(let from, let to, let count): interception.links.overflowed(from: from, to: to, count: count)
         case .relaying(let id, let from, let to): interception.links.adopt(id, from: from, to: to)
         case .complete:
             isInHandover = false
@@ -32,12 +43,20 @@ final class WireReports {
         }
     }
 
-    private func takeBackCalls(of node: String, pid: Int, _ descriptors: inout ReceivedDescriptors) {
+    private func apply(_ change: BookChange) {
+        switch change {
+        // This daemon's configuration decides about these.
+        case .loopback, .added: break
+        default: cluster.interception.book.apply(change)
+        }
+    }
+
+    private func takeBackCalls(of node: String, pid: Int, isComplete: Bool, _ descriptors: inout ReceivedDescriptors) {
         guard let pid = Int32(exactly: pid) else { return }
         guard let descriptor = descriptors.take() else {
             return DaemonLog.write("cannot observe the connections of \(node): too many open files; raise `ulimit -n`")
         }
-        cluster.interception.nodes.add(InterceptedCalls(descriptor), of: node, pid: pid)
+        cluster.interception.nodes.add(InterceptedCalls(descriptor), of: node, pid: pid, isComplete: isComplete)
     }
 
     private func record(_ batch: [UInt8]) {

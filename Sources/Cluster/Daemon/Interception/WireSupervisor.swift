@@ -3,6 +3,7 @@ import ClusterFiles
 import ControlAPI
 import EventLoop
 import Posix
+import WireCalls
 import WireModel
 
 /// Keeps a wire process running while the nodes need one, and knows why there is none otherwise.
@@ -19,11 +20,15 @@ final class WireSupervisor {
         received: { [unowned self] in reports.received($0, &$1) },
         exited: { [unowned self] in processExited() }
     )
+    /// Whether the process of an earlier daemon has yet to return everything that it has kept.
+    private var hasTakenOver = false
     private var recentExits: [Instant] = []
     /// The latest sync request that the wire process has answered.
     var lastSynced = 0
     /// Whether the connections of new processes are intercepted.
     private(set) var isActive = false
+    /// Whether a wire process has the address book, and so can carry datagrams.
+    private(set) var sharesBook = false
     /// Why connections are not intercepted, although nodes run programs of the user's own.
     private var obstacle: String?
 
@@ -41,6 +46,25 @@ final class WireSupervisor {
         obstacle.map { ["messages and faults need the connections of the nodes to be observed: \($0)"] } ?? []
     }
 
+    /// What an outdated wire process lets pass.
+    var unreached: [String] {
+        guard isActive, process.isOutdated else { return [] }
+        return [
+            "the upgrade has kept an older wire process, which carries no datagrams; start again with: "
+                + "supervisor down --keep && supervisor up"
+        ]
+    }
+
+    /// - Throws: if the nodes are to have separate hosts, and their addresses cannot be translated.
+    func requireForSeparateHosts() throws(APIError) {
+        guard cluster.setup.plan.hosts == .separate, !isActive else { return }
+        throw APIError(
+            .configuration,
+            "`hosts: separate` needs the wire, which cannot run here: \(obstacle ?? "its process has not started")\n"
+                + "Or share the machine's addresses: delete `hosts` and `worker.port`, and use {{port}}"
+        )
+    }
+
     /// - Parameter purpose: what the client wants, such as `faults`.
     /// - Throws: if the nodes run programs of the user's own, and their connections are not observed.
     func require(for purpose: String) throws(APIError) {
@@ -49,16 +73,27 @@ final class WireSupervisor {
         throw APIError(.conflict, "\(purpose) need the connections of the nodes to be observed: \(why)")
     }
 
-    /// - Throws: unless a wire process that follows all orders of this release carries the connections.
-    func requireCurrentProcess(for purpose: String) throws(APIError) {
+    /// - Throws: unless a wire process with at least this ``WireReport/revision`` carries the connections.
+    func requireProcess(since revision: Int, for purpose: String) throws(APIError) {
         try require(for: purpose)
-        if isActive, !process.isOutdated { return }
+        if isActive, process.revision >= revision { return }
         let need = isActive ? "a newer wire process than the upgrade has kept" : "`wire: all` in cluster.yaml"
         throw APIError(.conflict, "\(purpose) need \(need); start again with: supervisor down --keep && supervisor up")
     }
 
     /// Whether the wire process has answered this sync request or a later one; true without a wire.
     func hasSynced(_ request: Int) -> Bool { !isActive || lastSynced >= request }
+
+    /// Keeps the address book of the wire process equal to the daemon's.
+    func share(_ change: BookChange) {
+        if sharesBook { process.send(.book(change.json)) }
+    }
+
+    private func shareBook() {
+        guard !sharesBook, !process.isOutdated else { return }
+        sharesBook = true
+        for change in cluster.interception.book.contents { share(change) }
+    }
 
     // MARK: Start
 
@@ -67,7 +102,7 @@ final class WireSupervisor {
         let plan = cluster.setup.plan
         let isWanted = plan.observesConnections
         if process.takeOver() {
-            isActive = isWanted
+            (isActive, hasTakenOver) = (isWanted, true)
         } else if isWanted, let record, WireRecovery(cluster).hasUnfilteredNodes(in: record) {
             obstacle =
                 "the nodes were started without that; start them again with: supervisor down --keep && supervisor up"
@@ -84,6 +119,7 @@ final class WireSupervisor {
             try process.start()
             isActive = true
             obstacle = nil
+            shareBook()
             for calls in cluster.interception.nodes.all { calls.shareWithWire() }
             process.send(.faults(cluster.faults))
             process.send(.sync(request: cluster.lastSync))
@@ -108,7 +144,11 @@ final class WireSupervisor {
         process.send(.faults(cluster.faults))
         let recovery = WireRecovery(cluster)
         recovery.restartUnansweredNodes()
-        if isActive { recovery.closeUnobservedConnections() }
+        // A new wire process reports at once, when the first nodes are just starting and have nothing to repair.
+        guard isActive, exchange(&hasTakenOver, with: false) else { return }
+        shareBook()
+        recovery.enterUnknownListeners()
+        recovery.closeUnobservedConnections()
     }
 
     // MARK: Exit
@@ -116,6 +156,7 @@ final class WireSupervisor {
     /// Starts another wire process, unless it keeps exiting. All relayed connections have ended, and the programs dial
     /// again.
     private func processExited() {
+        sharesBook = false
         cluster.interception.wireExited()
         guard cluster.shutdown == nil, isActive else { return }
         cluster.events.record(.warning, message: "the wire process has exited; connections between nodes were closed")
@@ -129,7 +170,7 @@ final class WireSupervisor {
 
     /// Ends the wire process, because all nodes have stopped.
     func stop() {
-        isActive = false
+        (isActive, sharesBook) = (false, false)
         cluster.interception.nodes.removeAll()
         cluster.interception.traps.releaseAll()
         process.end()

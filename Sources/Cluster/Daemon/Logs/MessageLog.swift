@@ -117,18 +117,23 @@ final class MessageLog: FollowedLog {
 
     private func message(_ entry: MessageBatchReader.Entry, cursor: Int) -> NodeMessage {
         let header = entry.header
-        return NodeMessage(
+        let isBinary = header.marks.contains(.binary)
+        var message = NodeMessage(
             cursor: cursor,
             time: time(header.microseconds),
             from: String(decoding: entry.from, as: UTF8.self),
             to: String(decoding: entry.to, as: UTF8.self),
             type: entry.type.isEmpty ? nil : String(decoding: entry.type, as: UTF8.self),
             bytes: header.bytes,
-            text: entry.text.isEmpty ? nil : String(decoding: entry.text, as: UTF8.self),
+            text: entry.text.isEmpty || isBinary ? nil : String(decoding: entry.text, as: UTF8.self),
             isLost: header.isLost,
             delaySeconds: Double(header.delayMicroseconds) / 1e6,
             count: header.count
         )
+        message.marks = header.marks.subtracting(.binary)
+        // The leading 1 keeps a zero behind it.
+        if isBinary { message.hex = entry.text.map { String(0x100 + Int($0), radix: 16).dropFirst() }.joined() }
+        return message
     }
 
     private func time(_ microseconds: Int64) -> String {

@@ -6,6 +6,7 @@ import EventLoop
 import Glibc
 import Posix
 import Supervision
+import WireCalls
 
 /// Starts, signals and watches the node's processes.
 extension Node {
@@ -44,7 +45,7 @@ extension Node {
         }
         // The request has only the terminal's descriptor numbers, so the optimiser would close it before the spawn.
         defer { withExtendedLifetime(terminal) {} }
-        guard cluster.wire.isActive else { return try request.spawn() }
+        guard cluster.interception.isActive else { return try request.spawn() }
         return try cluster.interception.nodes.spawnIntercepted(request, for: name)
     }
 
@@ -89,6 +90,9 @@ extension Node {
                 like: request,
                 timeout: timeout,
                 loop: loop,
+                spawn: { request throws(SpawnError) in
+                    try CommandCalls.spawn(request, on: number, cluster.interception.book, loop)
+                },
                 report: { DaemonLog.write("\($0)") },
                 done: done
             )
@@ -138,6 +142,7 @@ extension Node {
     func processEnded(_ id: SpawnID, _ status: ExitStatus) {
         cluster.logRotator.writerExited(of: cluster.layout.logPath(of: name))
         driver.exited(status)
+        cluster.interception.exited(self)
         memory = nil
         exitedAt = Timestamp.now()
         lastHung = hung

@@ -20,6 +20,7 @@ extension Node {
             isPublic: settings.isPublic,
             directory: cluster.layout.nodePath(name)
         )
+        status.host = settings.host
         status.pid = livePID.map(Int.init)
         status.address = settings.isPublic ? settings.address : nil
         for port in settings.namedPorts { status.ports[port.name] = port.port }

@@ -5,6 +5,7 @@ import ControlAPI
 import EventLoop
 import Posix
 import Supervision
+import WireCalls
 
 /// Carries out what a node's ``NodeLifecycle`` decides, and tells it what happens.
 final class Node {
@@ -42,6 +43,8 @@ final class Node {
     var explanation: LastExit.Explanation?
     /// Whether the latest process has asked for io_uring, which the wire refuses.
     var wasRefusedRing = false
+    /// The port that the latest process has not got, unless it has got one since.
+    var refusedPort: RefusedPort?
     /// The files that the latest requested start has taken over from the template.
     var updated: [String] = []
     /// The files that had changed in the template at that start, and that the node has kept as they were.
@@ -72,6 +75,11 @@ final class Node {
     var name: String { settings.name }
     var number: Int { settings.number }
     var loop: EventLoop { cluster.loop }
+
+    /// Returns where the daemon finds one of the node's ports, in the order in which it should try.
+    func addresses(of port: Int) -> [SocketAddress] {
+        cluster.loopback.actualAddresses(of: number, port: UInt16(clamping: port))
+    }
 
     /// Passes an event to the lifecycle and carries out the actions it returns.
     ///

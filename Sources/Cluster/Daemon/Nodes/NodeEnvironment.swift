@@ -31,7 +31,10 @@ struct NodeEnvironment {
     func variables(of settings: NodeSettings, with additions: Additions, marker: String) -> [String: String] {
         var variables = inherited.filter { !Self.workerSettings.contains($0.key) }
         variables.merge(additions.defaults) { own, _ in own }
+        if plan.hosts == .separate { variables["HOST"] = settings.host }
         for port in settings.namedPorts { variables[port.variable] = String(port.port) }
+        // The built-in node would tell its peers to dial `localhost`.
+        if plan.hosts == .separate, settings.program.isBuiltIn { variables["ADVERTISE"] = settings.address }
         variables.merge(additions.dotEnv) { _, own in own }
         variables.merge(settings.environment) { _, own in own }
         variables["NODE_ID"] = settings.ownID ?? settings.name

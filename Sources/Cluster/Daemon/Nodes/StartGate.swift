@@ -77,7 +77,7 @@ final class StartGate {
         guard node.lifecycle.state == .starting, let uptime = node.lifecycle.uptime(at: cluster.loop.now) else {
             return false
         }
-        let addresses = SocketAddress.loopbacks(port: UInt16(clamping: node.settings.port))
+        let addresses = node.addresses(of: node.settings.port)
         return uptime >= Self.portTimeout || addresses.contains { (try? AcceptQueue.count(at: $0)) != nil }
     }
 

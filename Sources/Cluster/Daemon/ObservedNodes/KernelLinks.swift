@@ -1,7 +1,9 @@
 import Basics
+import ClusterConfig
 import EventLoop
 import Posix
 import Supervision
+import WireCalls
 
 /// Finds the links of all nodes when they are observed without a wire.
 ///
@@ -87,18 +89,15 @@ final class KernelLinks {
 
     /// Returns the nodes that each node has dialled.
     private func findLinks() throws(SystemCallError) -> [String: Set<String>] {
-        var names: [UInt16: String] = [:]
-        for node in cluster.nodes {
-            for port in node.settings.listeningPorts { names[UInt16(clamping: port)] = node.name }
+        var targets: [UInt64: String] = [:]
+        for socket in try TCPSocket.connected() {
+            targets[socket.inode] = cluster.interception.book.node(listeningAt: socket.remote).map(NodeName.name)
         }
-        let connections = try TCPSocket.dialled(to: Set(names.keys))
-        let ports = Dictionary(connections.map { ($0.inode, $0.remotePort) }, uniquingKeysWith: { first, _ in first })
         var links: [String: Set<String>] = [:]
         for node in cluster.nodes {
             guard let process = node.process, !process.isReaped else { continue }
             let sockets = ProcessTree.members(under: process.pid).flatMap(TCPSocket.inodes)
-            let dialled = sockets.compactMap { ports[$0] }
-            links[node.name] = Set(dialled.compactMap { names[$0] }).subtracting([node.name])
+            links[node.name] = Set(sockets.compactMap { targets[$0] }).subtracting([node.name])
         }
         return links
     }

@@ -27,7 +27,7 @@ final class MeshObserver {
     /// Returns nil if every node reports its own links and messages.
     init?(_ cluster: Cluster) throws(SystemCallError) {
         let plan = cluster.setup.plan
-        guard plan.runsOwnPrograms || plan.wire == .all, !plan.worker.reports else { return nil }
+        guard plan.runsOwnPrograms || plan.observesConnections, !plan.worker.reports else { return nil }
         self.cluster = cluster
         pools = try ProgramPools(loop: cluster.loop)
         cluster.messages.isFedOnDemand = false

@@ -1,7 +1,9 @@
 import Basics
+import ClusterConfig
 import ControlAPI
 import Posix
 import Supervision
+import WireCalls
 
 // An observed node runs a program that reports nothing, so the daemon learns everything from outside.
 //
@@ -22,13 +24,22 @@ final class ObservedNode: NodeDriver {
     private unowned let node: Node
     private unowned let observer: MeshObserver
     private let program: OwnProgram
-    private lazy var client = ProgramClient(node.name, at: node.settings.address, node.cluster.transport)
+    private lazy var client = ProgramClient(
+        node.name,
+        at: node.settings.address,
+        via: node.addresses(of: node.settings.port),
+        node.cluster.transport
+    )
     private(set) var probe: (any Probe)?
     private(set) var pool: ProgramPool?
     /// Where the program listens instead of on its port, until it is ready or exits by itself.
     private var wrongListener: WrongListener?
     /// Whether the ports on which the process listens were found.
     private var hasFoundPorts = false
+    /// Whether the kernel's table has shown that the process has its port for UDP; only without an address book.
+    private var hasFoundDatagramPort = false
+    /// Why the process, which still runs, has not got its port.
+    private var refusal: LastExit.Explanation?
     /// Whether a peer has dialled 127.0.0.1 while the process listened on ::1 only.
     private var hasRefusedDial = false
     /// The peer that has no link because its dial was refused.
@@ -72,6 +83,7 @@ final class ObservedNode: NodeDriver {
         probe.take()?.cancel()
         pool.take()?.cancel()
         (hasFoundPorts, hasRefusedDial, refusedPeer) = (false, false, nil)
+        (hasFoundDatagramPort, refusal) = (false, nil)
         if node.missedDeadline == nil { wrongListener = nil }
         let isOwnDoing = node.lifecycle.state != .stopping && ![.signal(.kill), .signal(.terminate)].contains(status)
         let isHarmed = isOwnDoing && harm.explainsExit(at: node.loop.now)
@@ -88,7 +100,7 @@ final class ObservedNode: NodeDriver {
         status.transactions = pool?.report?.transactions
         status.hasStoredNothing = pool?.hasStoredNothing ?? false
         let listener = refusedPeer.map(hasNoLink) == true ? ipv6Only : wrongListener
-        status.reason = program.portProblem ?? listener?.text ?? complaint
+        status.reason = program.portProblem ?? refusal?.summary ?? listener?.text ?? complaint
         if status.reason == nil, probe != nil, harm.explainsHang { status.reason = harmText }
     }
 
@@ -136,7 +148,15 @@ final class ObservedNode: NodeDriver {
             !waitsForIdle || ProcessTree.isIdle(under: pid)
                 || ProcessTree.threads(under: pid).contains(where: \.isAccepting)
         }
-        let probe = PortProbe(port: port, interval: health.interval, loop: node.loop, isIdle: isIdle, report: report)
+        let addresses = node.addresses(of: node.settings.port)
+        let probe = PortProbe(
+            addresses: addresses,
+            interval: health.interval,
+            loop: node.loop,
+            isIdle: isIdle,
+            report: report
+        )
+        probe.takesDatagrams = { [unowned self] in takesDatagrams(at: addresses) }
         probe.mayConnect = !isHarmedByProbe
         probe.isLoading = { [unowned node] time in
             node.lifecycle.state == .starting && time < min(Self.loadingTime, health.startup / 4)
@@ -144,6 +164,15 @@ final class ObservedNode: NodeDriver {
         }
         probe.reportContact = { [unowned self] in probeMade($0) }
         return probe
+    }
+
+    /// The kernel's table takes too long to read at each attempt of each node, so it only confirms what is known.
+    private func takesDatagrams(at addresses: [SocketAddress]) -> Bool {
+        let book = node.cluster.interception.book
+        return addresses.contains { address in
+            (hasFoundDatagramPort || book.socket(.udp, at: address)?.node == node.number)
+                && (try? TCPSocket.inode(serving: address, .udp)) != nil
+        }
     }
 
     private func probeMade(_ contact: PortProbe.Contact) {
@@ -166,7 +195,7 @@ final class ObservedNode: NodeDriver {
 
     private func probed(isServing: Bool) {
         if isServing {
-            wrongListener = nil
+            (wrongListener, refusal) = (nil, nil)
             harm.served()
         }
         switch (isServing, node.lifecycle.state == .ready) {
@@ -176,18 +205,36 @@ final class ObservedNode: NodeDriver {
         }
     }
 
-    /// Warns if a program that does not get ready listens in the wrong place. This needs the kernel's tables of sockets.
+    /// Warns if a program that does not get ready listens in the wrong place, or has not got its port.
     private func lookForWrongListener() {
         guard !hasFoundPorts, let pid = node.process?.pid,
             node.lifecycle.uptime(at: node.loop.now) ?? .zero >= OwnProgram.timeToListen,
-            let (tcp, udp) = try? TCPSocket.addressesServed(by: ProcessTree.members(under: pid))
+            let sockets = sockets(under: pid)
         else { return }
-        let found = WrongListener(tcp: tcp, udp: udp, port: port, allowed: node.settings.listeningPorts)
-        hasFoundPorts = !tcp.isEmpty || found != nil
+        if refusal == nil, let found = program.refusal {
+            refusal = found
+            node.warn(found.summary, advice: found.advice ?? "")
+        }
+        let host = node.cluster.loopback.hosts == nil ? nil : node.settings.host
+        let found = WrongListener(sockets, host: host, port: port, allowed: node.settings.listeningPorts)
+        hasFoundPorts = !sockets.isEmpty
         // A program with a readiness command may use its port as it likes.
-        if node.cluster.setup.plan.readiness != nil, (tcp + udp).contains(where: { $0.port == port }) { return }
+        if node.cluster.setup.plan.readiness != nil, sockets.contains(where: { $0.port == port }) { return }
         if let found, found != wrongListener { node.warn(found.text, advice: found.advice) }
         wrongListener = found
+    }
+
+    /// Returns the addresses that the program has asked for and still has; nil if the kernel cannot tell.
+    private func sockets(under pid: Int32) -> [SocketAddress]? {
+        if node.cluster.interception.isActive {
+            var open = OpenSockets(node.cluster.interception.book)
+            return open.of(node.number).filter { $0.transport == .tcp || $0.origin == .program }.map(\.asked)
+        }
+        guard let (tcp, udp) = try? TCPSocket.addressesServed(by: ProcessTree.members(under: pid)) else { return nil }
+        // The table does not tell which UDP ports the program has chosen.
+        let own = udp.filter { $0.port == port }
+        hasFoundDatagramPort = !own.isEmpty
+        return tcp + own
     }
 
     /// Warns if a peer's dial was refused because the program listens on ::1 only: it is then ready, but out of reach.

@@ -4,6 +4,7 @@ import EventLoop
 import Gossip
 import HTTP1
 import JSON
+import Posix
 import Transport
 import WebSocket
 
@@ -40,6 +41,7 @@ final class ProgramClient: ConnectionOwner {
 
     private let name: String
     private let url: WebSocketURL
+    private let addresses: [SocketAddress]?
     private let transport: Transport
     private var connection: Connection?
     private var answerStyle = AnswerStyle.unknown
@@ -50,12 +52,14 @@ final class ProgramClient: ConnectionOwner {
     /// When a program that has not answered yet counts as silent; nil until it has received a transaction.
     private var silenceAt: Instant?
 
-    init(_ name: String, at address: String, _ transport: Transport) {
+    /// - Parameter addresses: where the program actually listens; nil if its address tells.
+    init(_ name: String, at address: String, via addresses: [SocketAddress]? = nil, _ transport: Transport) {
         guard let url = try? WebSocketURL(address) else {
             preconditionFailure("the plan has made the address \(address)")
         }
         self.name = name
         self.url = url
+        self.addresses = addresses
         self.transport = transport
     }
 
@@ -83,7 +87,8 @@ final class ProgramClient: ConnectionOwner {
         guard let connection else {
             answerStyle = .unknown
             silenceAt = nil
-            self.connection = speaksWebSocket ? transport.dial(url) : transport.dial(requestsTo: url)
+            self.connection =
+                speaksWebSocket ? transport.dial(url, via: addresses) : transport.dial(requestsTo: url, via: addresses)
             self.connection?.owner = self
             return
         }

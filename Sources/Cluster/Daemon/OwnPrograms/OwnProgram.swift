@@ -53,7 +53,7 @@ final class OwnProgram {
     /// Keeps the log lines and the refusals of the last process out of the explanation for the next one.
     func forgetLastProcess() {
         logStart = log.end
-        node.wasRefusedRing = false
+        (node.wasRefusedRing, node.refusedPort) = (false, nil)
     }
 
     // MARK: End
@@ -96,14 +96,22 @@ final class OwnProgram {
         } else {
             node.explanation = state == .starting ? .finished(beforeServing: node.settings.port) : .finished
         }
-        blame(suspect, log: log, isEarly: isEarly)
+        guard isEarly, let refusal else { return blame(suspect, log: log, isEarly: isEarly) }
+        let logged = status.isSuccess ? nil : node.explanation?.summary
+        node.explanation = .init(
+            [logged, refusal.summary].compactMap(\.self).joined(separator: "; "),
+            advice: refusal.advice
+        )
     }
+
+    /// Why the process has not got the port that it has last asked for; nil if it has, or if nobody knows.
+    var refusal: LastExit.Explanation? { node.refusedPort?.explanation(for: node.number, cluster.interception.book) }
 
     /// Adds to the explanation what the driver or the wire has done to the process.
     private func blame(_ suspect: Interference?, log: [String], isEarly: Bool) {
         let last = Array(log.suffix(Self.searchedLineCount))
         let ofWire = Interference(ofWireIn: last, wasRefusedRing: node.wasRefusedRing, isEarly: isEarly)
-        guard let interference = suspect ?? (cluster.wire.isActive ? ofWire : nil) else { return }
+        guard let interference = suspect ?? (cluster.interception.isActive ? ofWire : nil) else { return }
         node.explanation = .blaming(interference, besides: node.explanation, log: last)
     }
 
@@ -163,8 +171,9 @@ final class OwnProgram {
     }
 
     private func firstBlockedPort() -> UInt16? {
-        node.settings.listeningPorts.compactMap(UInt16.init(exactly:)).first(
-            where: StreamSocket.isBlockedWithoutListener
-        )
+        let blocked = node.settings.listeningPorts.first { port in
+            node.addresses(of: port).contains(where: StreamSocket.isBlockedWithoutListener)
+        }
+        return blocked.map(UInt16.init(clamping:))
     }
 }

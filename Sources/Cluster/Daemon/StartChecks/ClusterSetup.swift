@@ -5,7 +5,7 @@ import Posix
 
 /// The validated configuration of the cluster: the plan and the template.
 struct ClusterSetup: Sendable {
-    let plan: ClusterPlan
+    var plan: ClusterPlan
     let template: TemplateFolder
     /// Whether nodes may be started with this configuration.
     private(set) var canStart = true
@@ -33,12 +33,12 @@ struct ClusterSetup: Sendable {
         settings(node.number, port: node.port, isPrivateByRequest: node.isPrivateByRequest)
     }
 
-    /// Returns a node's settings, with the port it was created with.
+    /// Returns a node's settings, with the port it was created with, unless `worker.port` names one.
     func settings(_ number: Int, port: Int? = nil, isPrivateByRequest: Bool) -> NodeSettings {
         var settings = plan.node(number)
-        if let port, port != settings.port {
+        if let port, port != settings.port, plan.worker.port == nil {
             settings.port = port
-            settings.address = "\(settings.usesWebSocket ? "ws" : "http")://localhost:\(port)"
+            settings.address = "\(settings.usesWebSocket ? "ws" : "http")://\(settings.host):\(port)"
         }
         if isPrivateByRequest { settings.isPublic = false }
         return settings

@@ -20,7 +20,11 @@ struct ConfigurationCheck {
     /// nil. Changed comments do not count.
     mutating func unappliedFile() -> String? {
         let present = try? FileInfo(at: layout.configFile, followingLinks: true)
-        if present != file { (file, differs) = (present, (try? ClusterPlan.load(layout)) != plan) }
+        if present != file {
+            var loaded = try? ClusterPlan.load(layout)
+            loaded?.hostBlock = plan.hostBlock
+            (file, differs) = (present, loaded != plan)
+        }
         return differs ? layout.file ?? "cluster.yaml" : nil
     }
 }

@@ -4,12 +4,14 @@ import ClusterFiles
 import ControlAPI
 import Glibc
 import Posix
+import WireCalls
 
 /// Checks that nodes can listen on their ports.
 struct PortCheck {
     let layout: Layout
+    var loopback = Loopback()
 
-    /// Tries each port on both loopback addresses. A port held by a running process of its own node is fine.
+    /// Tries each port at its node's addresses. A port held by a running process of its own node is fine.
     ///
     /// - Throws: ``ControlAPI/APIError/Code/portInUse``, naming the process that holds the port.
     /// - Parameter new: nodes that have had no process. One with their marker is left over from a deleted cluster.
@@ -21,7 +23,7 @@ struct PortCheck {
                     throw APIError(.configuration, "\(node.name) has the port \(number); expected 1 to 65535")
                 }
                 guard try isTaken(port, from: node) else { continue }
-                if !BorrowedPort.claim(number) { taken.append((node, port)) }
+                if !loopback.isPlain || !BorrowedPort.claim(number) { taken.append((node, port)) }
             }
         }
         if taken.isEmpty { return }
@@ -29,22 +31,36 @@ struct PortCheck {
         let running = try runningNodes(among: nodes)
         taken.removeAll { running.contains($0.node.name) }
         guard let first = taken.first else { return }
-        let holders: [UInt16: PortHolder.Answer]
+        let holders: [PortHolder.Answer]
         do {
-            holders = try PortHolder.find(ports: Set(taken.map(\.port)))
+            holders = try self.holders(of: taken)
         } catch {
             throw APIError(
                 .portInUse,
                 "port \(first.port) of \(first.node.name) is taken; cannot find out by which process: \(error)"
             )
         }
-        for (node, port) in taken {
-            if case .process(let process) = holders[port], nodes.contains(node),
+        for ((node, port), holder) in zip(taken, holders) {
+            if case .process(let process) = holder, nodes.contains(node),
                 ProcessMarker.isPresent(layout.marker(of: node.name), in: process.pid)
             {
                 continue
             }
-            try judge(holders[port] ?? .nobody, of: port, node)
+            try judge(holder, of: port, node)
+        }
+    }
+
+    private func holders(of taken: [(node: NodeSettings, port: UInt16)]) throws(SystemCallError) -> [PortHolder.Answer]
+    {
+        if loopback.isPlain {
+            let holders = try PortHolder.find(ports: Set(taken.map(\.port)))
+            return taken.map { holders[$0.port] ?? .nobody }
+        }
+        // The other nodes have the same port at their own addresses.
+        return try taken.map { node, port throws(SystemCallError) in
+            let address = loopback.actualAddresses(of: node.number, port: port)[0]
+            guard let inode = try TCPSocket.inode(serving: address, .tcp) else { return .nobody }
+            return try PortHolder.find(inode: inode).map(PortHolder.Answer.process) ?? .hidden
         }
     }
 
@@ -63,7 +79,7 @@ struct PortCheck {
     }
 
     private func isTaken(_ port: UInt16, from node: NodeSettings) throws(APIError) -> Bool {
-        for address in SocketAddress.loopbacks(port: port) {
+        for address in loopback.actualAddresses(of: node.number, port: port) {
             do {
                 _ = try StreamSocket.listen(on: address, backlog: 1)
             } catch {
@@ -103,10 +119,11 @@ struct PortCheck {
     }
 
     private func taken(_ port: UInt16, _ node: NodeSettings, _ how: String, remedy: String? = nil) -> APIError {
-        APIError(
+        let (place, key) = loopback.hosts == nil ? ("", "base_port") : (" on all addresses", "port")
+        return APIError(
             .portInUse,
-            "port \(port) \(how), and \(node.name) needs it; \(remedy ?? "end that process"), or set another "
-                + "base_port in \(layout.configFile)"
+            "port \(port) \(how)\(place), and \(node.name) needs it; \(remedy ?? "end that process"), or set another "
+                + "\(key) in \(layout.configFile)"
         )
     }
 }

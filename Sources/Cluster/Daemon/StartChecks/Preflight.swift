@@ -4,10 +4,12 @@ import ClusterFiles
 import ControlAPI
 import Glibc
 import Posix
+import WireCalls
 
 // The daemon checks a start before it changes anything, and the command only prints the result.
 //
 //     ClusterSetup         loads cluster.yaml and the template; ConfigurationCheck notices later edits
+//     HostClaim            reserves the addresses of separate hosts
 //     NodesToAdd           selects the nodes' numbers, and refuses foreign folders that are in the way
 //     DescriptorNeed       compares the open files that the cluster needs with the limit
 //     WorkerProgram        finds the programs of nodes, hooks and readiness checks
@@ -32,8 +34,10 @@ struct Preflight {
 
     let layout: Layout
     let setup: ClusterSetup
+    private let ports: PortCheck
 
-    init(_ layout: Layout, _ setup: ClusterSetup) {
+    init(_ layout: Layout, _ setup: ClusterSetup, _ loopback: Loopback = Loopback()) {
+        ports = PortCheck(layout: layout, loopback: loopback)
         self.layout = layout
         self.setup = setup
     }
@@ -80,7 +84,7 @@ struct Preflight {
         if let first = selected.first { try checkCommands(in: first, among: all) }
         let files = try render(new.filter { !inPlace.contains($0.number) && kept[$0.number] == nil }, among: all)
         let idle = known.filter { selection.existing.contains($0.number) && !running.contains($0.number) }
-        try PortCheck(layout: layout).check(idle.map(setup.settings), new: new)
+        try ports.check(idle.map(setup.settings), new: new)
         return Outcome(selection: selection, files: files, clones: clones, kept: kept, programs: programs)
     }
 
@@ -126,7 +130,7 @@ struct Preflight {
         let ended = record.nodes.filter { node in
             node.isMeantToRun && (try? record.identity(of: node, in: layout)?.isAlive()) != true
         }
-        try PortCheck(layout: layout).check(ended.map(setup.settings))
+        try ports.check(ended.map(setup.settings))
     }
 
     /// Checks that the user's node has no log of its own, since ours is deleted in the end.

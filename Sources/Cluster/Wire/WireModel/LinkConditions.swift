@@ -53,8 +53,11 @@ package struct LinkConditions {
     }
 
     /// Decides by ``LinkImpairment/loss`` alone whether the next message is lost.
-    package mutating func drawLoss() -> Bool {
-        impairment.loss > 0 && Double.random(in: 0..<1, using: &chance) < impairment.loss
+    package mutating func drawLoss() -> Bool { draw(impairment.loss) }
+
+    /// Decides whether something with this probability happens.
+    mutating func draw(_ probability: Double) -> Bool {
+        probability > 0 && Double.random(in: 0..<1, using: &chance) < probability
     }
 
     /// Returns when a message arrives if it is sent now. It waits for the messages before it, takes the time that its

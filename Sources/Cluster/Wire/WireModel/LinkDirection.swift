@@ -32,6 +32,17 @@ package final class LinkDirection {
         message.bytes.withUnsafeBytes { conditions?.loses(type: $0.messageType) ?? false }
     }
 
+    /// Decides whether a datagram is lost. Nothing sends it again, whatever ``LinkImpairment/retransmits`` says.
+    func losesDatagram(type: UnsafeRawBufferPointer) -> Bool {
+        conditions?.drops(type: type) == true || conditions?.drawLoss() == true
+    }
+
+    /// Decides whether a fault with a probability hits the next datagram.
+    func draw(_ probability: (LinkImpairment) -> Double) -> Bool {
+        guard let impairment = conditions?.impairment else { return false }
+        return conditions?.draw(probability(impairment)) == true
+    }
+
     var dropsByType: Bool { conditions?.impairment.drops.isEmpty == false }
 
     /// Decides whether a message is lost because of its type.
@@ -46,7 +57,7 @@ package final class LinkDirection {
     }
 
     /// Returns when bytes that are sent now arrive.
-    private func arrival(ofBytes count: Int, now: Instant) -> Instant {
+    func arrival(ofBytes count: Int, now: Instant) -> Instant {
         conditions?.arrival(ofBytes: count, now: now) ?? now
     }
 

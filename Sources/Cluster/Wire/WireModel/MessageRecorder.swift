@@ -19,6 +19,7 @@ package final class MessageRecorder {
         let to: String
         let type: String
         let isLost: Bool
+        let marks: MessageBatch.Marks
     }
 
     private let perSecond: Int
@@ -66,11 +67,18 @@ package final class MessageRecorder {
         if counted.isEmpty { countsAreDue = now + Self.period }
         // Up to 15 bytes, such a string needs no memory of its own.
         let name = String(decoding: type.prefix(MessageBatch.maxNameLength), as: UTF8.self)
-        var kind = Kind(from: from, to: to, type: name, isLost: header.isLost)
+        let (isLost, marks) = (header.isLost, header.marks.intersection(.datagram))
+        var kind = Kind(from: from, to: to, type: name, isLost: isLost, marks: marks)
         if counted.count >= Self.maxKinds, counted[kind] == nil {
-            kind = Kind(from: from, to: to, type: "", isLost: header.isLost)
+            kind = Kind(from: from, to: to, type: "", isLost: isLost, marks: marks)
         }
-        let zero = MessageBatch.Header(microseconds: header.microseconds, bytes: 0, count: 0, isLost: header.isLost)
+        let zero = MessageBatch.Header(
+            microseconds: header.microseconds,
+            bytes: 0,
+            count: 0,
+            isLost: isLost,
+            marks: marks
+        )
         counted[kind, default: zero].add(header)
     }
 

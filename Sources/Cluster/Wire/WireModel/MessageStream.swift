@@ -6,19 +6,22 @@ import WebSocket
 
 // The wire's model decides what happens to the bytes between two programs, and makes no system calls.
 //
-//     MessageStream     splits one direction of a connection into messages, with WebSocketStream or TextBoundary
-//     StreamContext     gives the stream the time, and the three parts that connections share:
+//     MessageStream     splits one direction of a connection into messages, with WebSocketStream, TextBoundary,
+//                       LengthFraming or RESPFraming
+//     DatagramQueue     does the same job for the datagrams from one node to another
+//     StreamContext     gives both the time, and the three parts that they share:
 //       LinkDirection     the faults from one node to another; its LinkConditions decide about loss and delay
 //       ArmedTraps        the traps that wait for a message
 //       MessageRecorder   gathers the reports for the daemon
 //     Repetitions       finds and slows an endless loop of transactions
-//     WireMessages      the orders and reports between the daemon and the wire process
+//     NameQuery         reads a question to a name server, and writes the answer
+//     WireOrder         what the daemon tells the wire process; a WireReport is what comes back
 
 /// Finds the messages in one direction of a connection, reports them, and applies the link's faults.
 ///
 /// The programs know nothing of the supervisor, so the stream guesses their protocol, and forwards unchanged whatever it
 /// does not understand. Only WebSocket loses whole messages by chance. In other protocols a gap could corrupt all that
-/// follows, so a loss stalls the bytes, as it does in TCP. Lines of JSON can still be dropped by their type.
+/// follows, so a loss stalls the bytes, as it does in TCP. JSON can still be dropped by their type.
 package struct MessageStream {
     /// The program that has dialled, or the one that has accepted.
     package enum Side: Sendable {
@@ -50,6 +53,8 @@ package struct MessageStream {
     /// The current HTTP message or line.
     private var text = MessageText()
     private var boundary = TextBoundary()
+    private var lengths: LengthFraming?
+    private var commands: RESPFraming
     /// `POST /handshake`, or the status; only with HTTP.
     private var title = ""
     private var isChunked = false
@@ -73,6 +78,7 @@ package struct MessageStream {
         // Generous, because the programs decide what is too long.
         let limits = HTTPLimits(headBytes: 64 << 10, fields: 256, targetBytes: 32 << 10, bodyBytes: .max)
         frames = WebSocketStream(sender: side == .dialler ? .client : .server)
+        commands = RESPFraming(isClient: side == .dialler)
         requests = HTTPRequestParser(limits: limits)
         responses = HTTPResponseParser(limits: limits)
     }
@@ -99,6 +105,7 @@ package struct MessageStream {
             opposite.form = opposite.form ?? .http
             opposite.responses.requestSent(method: requestMethod)
         }
+        if form == .resp, opposite.form == nil, opposite.opening.isEmpty { opposite.form = .resp }
         guard form == .webSocket else { return }
         // The first frames may come together with the response that accepts the upgrade.
         receiveFrames(UnsafeMutableRawBufferPointer(rebasing: bytes.suffix(frameBytes)), context, send)
@@ -110,9 +117,9 @@ package struct MessageStream {
     package mutating func end(_ context: StreamContext, send: Send) {
         let arrival = context.link.latestArrival(now: context.now)
         let context = context.arriving(at: arrival)
-        if form == nil, !opening.isEmpty { begin(Self.form(of: opening, from: side), context) }
+        if form == nil, !opening.isEmpty { begin(with: opening, context) }
         var verdict = Verdict.passes(nil)
-        if form == .bytes, !opening.isEmpty { verdict = count(0, context) }
+        if form == .bytes, !opening.isEmpty { verdict = count(.empty, context) }
         if form == .lines { verdict = endLine(context) }
         if form == .http, side == .accepter { verdict = endHTTP(type: title, context) }
         if case .passes(let caught) = verdict { release(send, arrival, caught) }
@@ -167,15 +174,29 @@ package struct MessageStream {
                 // It only looked like HTTP.
                 form = .bytes
             }
-        case .bytes, .webSocket: return count(exchange(&rest, with: .empty).count, context)
+        case .framedJSON, .resp:
+            let unread = rest
+            do throws(BrokenFraming) {
+                return form == .resp ? try readCommand(&rest, context) : try readFrame(&rest, context)
+            } catch {
+                (form, rest) = (.bytes, .empty)
+                return count(unread, context)
+            }
+        case .bytes, .webSocket: return count(exchange(&rest, with: .empty), context)
         }
         rest = .empty
         return .passes(nil)
     }
 
     /// Reports a piece of an unknown protocol. The first one includes the opening.
-    private mutating func count(_ byteCount: Int, _ context: StreamContext) -> Verdict {
-        context.report(.empty, type: .empty, ofBytes: exchange(&opening, with: []).count + byteCount)
+    private mutating func count(_ piece: UnsafeRawBufferPointer, _ context: StreamContext) -> Verdict {
+        if opening.isEmpty {
+            context.report(binary: piece, ofBytes: piece.count)
+        } else {
+            let byteCount = opening.count + piece.count
+            let start = exchange(&opening, with: []) + piece.prefix(MessageBatch.maxBinaryBytes)
+            start.withUnsafeBytes { context.report(binary: $0, ofBytes: byteCount) }
+        }
         return .passes(context.springTraps(type: .empty))
     }
 
@@ -184,11 +205,15 @@ package struct MessageStream {
         let start = opening + Array(bytes.prefix(Self.sniffedBytes - opening.count))
         // A method and " /" tell a request. A shorter message must not wait for bytes that may never come.
         let isEnough = start.count >= Self.maxMethodLength + 2 || start.contains(where: "\n}]".utf8.contains)
-        if isEnough { begin(Self.form(of: start, from: side), context) }
+        // Many programs write a length on its own.
+        if LengthFraming(start: start) != nil || isEnough && !LengthFraming.mayBegin(with: start) {
+            begin(with: start, context)
+        }
     }
 
-    private mutating func begin(_ form: StreamProtocol, _ context: StreamContext) {
-        self.form = form
+    private mutating func begin(with start: [UInt8], _ context: StreamContext) {
+        lengths = LengthFraming(start: start)
+        form = lengths == nil ? Self.form(of: start, from: side) : .framedJSON
         if form == .bytes || opening.isEmpty { return }
         // The opening ends no message and is already forwarded, so there is nothing to decide.
         exchange(&opening, with: []).withUnsafeBytes { start in
@@ -205,6 +230,7 @@ package struct MessageStream {
 
     /// Guesses the protocol from the first bytes.
     private static func form(of start: [UInt8], from side: Side) -> StreamProtocol {
+        if side == .dialler, RESPFraming.begins(start) { return .resp }
         let isText = start.allSatisfy { $0 >= 0x20 || $0 == 0x0A || $0 == 0x0D || $0 == 0x09 }
         guard isText else { return .bytes }
         let method = start.prefix { (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains($0) }
@@ -235,6 +261,31 @@ package struct MessageStream {
         followsLostLine = isLost
         context.report(text, isLost: isLost)
         return isLost ? .isLost : .passes(context.springTraps(text))
+    }
+
+    private mutating func readFrame(_ rest: inout UnsafeRawBufferPointer, _ context: StreamContext)
+        throws(BrokenFraming)
+        -> Verdict
+    {
+        if lengths?.isBetweenMessages == true { unitFate = context.link.dropsByType ? .isHeld : .passes }
+        if held.count > Self.maxHeldBytes { unitFate = .passes }
+        guard try lengths?.read(&rest, into: &text) == true else { return unitFate == .isHeld ? .isHeld : .passes(nil) }
+        defer { text.removeAll() }
+        let isLost = unitFate == .isHeld && context.link.drops(text)
+        context.report(text, isLost: isLost)
+        return isLost ? .isLost : .passes(context.springTraps(text))
+    }
+
+    private mutating func readCommand(_ rest: inout UnsafeRawBufferPointer, _ context: StreamContext)
+        throws(BrokenFraming)
+        -> Verdict
+    {
+        guard try commands.read(&rest, into: &text) else { return .passes(nil) }
+        defer { text.removeAll() }
+        return commands.type(of: text).withUnsafeBytes { type in
+            text.bytes.withUnsafeBytes { context.report($0, type: type, ofBytes: text.byteCount) }
+            return .passes(context.springTraps(type: type))
+        }
     }
 
     private mutating func readRequest(_ rest: inout UnsafeRawBufferPointer, _ context: StreamContext) throws(HTTPError)

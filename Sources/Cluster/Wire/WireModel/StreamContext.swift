@@ -26,6 +26,12 @@ package struct StreamContext {
         header = MessageBatch.Header(microseconds: microseconds, bytes: 0)
     }
 
+    /// The marks of all messages that are reported.
+    var marks: MessageBatch.Marks {
+        get { header.marks }
+        set { header.marks = newValue }
+    }
+
     /// Returns a context that reports its messages as delayed. Bytes that stall until a fault ends have no known delay.
     func arriving(at arrival: Instant) -> StreamContext {
         guard arrival > now, arrival != .distantFuture else { return self }
@@ -41,7 +47,23 @@ package struct StreamContext {
     func springTraps(type: UnsafeRawBufferPointer) -> TrappedMessage? { traps.spring(type: type, on: link) }
 
     func report(_ message: MessageText, isLost: Bool = false) {
-        message.bytes.withUnsafeBytes { report($0, type: $0.messageType, ofBytes: message.byteCount, isLost: isLost) }
+        message.bytes.withUnsafeBytes { bytes in
+            guard message.isReadable else { return report(binary: bytes, ofBytes: message.byteCount, isLost: isLost) }
+            report(bytes, type: bytes.messageType, ofBytes: message.byteCount, isLost: isLost)
+        }
+    }
+
+    func report(datagram bytes: UnsafeRawBufferPointer, type: UnsafeRawBufferPointer, isLost: Bool) {
+        guard !type.isEmpty || bytes.isText else { return report(binary: bytes, ofBytes: bytes.count, isLost: isLost) }
+        report(bytes, type: type, ofBytes: bytes.count, isLost: isLost)
+    }
+
+    /// Reports a message that is not text, with its first bytes.
+    func report(binary start: UnsafeRawBufferPointer, ofBytes: Int, isLost: Bool = false) {
+        var marked = self
+        if !start.isEmpty { marked.marks.insert(.binary) }
+        let first = UnsafeRawBufferPointer(rebasing: start.prefix(MessageBatch.maxBinaryBytes))
+        marked.report(first, type: .empty, ofBytes: ofBytes, isLost: isLost)
     }
 
     /// Reports a message with a delay of its own. Most have none, and need no copy of the context.
@@ -62,4 +84,15 @@ extension UnsafeRawBufferPointer {
 
     /// The member `type` of this JSON text; empty if it has none.
     var messageType: Self { JSONPeek.string("type", in: self) ?? .empty }
+
+    package var hasType: Bool { !messageType.isEmpty }
+
+    /// Whether the first bytes are UTF-8 without control characters, except those that end lines.
+    fileprivate var isText: Bool {
+        let start = prefix(64)
+        guard start.allSatisfy({ $0 >= 0x20 || $0 == 0x0A || $0 == 0x0D || $0 == 0x09 }) else { return false }
+        // The last character may be cut.
+        return start.allSatisfy { $0 < 0x80 }
+            || !String(decoding: start, as: UTF8.self).unicodeScalars.dropLast(count > 64 ? 1 : 0).contains("\u{FFFD}")
+    }
 }

@@ -1,3 +1,4 @@
+import ControlAPI
 import WebSocket
 
 /// Walks over the frames that one side of a WebSocket connection sends, without changing or checking their payload.
@@ -21,7 +22,7 @@ struct WebSocketStream {
     private var frameBytes: UInt64 = 0
     private var isInUnit = false
 
-    /// The unmasked beginning of the current message's payload; empty for binary messages and control frames.
+    /// The unmasked beginning of the current message's payload; empty for control frames.
     private(set) var text = MessageText()
     /// Whether the current unit is a message, not a control frame.
     private(set) var isMessage = false
@@ -100,8 +101,8 @@ struct MessageText {
 
     mutating func append(_ piece: UnsafeRawBufferPointer, mask: MaskingKey? = nil, phase: Int = 0) {
         byteCount += piece.count
-        let wanted = min(piece.count, Self.maxKeptBytes - bytes.count)
-        guard isReadable, wanted > 0, let source = piece.baseAddress else { return }
+        let wanted = min(piece.count, (isReadable ? Self.maxKeptBytes : MessageBatch.maxBinaryBytes) - bytes.count)
+        guard wanted > 0, let source = piece.baseAddress else { return }
         let start = bytes.count
         bytes.append(contentsOf: UnsafeRawBufferPointer(start: source, count: wanted))
         guard let mask else { return }

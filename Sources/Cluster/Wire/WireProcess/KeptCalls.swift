@@ -1,58 +1,102 @@
+import ClusterConfig
 import EventLoop
 import Posix
+import WireCalls
+import WireModel
 
 /// A duplicate of the descriptor at which a node's intercepted calls arrive.
 ///
-/// If the daemon had the only one, each `connect` and `listen` of the node would fail once the daemon is killed.
+/// If the daemon had the only one, each of these calls would fail once the daemon is killed. The wire process receives the
+/// calls itself while no daemon runs, and from the node's first datagram on, so that datagrams never wait for the daemon.
 final class KeptCalls: EventSource {
+    /// The calls that a program makes for each datagram, or for each socket from which it sends.
+    private static let ownKinds: [InterceptedCall.Kind] = [.send, .socket, .duplicate, .ownAddress]
+    /// With so many calls that the daemon was given, those that it has answered are forgotten.
+    private static let maxForwarded = 64
+
     let node: String
     let pid: Int
-    let ports: [Int]
-    let calls: InterceptedCalls
+    /// Whether the process has the filter of this release, and not that of one which knew only TCP.
+    let isComplete: Bool
+    let sockets: SocketCalls
     /// The last call that is known to have been received. The kernel numbers the calls in sequence.
     var latest: UInt64?
-    private var isAnswering = false
+    private var announced: UInt64?
+    private var forwarded: [InterceptedCall] = []
+    private var isReceiving = false
     private unowned let wire: WireProcess
 
-    init(_ node: String, _ pid: Int, _ ports: [Int], _ calls: consuming InterceptedCalls, _ wire: WireProcess) {
+    init(_ node: String, _ pid: Int, isComplete: Bool, _ calls: consuming InterceptedCalls, _ wire: WireProcess) {
         self.node = node
         self.pid = pid
-        self.ports = ports
-        self.calls = calls
+        self.isComplete = isComplete
+        sockets = SocketCalls(calls, on: NodeName.number(ofName: node), wire.book)
         self.wire = wire
+        super.init()
+        sockets.traffic = self
     }
 
-    /// Lets all calls proceed from now on, or leaves them to a daemon again.
-    func answer(_ isAnswering: Bool) {
-        if let latest {
-            // The last daemon may have been killed between receiving one of these and answering it. The kernel
-            // ignores the answers to all others. Nobody knows where that call leads, so a node that a fault has
-            // parted from any other is refused.
-            let isCut = wire.isCutFromAny(node)
-            for call in (0...RelayLimits.unannouncedCalls).map({ latest &+ $0 }) {
-                if isCut { calls.end(call, .refused) } else { calls.proceed(call) }
-            }
+    /// Begins or ends receiving the calls.
+    func receive(_ isReceiving: Bool) {
+        self.isReceiving = isReceiving
+        announced = nil
+        // Cannot fail for a registered descriptor.
+        try? wire.loop.modify(self, interest: isReceiving ? .readable : [])
+    }
+
+    /// Answers the calls that a daemon had received, or had been given, when it was killed.
+    func answerLostCalls() {
+        for call in exchange(&forwarded, with: []) where sockets.calls.isWaiting(call) {
+            answer(call, mayForward: false)
         }
-        self.isAnswering = isAnswering
-        try? wire.loop.modify(self, interest: isAnswering ? .readable : [])
+        guard let latest else { return }
+        sockets.endLostCalls(from: latest, count: RelayLimits.unannouncedCalls, isCut: wire.isCutFromAny(node))
     }
 
     override func ready(_ readiness: Readiness) {
-        if readiness.contains(.readable) {
-            // A daemon that has connected in this turn may have taken the call, and waiting for another would block.
-            guard isAnswering, let call = try? calls.next() else { return }
-            latest = call.id
-            if call.isRingSetup { return calls.end(call.id, .unsupported) }
-            // Without the right to read the address, no fault can be applied.
-            let address = call.isListen ? nil : try? calls.address(of: call)
-            if let address, wire.isCut(from: node, to: address) {
-                calls.end(call.id, .refused)
-            } else {
-                calls.proceed(call.id)
-            }
-        } else {
+        guard readiness.contains(.readable) else {
             wire.loop.deregister(self)
-            wire.ended(self)
+            return wire.ended(self)
+        }
+        // A daemon that has connected in this turn may have taken the call, and waiting for another would block.
+        guard isReceiving, let call = try? sockets.calls.next() else { return }
+        latest = call.id
+        if announced.map({ call.id &- $0 >= WireOrder.callsPerAnnouncement }) ?? true {
+            announced = call.id
+            wire.report(.answering(pid: pid, call: call.id))
+        }
+        answer(call, mayForward: wire.hasDaemon)
+    }
+
+    private func answer(_ call: InterceptedCall, mayForward: Bool) {
+        if mayForward, !Self.ownKinds.contains(call.kind) { return forward(call) }
+        do {
+            try sockets.answer(call)
+        } catch {
+            // Where a process may inspect only its descendants, the daemon can do what this process cannot.
+            if mayForward, error.isPermissionDenied { forward(call) } else { sockets.answerBlindly(call, after: error) }
         }
     }
+
+    private func forward(_ call: InterceptedCall) {
+        if forwarded.count % Self.maxForwarded == Self.maxForwarded - 1 {
+            forwarded.removeAll { !sockets.calls.isWaiting($0) }
+        }
+        forwarded.append(call)
+        wire.report(.call(pid: pid, call.bytes))
+    }
+}
+
+extension KeptCalls: NodeTraffic {
+    /// Without a daemon, connections are not relayed. The next daemon closes them, so that the programs dial again.
+    func connect(_ socket: consuming FileDescriptor, _ dial: Dial, answer: (InterceptedCall.Result?) -> Void) {
+        answer(wire.isCut(node, NodeName.name(of: dial.to)) ? .refused : dial.connectDirectly(socket))
+    }
+
+    func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {
+        wire.datagrams(on: route).carry(payload, route)
+    }
+
+    /// Only a daemon explains why a node fails.
+    func opened(_ asked: SocketAddress, _ transport: IPProtocol, error: SystemCallError?) {}
 }

@@ -72,15 +72,7 @@ final class RelayEnd: EventSource {
 
     // MARK: Reading
 
-    private var context: StreamContext {
-        StreamContext(
-            on: link,
-            now: loop.now,
-            microseconds: Timestamp.microsecondsNow(),
-            recorder: wire.recorder,
-            traps: wire.traps
-        )
-    }
+    private var context: StreamContext { wire.context(on: link) }
 
     private func read() {
         guard let connection, let peer else { return }
@@ -126,9 +118,7 @@ final class RelayEnd: EventSource {
     ) {
         guard let caught else { return peer.send(bytes, at: arrival) }
         peer.send(bytes, at: arrival, heldBy: caught.traps.map(\.id))
-        for trap in caught.traps {
-            wire.report(.sprung(trap: trap.id, from: link.from, to: link.to, type: caught.type))
-        }
+        wire.report(caught, on: link)
     }
 
     func resume() {

@@ -1,7 +1,9 @@
 import Basics
+import ClusterConfig
 import ControlAPI
 import EventLoop
 import Posix
+import WireCalls
 import WireModel
 
 // The wire process is a proxy between nodes. The daemon sends it WireOrders and sockets, and gets WireReports back.
@@ -9,15 +11,16 @@ import WireModel
 //     WireProcess         follows the orders, and hands everything that it holds to the next daemon
 //     RelayedConnection   one connection between two programs; cuts it when a fault demands
 //     RelayEnd            one socket of a connection: reads into a MessageStream, and writes each piece when it is due
-//     KeptCalls           answers a node's intercepted calls while no daemon runs
+//     DatagramLink        the datagrams from one node to another: passes them to a DatagramQueue, and sends them later
+//     KeptCalls           answers a node's intercepted calls, once it sends datagrams and while no daemon runs
 //
 // This target makes the system calls. WireModel decides about the bytes, and Daemon/Interception supplies the sockets.
 
-/// The wire process: carries the connections between nodes that run programs of the user's own.
+/// The wire process: carries the connections and datagrams between nodes that run programs of the user's own.
 ///
 /// It outlives the daemon, so that connections go on when the daemon is killed. It also keeps duplicates of the
 /// descriptors at which the nodes' intercepted calls arrive. While no daemon runs, it refuses connections that a fault
-/// has cut, and lets all others proceed; then it returns the descriptors to the next daemon. It exits when the daemon
+/// has cut, and lets all others through; then it returns the descriptors to the next daemon. It exits when the daemon
 /// says so, or when there are neither a daemon nor nodes.
 package final class WireProcess: EventSource {
     let loop: EventLoop
@@ -28,7 +31,10 @@ package final class WireProcess: EventSource {
     private var kept: [Int: KeptCalls] = [:]
     private var connections: [Int: RelayedConnection] = [:]
     private var links: [String: [String: LinkDirection]] = [:]
+    /// By the numbers of sender and receiver.
+    private var datagramLinks: [SIMD2<Int>: DatagramLink] = [:]
     private var faults = Faults()
+    let book = AddressBook()
     /// The connections on which transactions are repeated, and the nodes among their ends that form a loop.
     private var repeating: [Int: RelayedConnection] = [:]
     private var looping: Set<String> = []
@@ -43,6 +49,7 @@ package final class WireProcess: EventSource {
         loop = try EventLoop()
         loop.busyPollTime = RelayLimits.busyPollTime
         super.init()
+        book.changed = { [unowned self] in report(.book($0.json)) }
         try loop.register(self.listener.rawValue, source: self, interest: .readable)
     }
 
@@ -52,14 +59,14 @@ package final class WireProcess: EventSource {
 
     /// Relays until it is no longer needed.
     package func run() throws(SystemCallError) {
-        // The daemon intercepts this call to test whether the system permits interception. No packet is sent.
-        StreamSocket.connectDatagram(to: .loopbackIPv4(port: 9))
         // The daemon connects now, unless it was killed meanwhile.
         loop.schedule(after: RelayLimits.daemonTimeout) { [unowned self] in exitIfUseless() }
         try loop.run()
     }
 
     // MARK: The daemon
+
+    var hasDaemon: Bool { daemon != nil }
 
     /// Accepts a daemon.
     package override func ready(_ readiness: Readiness) {
@@ -94,10 +101,14 @@ package final class WireProcess: EventSource {
             if let form = connection.knownForm { report(.speaks(id: connection.id, form)) }
             if connection.isCut { report(.closed(id: connection.id)) }
         }
+        for change in book.contents { report(.book(change.json)) }
+        for link in datagramLinks.values { link.reportLink() }
         for calls in kept.values {
-            calls.answer(false)
-            guard let copy = try? calls.calls.descriptor.duplicate() else { continue }
-            daemon?.send(WireReport.calls(node: calls.node, pid: calls.pid).bytes, owning: [copy.take()])
+            calls.answerLostCalls()
+            calls.receive(false)
+            guard let copy = try? calls.sockets.calls.descriptor.duplicate() else { continue }
+            let report = WireReport.calls(node: calls.node, pid: calls.pid, isComplete: calls.isComplete)
+            daemon?.send(report.bytes, owning: [copy.take()])
         }
         if !looping.isEmpty { report(.loop(senders: Array(looping))) }
         report(.complete)
@@ -107,7 +118,10 @@ package final class WireProcess: EventSource {
     private func daemonIsGone() {
         daemon = nil
         releaseTraps { _ in true }
-        for calls in kept.values { calls.answer(true) }
+        for calls in kept.values {
+            calls.answerLostCalls()
+            calls.receive(true)
+        }
         exitIfUseless()
     }
 
@@ -118,15 +132,21 @@ package final class WireProcess: EventSource {
     private func received(_ message: [UInt8], _ descriptors: inout ReceivedDescriptors) {
         do {
             switch try WireOrder(parsing: message) {
-            case .keepCalls(let node, let pid, let ports):
+            case .keepCalls(let node, let pid, _, let isComplete):
                 guard let descriptor = descriptors.take() else {
                     Self.log("cannot keep the calls of \(node): too many open files; raise `ulimit -n`")
                     return
                 }
-                let calls = KeptCalls(node, pid, ports, InterceptedCalls(descriptor), self)
+                let calls = KeptCalls(node, pid, isComplete: isComplete, InterceptedCalls(descriptor), self)
                 // Even without an interest, epoll reports the exit of the last process.
-                try loop.register(calls.calls.descriptor.rawValue, source: calls, interest: [])
+                try loop.register(calls.sockets.calls.descriptor.rawValue, source: calls, interest: [])
                 kept[pid] = calls
+            case .receiveCalls(let pid): kept[pid]?.receive(true) ?? report(.cannotReceive(pid: pid))
+            case .book(let change): apply(try BookChange(change))
+            case .datagram(let route, let payload):
+                let route = try DatagramRoute(route)
+                let link = datagrams(on: route)
+                payload.withUnsafeBytes { if link.carry($0, route) { link.send($0, route) } }
             case .answering(let pid, let call): kept[pid]?.latest = call
             case .relay(let id, let from, let to):
                 guard let dialler = descriptors.take(), let accepter = descriptors.take() else {
@@ -142,6 +162,7 @@ package final class WireProcess: EventSource {
             case .release(let id): releaseTraps { $0 == id }
             case .sync(let request):
                 recorder.take(now: loop.now, all: true) { report(.messages(Array($0))) }
+                for link in datagramLinks.values { link.reportOverflow() }
                 report(.synced(request: request))
             case .end: loop.stop()
             }
@@ -160,10 +181,26 @@ package final class WireProcess: EventSource {
         !faults.isEmpty && kept.values.contains { faults.isCut(node, $0.node) }
     }
 
-    /// Whether a fault has cut the link from a node to the node at the address.
-    func isCut(from node: String, to address: SocketAddress) -> Bool {
-        guard !faults.isEmpty, let port = address.port, address.isOfThisMachine else { return false }
-        return kept.values.contains { $0.ports.contains(Int(port)) && faults.isCut(node, $0.node) }
+    func isCut(_ one: String, _ other: String) -> Bool { faults.isCut(one, other) }
+
+    // MARK: Datagrams
+
+    func datagrams(on route: DatagramRoute) -> DatagramLink {
+        let ends = SIMD2(route.from, route.to)
+        if let known = datagramLinks[ends] { return known }
+        let made = DatagramLink(
+            link(from: NodeName.name(of: route.from), to: NodeName.name(of: route.to)),
+            faults,
+            self
+        )
+        datagramLinks[ends] = made
+        return made
+    }
+
+    private func apply(_ change: BookChange) {
+        book.apply(change)
+        guard case .exited(let node) = change else { return }
+        for (ends, link) in datagramLinks where ends.x == node || ends.y == node { link.unlink() }
     }
 
     // MARK: Connections
@@ -218,22 +255,39 @@ package final class WireProcess: EventSource {
             link.apply(faults.impairment(from: link.from, to: link.to), seed: faults.seed)
         }
         for connection in Array(connections.values) { connection.apply(faults) }
+        for link in datagramLinks.values { link.apply(faults) }
     }
 
     private func releaseTraps(where isMeant: (_ id: Int) -> Bool) {
         traps.disarm(where: isMeant)
         for end in connections.values.flatMap(\.ends) { end.releaseTraps(where: isMeant) }
+        for link in datagramLinks.values { link.releaseTraps(where: isMeant) }
     }
 
     // MARK: Reports
 
     /// Writes a line to standard error, which is the daemon's log.
-    private static func log(_ message: String) {
+    static func log(_ message: String) {
         try? StandardStream.standardError.write(Array("\(Timestamp.now()) wire: \(message)\n".utf8))
     }
 
     func report(_ report: WireReport) {
         daemon?.send(report.bytes)
+    }
+
+    func report(_ caught: TrappedMessage, on link: LinkDirection) {
+        for trap in caught.traps { report(.sprung(trap: trap.id, from: link.from, to: link.to, type: caught.type)) }
+    }
+
+    /// Returns the context of what passes a link now.
+    func context(on link: LinkDirection) -> StreamContext {
+        StreamContext(
+            on: link,
+            now: loop.now,
+            microseconds: Timestamp.microsecondsNow(),
+            recorder: recorder,
+            traps: traps
+        )
     }
 
     /// Reports recorded messages soon: a report for each one would wake the daemon as often.

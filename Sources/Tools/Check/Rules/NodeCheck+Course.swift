@@ -9,7 +9,8 @@ extension NodeCheck {
     private static let maxFileBytes = 1 << 20
 
     private func address(ofNode number: UInt16) -> String {
-        "ws://localhost:\(node.address.port - 1 + number)"
+        if loopback.hosts == nil { return "ws://localhost:\(node.address.port - 1 + number)" }
+        return number == 1 ? "ws://\(node.address.hostField)" : standIns[Int(number) - 2].address
     }
 
     func namesKnownPeers() throws(CheckError) {

@@ -6,22 +6,36 @@ extension NodeCheck {
     func neverDialsItself() throws(CheckError) {
         let client = try connect()
         let peer = try listen()
-        sendHandshake(["ws://localhost:\(node.address.port)", peer.address], on: client)
+        let host = control == nil ? "localhost" : node.address.host
+        sendHandshake(["ws://\(host):\(node.address.port)", peer.address], on: client)
         // The node has dialled its own address by the time it has dialled the next one.
         _ = try wait { !peer.incoming.isEmpty }
         try waitQuietly()
         let port = node.address.port
-        guard case .process(let process) = try checking(PortHolder.find(port: port)) else {
+        guard let process = try checking(holderOfPort()) else {
             throw .impossible("needs a node of your own on this machine")
         }
         let held = TCPSocket.inodes(heldBy: process.pid)
-        let toItself = try checking(TCPSocket.dialled(to: [port])).filter { held.contains($0.inode) }
+        let toItself = try checking(TCPSocket.connected()).filter { socket in
+            held.contains(socket.inode)
+                && (node.actualAddress.map { socket.remote == $0 } ?? (socket.remote.port == port))
+        }
         guard toItself.isEmpty else {
             throw broken(
                 "no connection from \(node.name) to itself",
-                butGot: ["a connection from port \(toItself[0].localPort) of \(node.name) to its own port \(port)"]
+                butGot: [
+                    "a connection from port \(toItself[0].local.port ?? 0) of \(node.name) to its own port \(port)"
+                ]
             )
         }
+    }
+
+    private func holderOfPort() throws(SystemCallError) -> PortHolder? {
+        if let actual = node.actualAddress {
+            return try TCPSocket.inode(serving: actual, .tcp).flatMap(PortHolder.find)
+        }
+        guard case .process(let process) = try PortHolder.find(port: node.address.port) else { return nil }
+        return process
     }
 
     func dialsOnce() throws(CheckError) {
@@ -59,20 +73,19 @@ extension NodeCheck {
     }
 
     func joinsAgain() throws(CheckError) {
-        let knownPeers = peers.filter(isOtherNode)
-        for peer in knownPeers {
+        for peer in standIns {
             peer.isSubject = true
             peer.incoming = []
         }
         try control?.restart()
-        let joins = { knownPeers.contains { $0.handshake != nil } }
+        let joins = { [standIns] in standIns.contains { $0.handshake != nil } }
         guard try wait(Self.startTimeout, until: joins) else {
             throw broken("after its restart, a connection to one of its known peers, and a HANDSHAKE on it")
         }
     }
 
     func runsWithoutPeers() throws(CheckError) {
-        guard let peer = peers.last(where: isOtherNode) else { throw .impossible("needs the ports of other nodes") }
+        guard let peer = standIns.last else { throw .impossible("needs the ports of other nodes") }
         if case .withPeers(let failure) = start {
             throw .broken(
                 failure.finding(expected: "\(node.name) keeps running while \(peer.address), a known peer, is down")
@@ -93,7 +106,4 @@ extension NodeCheck {
             )
         }
     }
-
-    /// Whether the peer plays node-2 or node-3, which the first node may know when it starts.
-    private func isOtherNode(_ peer: Peer) -> Bool { (1...2).contains(Int(peer.port) - Int(node.address.port)) }
 }

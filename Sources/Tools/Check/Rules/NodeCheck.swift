@@ -7,6 +7,7 @@ import Posix
 import Supervision
 import Transport
 import WebSocket
+import WireCalls
 
 /// A node under test.
 package struct CheckedNode: Sendable {
@@ -15,8 +16,11 @@ package struct CheckedNode: Sendable {
     package let address: WebSocketURL
     /// Its folder; nil if somebody else has started it.
     package let folder: String?
+    /// Where it is in a copy with a loopback of its own; nil if its address tells.
+    let actualAddress: SocketAddress?
 
-    package init(name: String, address: WebSocketURL, folder: String? = nil) {
+    package init(name: String, address: WebSocketURL, folder: String? = nil, actualAddress: SocketAddress? = nil) {
+        self.actualAddress = actualAddress
         self.name = name
         self.address = address
         self.folder = folder
@@ -99,6 +103,10 @@ package final class NodeCheck {
 
     package let nodes: [CheckedNode]
     let control: NodeControl?
+    /// How the nodes see the loopback on which the peers listen.
+    var loopback = Loopback()
+    /// The two other nodes of the mesh while the check plays them.
+    var standIns: [Peer] = []
     let loop: EventLoop
     let transport: Transport
     var transactions: BenchTransactions

@@ -32,11 +32,11 @@ extension NodeCheck {
 
     /// Finds out whether the node runs while its known peers are down. Afterwards the check plays these peers.
     ///
-    /// - Parameter ports: those of the other nodes, none of which is running.
-    package func watchStart(withPeersAt ports: [UInt16]) throws(CheckError) {
+    /// - Parameter others: the other nodes, none of which is running.
+    package func watchStart(playing others: [CheckedNode]) throws(CheckError) {
         guard let control else { preconditionFailure("only a node of the supervisor's own has a start to watch") }
         let loneFailure = try firstFailure(control)
-        for port in ports { _ = try listen(at: port) }
+        for other in others { standIns.append(try listen(as: other)) }
         guard let loneFailure else {
             start = .alone
             return

@@ -3,12 +3,15 @@ import JSON
 import Posix
 import Transport
 import WebSocket
+import WireCalls
 
 /// A peer of the node that the check plays: it listens at an address, and remembers what arrives there.
 final class Peer {
     /// `ws://localhost:40123`.
     let address: String
     let port: UInt16
+    /// Where it listens for a copy with a loopback of its own; nil if its address tells.
+    let actualAddress: SocketAddress?
     let listener: Listener
     /// Whether it leaves the opening handshake unanswered, like a program that hangs.
     var stallsHandshake = false
@@ -19,8 +22,9 @@ final class Peer {
     /// How often each transaction of the check has arrived.
     var copies: [Int: Int] = [:]
 
-    init(port: UInt16, listener: Listener) {
-        address = "ws://localhost:\(port)"
+    init(host: String = "localhost", port: UInt16, actualAddress: SocketAddress? = nil, listener: Listener) {
+        address = "ws://\(host):\(port)"
+        self.actualAddress = actualAddress
         self.port = port
         self.listener = listener
     }
@@ -64,27 +68,46 @@ extension NodeCheck {
     private static let maxAttempts = 20
     /// The most connections to a peer, open and closed ones; further ones are refused.
     private static let maxIncoming = 1_000
+    /// The ports of peers in a copy with a loopback of its own. They lie above those that Linux hands out.
+    private static let portsInCopy: ClosedRange<UInt16> = 62_100...65_535
 
-    /// Starts a peer.
-    ///
-    /// - Parameter port: 0 for a free one.
-    func listen(at port: UInt16 = 0) throws(CheckError) -> Peer {
+    /// Starts a peer on a free port.
+    func listen() throws(CheckError) -> Peer {
         for _ in 0..<Self.maxAttempts {
-            let listener = Listener(maxConnections: 64)
+            let port = loopback.isPlain ? 0 : UInt16.random(in: Self.portsInCopy)
             do throws(SystemCallError) {
-                let peer = Peer(port: try transport.listen(onLoopbacks: port, at: listener), listener: listener)
-                peers.append(peer)
-                return peer
+                let actual = loopback.isPlain ? nil : loopback.actual(.loopbackIPv4(port: port))
+                return try listen(host: "localhost", port: port, actualAddress: actual)
             } catch {
-                guard error.code == EADDRINUSE, port == 0 else { throw .system(error) }
+                guard error.isAddressInUse else { throw .system(error) }
             }
         }
         throw .system(SystemCallError("listen", "a port that is free on both loopbacks", code: EADDRINUSE))
     }
 
+    /// Starts a peer in the place of a node that does not run.
+    func listen(as other: CheckedNode) throws(CheckError) -> Peer {
+        try checking(listen(host: other.address.host, port: other.address.port, actualAddress: other.actualAddress))
+    }
+
+    private func listen(host: String, port: UInt16, actualAddress: SocketAddress?) throws(SystemCallError) -> Peer {
+        let listener = Listener(maxConnections: 64)
+        let bound = try open(listener, port: port, actualAddress)
+        let peer = Peer(host: host, port: bound, actualAddress: actualAddress, listener: listener)
+        peers.append(peer)
+        return peer
+    }
+
+    /// Returns the port that nodes have to dial.
+    private func open(_ listener: Listener, port: UInt16, _ actual: SocketAddress?) throws(SystemCallError) -> UInt16 {
+        guard let actual else { return try transport.listen(onLoopbacks: port, at: listener) }
+        try transport.listen(on: actual, at: listener)
+        return port
+    }
+
     /// Listens at the address of a peer that has gone away.
     func resume(_ peer: Peer) throws(CheckError) {
-        _ = try checking(transport.listen(onLoopbacks: peer.port, at: peer.listener))
+        _ = try checking(open(peer.listener, port: peer.port, peer.actualAddress))
     }
 
     /// Has a peer stop listening and close its connections.
@@ -122,7 +145,7 @@ extension NodeCheck {
     }
 
     func dial(_ node: CheckedNode) -> Client {
-        let connection = transport.dial(node.address)
+        let connection = transport.dial(node.address, via: node.actualAddress.map { [$0] })
         let client = Client(connection)
         clients[connection.id] = client
         return client

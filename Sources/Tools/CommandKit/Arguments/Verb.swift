@@ -87,7 +87,8 @@ package struct Verb: Sendable {
         "sh": "exec", "shell": "exec", "ssh": "exec", "submit": "send", "suspend": "pause", "tail": "logs",
         "unpause": "resume", "watch": "top",
         // Faults of the hunt.
-        "drop": "link", "loss": "link", "oneway": "link", "silence": "partition",
+        "drop": "link", "duplicate": "link", "loss": "link", "reorder": "link", "oneway": "link",
+        "silence": "partition",
     ]
 }
 

@@ -2,13 +2,21 @@ import Basics
 import ClusterFiles
 import Posix
 
-/// What the user is told about the protection of their files.
+/// What the user is told about the protection of their files and their cluster.
 extension TemporaryMesh {
     /// How much of each log is searched. A refusal comes early in a life, and a life is short.
     private static let searchedLogBytes: Int64 = 256 << 10
 
-    /// What has to be said before anything runs: where the program can still change the user's files.
+    /// What has to be said before anything runs: where the program can still change what is the user's.
     package var warnings: [String] {
+        guard let obstacle, plan.runsOwnPrograms || !plan.worker.environment.isEmpty else { return warningsOfFiles }
+        return warningsOfFiles + [
+            "the copy has no loopback of its own: \(obstacle)\n"
+                + "It runs on other ports, but an address that stands in the program still leads to your own cluster"
+        ]
+    }
+
+    private var warningsOfFiles: [String] {
         let outside = contents.outside.map {
             "\($0) is outside the cluster's directory, so the program uses the real one; "
                 + "if it writes there, add: --copy \(ReadableText.forShell($0))"

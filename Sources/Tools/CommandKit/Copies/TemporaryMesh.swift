@@ -6,6 +6,7 @@ import Glibc
 import JSON
 import Posix
 import Supervision
+import WireCalls
 
 /// A mesh in a temporary directory, to try a program without touching the user's cluster.
 /// ``Enclosure`` has the map of the parts that keep it apart.
@@ -35,6 +36,10 @@ package struct TemporaryMesh {
     package let layout: Layout
     package let plan: ClusterPlan
     package let enclosure: Enclosure
+    /// How the programs of the copy see the loopback.
+    package let loopback: Loopback
+    /// Why the copy has no loopback of its own, and so has moved to free ports; nil if it has one.
+    let obstacle: String?
     /// The user's files that the directory has.
     private(set) var contents: CopyContents
     package private(set) var original: Original
@@ -50,7 +55,9 @@ package struct TemporaryMesh {
         var own = ClusterPlan()
         own.name = "check"
         own.nodes = Self.nodeCount
-        own.wire = .off
+        // The wire would hide refusals from the program, but separate hosts cannot do without it.
+        own.wire = plan.hosts == .separate ? .on : .off
+        (own.basePort, own.hosts) = (plan.basePort, plan.hosts)
         own.worker = plan.worker
         own.lists = plan.lists
         own.lifecycle.stop = plan.lifecycle.stop
@@ -87,11 +94,16 @@ package struct TemporaryMesh {
     ) throws(Failure) {
         self.purpose = purpose
         self.contents = contents
-        ports = try PortClaim(for: own)
+        obstacle = plan.wire == .off ? "`wire: off` in cluster.yaml forbids it" : Self.obstacleOfMachine
+        if let obstacle, plan.hosts == .separate {
+            throw Failure(.configuration, "`hosts: separate` needs the wire, which cannot run here: \(obstacle)")
+        }
+        ports = try obstacle == nil ? PortClaim(offsets: Array(0..<Int(Loopback.Copy.portCount))) : PortClaim(for: own)
+        let firstPort = obstacle == nil ? UInt16(ports.basePort) : nil
         let root = try reporting(TemporaryRoot(for: purpose.rawValue))
         self.root = root
         do {
-            enclosure = try Enclosure(in: root.path, around: contents)
+            enclosure = try Enclosure(in: root.path, around: contents, loopbackPort: firstPort)
         } catch {
             try reporting(root.delete())
             throw Failure(error)
@@ -100,7 +112,11 @@ package struct TemporaryMesh {
         // Name the template node-1 if it is the user's own node, because that name decides whether symbolic links stay
         // links.
         let template = "\(root.path)/\(plan.original == nil ? "template" : "node-1")"
-        self.plan = Self.plan(for: own, basePort: ports.basePort, template: template)
+        self.plan = Self.plan(for: own, basePort: obstacle == nil ? own.basePort : ports.basePort, template: template)
+        let copy = firstPort.map { [directory = self.layout.directory] in
+            Loopback.Copy(firstPort: $0, directory: directory)
+        }
+        loopback = Loopback(hosts: own.separateHosts, copy: copy)
         original = Original(port: plan.node(1).port, knownPeers: nil)
         do {
             try copyFiles(of: layout, like: snapshot)
@@ -111,6 +127,16 @@ package struct TemporaryMesh {
             throw error
         }
     }
+
+    /// Why this machine does not let the supervisor intercept calls; nil if it does.
+    private static let obstacleOfMachine: String? = {
+        do throws(WireObstacle) {
+            try InterceptionTest().finish()
+            return nil
+        } catch {
+            return "\(error)"
+        }
+    }()
 
     /// Returns the share of TMPDIR for one folder of a copy. The snapshot takes as much, and the nodes need room, too.
     private static func room(forCopies count: Int) throws(Failure) -> FreeSpace {
@@ -138,7 +164,7 @@ package struct TemporaryMesh {
 
     // MARK: The plan
 
-    /// Returns the plan with other ports and no page, and with nodes that are restarted at once when they crash.
+    /// Returns the plan with a base port and no page, and with nodes that are restarted at once when they crash.
     private static func plan(for plan: ClusterPlan, basePort: Int, template: String) -> ClusterPlan {
         var own = plan
         own.basePort = basePort
@@ -229,16 +255,20 @@ package struct TemporaryMesh {
 
     /// Returns a list of addresses with the ports of this mesh in place of the user's. Any other text stays as it is.
     private func moved(_ text: [UInt8], from basePort: Int) -> [UInt8] {
-        guard let addresses = (try? JSONValue(parsing: text))?.array?.map(\.string), !addresses.contains(nil) else {
+        guard plan.hosts == .shared, let addresses = (try? JSONValue(parsing: text))?.array?.map(\.string),
+            !addresses.contains(nil)
+        else {
             return text
         }
+        var namesNode = false
         let moved = addresses.compactMap(\.self).map { address -> String in
             let start = address.lastIndex { !$0.isNumber }.map(address.index(after:)) ?? address.startIndex
             let number = Int(address[start...]).map { $0 - basePort }
             guard let number, plan.nodeNumbers.contains(number) else { return address }
+            namesNode = true
             return "\(address[..<start])\(plan.basePort + number)"
         }
         // Addresses of another range of ports would lead out of this mesh.
-        return moved == addresses ? ownKnownPeers : JSONValue.array(moved.map(JSONValue.string)).bytes()
+        return namesNode ? JSONValue.array(moved.map(JSONValue.string)).bytes() : ownKnownPeers
     }
 }

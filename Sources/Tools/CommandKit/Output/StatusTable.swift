@@ -53,23 +53,28 @@ package struct StatusTable {
     private func lines(of nodes: [NodeStatus]) -> [String] {
         let names = showsNamedPorts ? nodes.first?.ports.sorted { $0.value < $1.value }.map(\.key) ?? [] : []
         var table = Table(
-            [("NODE", .left), ("STATE", .left), ("PID", .right), ("PORT", .right)]
+            [("NODE", .left), ("STATE", .left), ("PID", .right), ("HOST", .left), ("PORT", .right)]
                 + names.map { ($0.uppercased(), .right) } + [
-                    ("PEERS", .right), ("TRANSACTIONS", .right), ("RESTARTS", .right), ("UPTIME", .right),
-                    ("MEMORY", .right), ("REMARKS", .left),
+                    ("LISTENS", .left), ("PEERS", .right), ("TRANSACTIONS", .right), ("RESTARTS", .right),
+                    ("UPTIME", .right), ("MEMORY", .right), ("REMARKS", .left),
                 ]
         )
-        for node in nodes { table.append(row(of: node, ports: names)) }
-        return table.lines(style, width: width, dispensable: ["MEMORY", "UPTIME", "PID", "PORT", "TRANSACTIONS"])
+        // The table leaves out a column without any text.
+        let showsSockets = showsNamedPorts || nodes.contains(where: \.hasUndeclaredSockets)
+        for node in nodes { table.append(row(of: node, ports: names, showsSockets: showsSockets)) }
+        let dispensable = ["MEMORY", "UPTIME", "PID", "PORT", "TRANSACTIONS", "LISTENS"]
+        return table.lines(style, width: width, dispensable: dispensable)
     }
 
-    private func row(of node: NodeStatus, ports: [String]) -> [Table.Cell] {
+    private func row(of node: NodeStatus, ports: [String], showsSockets: Bool) -> [Table.Cell] {
         [
             Table.Cell(node.name, .strong),
             Table.Cell(node.state.rawValue, node.state.tone),
             Table.Cell(node.pid.map(String.init) ?? "-"),
+            Table.Cell(node.host == "localhost" ? "" : node.host),
             Table.Cell(String(node.port)),
         ] + ports.map { Table.Cell(node.ports[$0].map(String.init) ?? "-") } + [
+            Table.Cell(showsSockets ? node.socketsText : ""),
             Table.Cell(node.peers.map { String($0.count) } ?? "-"),
             Table.Cell(node.transactions.map(String.init) ?? "-"),
             Table.Cell(String(node.restarts), node.restarts > 0 ? .caution : nil),
@@ -99,9 +104,10 @@ package struct StatusTable {
         return "\(status.name): \(mesh), daemon \(daemon.pid)"
     }
 
-    /// A line for each fault, except the partition, which is in the summary.
+    /// A line for each fault, except a partition that is in the summary.
     private var faults: [String] {
-        let lines = status.faultLines.dropFirst(status.mesh.faults.partition.isEmpty ? 0 : 1)
+        let isInSummary = status.mesh.faults.partitionLine.map { summary.contains($0) } ?? false
+        let lines = status.faultLines.dropFirst(isInSummary ? 1 : 0)
         let shown = lines.prefix(lineLimit.map { min($0 / 4, Self.maxFaults) } ?? Self.maxFaults).map {
             "fault: " + style(.caution, $0)
         }

@@ -30,6 +30,7 @@ extension Verb {
             `write: {http: "PUT /kv/{value}"}`, `read: {http: GET /kv}` and `keep: acknowledged`.
 
             The fault loss delays messages, like `link --loss --resend`. The fault drop loses them, like `link --loss`.
+            Both lose datagrams for good, and only datagrams meet the faults duplicate and reorder.
             """,
         examples: [
             ("hunt", "search for two minutes"),
@@ -103,14 +104,24 @@ final class Hunt {
         try Hunter.with(setup) { hunter throws(Failure) in
             try noteObstacles(hunter)
             let found = try firstBreach(hunter, within: .seconds(seconds))
-            report.notes += hunter.notesOnUnchecked
+            try note(hunter)
             if let (story, evidence) = found { try shrink(story, evidence, hunter) }
         }
     }
 
+    /// Notes what the lives so far have not shown.
+    private func note(_ hunter: Hunter) throws(Failure) {
+        report.printedNotes += hunter.remarks.filter { !report.printedNotes.contains($0) }
+        report.notes += try hunter.notesOnUnchecked + hunter.newRemarks()
+    }
+
     private func noteObstacles(_ hunter: Hunter) throws(Failure) {
-        for reason in Set(setup.kinds.compactMap { hunter.obstacles[$0] }).sorted() {
-            let kinds = setup.kinds.filter { hunter.obstacles[$0] == reason }.map(\.rawValue)
+        let useless = setup.kinds.filter { $0.needsDatagrams && !hunter.sendsDatagrams }.map(\.rawValue)
+        if setup.kinds != Fault.Kind.usual, !useless.isEmpty {
+            report.notes.append("not tried: \(useless.joined(separator: ", ")) (the nodes have sent no datagrams)")
+        }
+        for reason in Set(setup.kinds.filter { !$0.needsDatagrams }.compactMap { hunter.obstacles[$0] }).sorted() {
+            let kinds = setup.kinds.filter { hunter.obstacles[$0] == reason && !$0.needsDatagrams }.map(\.rawValue)
             report.notes.append("not tried: \(kinds.joined(separator: ", ")) (\(reason))")
         }
         guard hunter.generator.kinds.isEmpty else { return }
@@ -205,12 +216,13 @@ final class Hunt {
                     "\(file.path): the fault \(fault.kind.rawValue) is not possible: \(reason)"
                 )
             }
-            defer { report.notes += hunter.notesOnUnchecked }
             let earlier = report.stories
-            return try hunter.trial(of: story, lives: lives) { trial in
+            let trial = try hunter.trial(of: story, lives: lives) { trial in
                 report.stories = earlier + [(file, trial)]
                 return trial.breaches == 0 || !invocation.arguments.has(Self.slow)
             }
+            try note(hunter)
+            return trial
         }
     }
 

@@ -15,6 +15,8 @@ struct HuntReport {
     private var writes = 0
     /// What was not tried or checked, and why.
     var notes: [String] = []
+    /// Notes that the user has read before the search began.
+    var printedNotes: [String] = []
     /// Why the hunt has ended early.
     var interruption: String?
     var stories: [(file: StoryFile, trial: Trial)] = []
@@ -64,7 +66,7 @@ struct HuntReport {
             "broken": .bool(isBroken), "seed": .optional(seed, JSONValue.integer), "lives": .integer(lives),
             "seconds": .seconds(duration.seconds), "writes": .integer(writes), "faults": .object(counts),
             "interruption": .optional(interruption, JSONValue.string),
-            "notes": .array(notes.map(JSONValue.string)), "stories": .array(stories.map(Self.json)),
+            "notes": .array((printedNotes + notes).map(JSONValue.string)), "stories": .array(stories.map(Self.json)),
         ]
     }
 
@@ -115,6 +117,8 @@ extension Fault.Kind {
         case .hold: "late message"
         case .loss: "lossy link"
         case .drop: "dropping link"
+        case .duplicate: "duplicating link"
+        case .reorder: "reordering link"
         case .disk: "slow disk"
         case .clock: "wrong clock"
         }

@@ -19,6 +19,8 @@ final class HuntedCluster {
     let client: WorkloadClient
     private let waiter: DaemonWaiter
     private let daemon: DaemonStart
+    /// Whether the nodes are known to send datagrams to each other.
+    var sendsDatagrams = false
     var nodes: ClosedRange<Int> { 1...mesh.plan.nodes }
 
     /// Creates the files; nothing runs yet.
@@ -40,7 +42,14 @@ final class HuntedCluster {
         waiter = DaemonWaiter(setup.invocation, mesh.layout, signals)
         control = ControlQueue(mesh.layout, waiter, loop)
         let nodes = (1...mesh.plan.nodes).map(mesh.node)
-        client = WorkloadClient(plan, nodes: nodes, in: mesh.layout, transport, enclosure: mesh.enclosure)
+        client = WorkloadClient(
+            plan,
+            nodes: nodes,
+            in: mesh.layout,
+            transport,
+            enclosure: mesh.enclosure,
+            loopback: mesh.loopback
+        )
         // Neither Ctrl-C nor --timeout may separate us from a daemon that is just starting or stopping.
         daemon = DaemonStart(mesh.layout, console, DaemonWaiter(mesh.layout, console, until: nil))
     }
@@ -76,6 +85,12 @@ final class HuntedCluster {
         let nodes = try ControlClient(mesh.layout, waiter).status().nodes
         let summary = nodes.first { $0.number == node }?.lastExit?.explanation?.summary
         return summary?.replacing(mesh.layout.directory, with: ".")
+    }
+
+    /// Returns the traffic that faults have not reached, and what the programs have met outside the copy.
+    func remarks() throws(Failure) -> [String] {
+        let status = try ControlClient(mesh.layout, waiter).status()
+        return status.unreached + status.caveats + client.remarks
     }
 
     /// Returns why this machine or configuration does not allow a kind of fault; nil if it does.

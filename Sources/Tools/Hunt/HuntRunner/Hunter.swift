@@ -25,6 +25,9 @@ final class Hunter {
     var generator: StoryGenerator
     /// Why kinds of fault are not possible.
     private(set) var obstacles: [Fault.Kind: String] = [:]
+    private(set) var sendsDatagrams = false
+    /// Everything that ``newRemarks()`` has returned.
+    private(set) var remarks: [String] = []
     /// Why no life so far could have broken a promise, by the place of its checker in the plan.
     private var unchecked: [Int: String] = [:]
     private let transport: Transport
@@ -72,11 +75,12 @@ final class Hunter {
             }
             if !life.wasFormed { formation = .zero }
             for kind in Fault.Kind.allCases { obstacles[kind] = try life.cluster.obstacle(to: kind) }
+            try lookForDatagrams(in: life)
             return true
         }
-        generator.kinds = setup.kinds.filter { obstacles[$0] == nil }
         generator.canTrigger = obstacles[.hold] == nil
-        try run([Story(nodes: nodes, requests: writes)], waiting: shortWaits) { life, _ in
+        try run([Story(nodes: nodes, requests: writes)], waiting: shortWaits) { life, _ throws(Failure) in
+            try lookForDatagrams(in: life)
             generator.hasLeader =
                 nodes > 1 && Set(life.history.calls.filter { $0.outcome == .acknowledged }.map(\.node)).count == 1
             generator.tempo =
@@ -84,7 +88,25 @@ final class Hunter {
                 ?? StoryGenerator.tempo(startingIn: life.startDuration ?? .zero)
             return true
         }
+        generator.kinds = setup.kinds.filter { obstacles[$0] == nil && (sendsDatagrams || !$0.needsDatagrams) }
         while clusters.count < setup.clusterCount { try addCluster() }
+        for cluster in clusters { cluster.sendsDatagrams = sendsDatagrams }
+        for remark in try newRemarks() { setup.invocation.console.note(remark) }
+    }
+
+    private func lookForDatagrams(in life: Life) throws(Failure) {
+        guard obstacles[.hold] == nil, !sendsDatagrams else { return }
+        sendsDatagrams = try life.messages().contains { $0.marks.contains(.datagram) }
+    }
+
+    /// Returns what the copies have noticed since the last call: traffic that faults do not reach, and services of the
+    /// machine that the programs use.
+    func newRemarks() throws(Failure) -> [String] {
+        let before = remarks.count
+        for cluster in clusters {
+            for remark in try cluster.remarks() where !remarks.contains(remark) { remarks.append(remark) }
+        }
+        return Array(remarks[before...])
     }
 
     private func addCluster() throws(Failure) {

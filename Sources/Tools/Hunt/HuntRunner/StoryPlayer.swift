@@ -128,7 +128,8 @@ final class StoryPlayer {
     // MARK: Faults
 
     private func begin(_ index: Int, at message: HeldMessage?) {
-        let fault = ActiveFault(story.faults[index], leader: leader, message: message)
+        var fault = ActiveFault(story.faults[index], leader: leader, message: message)
+        fault.meetsDatagrams = cluster.sendsDatagrams
         active[index] = (fault, elapsed)
         plan(.end(index), at: clock.time + fault.fault.length)
         apply(fault, index, isOn: true)
@@ -155,7 +156,7 @@ final class StoryPlayer {
         case .clock: act(.clock, ["seconds": amount])
         case .disk: act(.disk, ["delay": Double(amount) / 1_000])
         case .hold: if !isOn { release(index) }
-        case .cut, .silence, .oneway, .tear, .delay, .loss, .drop:
+        case .cut, .silence, .oneway, .tear, .delay, .loss, .drop, .duplicate, .reorder:
             let faults = active.sorted { $0.key < $1.key }.map(\.value.fault)
             order(APICall(.setFaults, body: ActiveFault.network(under: faults, nodes: story.nodes).json.bytes()))
         }

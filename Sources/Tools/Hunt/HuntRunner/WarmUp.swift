@@ -104,8 +104,7 @@ extension Failure {
             place == nil
             ? "If the program speaks HANDSHAKE and TRANSACTION, begin with: supervisor check\n"
                 + "Otherwise say in hunt.yaml how to write and read; see: supervisor hunt --help"
-            : "Try the request by hand, after: supervisor up\n"
-                + "The hunt uses other ports, so the program has to take them from PORT and PORT_…, or from its arguments"
+            : "Try the request by hand, after: supervisor up"
         let message = "even without faults, \(problem)\n\(NodeName.name(of: node)): \(answer.text)"
         return Failure(.configuration, (place.map { "\($0): " } ?? "") + message, advice: advice)
     }

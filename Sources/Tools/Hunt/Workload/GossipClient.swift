@@ -1,11 +1,12 @@
-import HuntModel
 import Basics
 import ClusterConfig
 import ClusterFiles
 import Hashing
+import HuntModel
 import JSON
 import Posix
 import Transport
+import WireCalls
 
 /// Writes values as TRANSACTION messages, and reads them from transactions.json.
 final class GossipClient {
@@ -19,13 +20,15 @@ final class GossipClient {
 
     private let layout: Layout
     private let transport: Transport
+    private let loopback: Loopback
     private let timeStamp = Timestamp.now().milliseconds
     /// The programs that have answered SUCCESS. Their files are no acknowledgement.
     private var answering: Set<[String]> = [[NodeProgram.builtInName]]
     /// The programs that have stored a transaction without answering.
     private var silent: Set<[String]> = []
 
-    init(_ layout: Layout, _ transport: Transport) {
+    init(_ layout: Layout, _ transport: Transport, _ loopback: Loopback) {
+        self.loopback = loopback
         self.layout = layout
         self.transport = transport
     }
@@ -33,7 +36,7 @@ final class GossipClient {
     func write(_ value: String, at node: NodeSettings, for exchange: Exchange) {
         guard node.isPublic else { return exchange.fail("\(node.name) is private and takes no connections") }
         exchange.limit(to: WorkloadLimits.requestTime)
-        let port = UInt16(node.port)
+        let port = NodePort(node.port, of: node, loopback)
         if node.usesWebSocket {
             WebSocketCall(message(value), port: port, path: "/", over: transport, for: exchange) {
                 self.received($0, from: node, for: exchange)

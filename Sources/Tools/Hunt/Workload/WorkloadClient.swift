@@ -1,10 +1,11 @@
-import HuntModel
 import Basics
 import ClusterConfig
 import ClusterFiles
 import EventLoop
+import HuntModel
 import Posix
 import Transport
+import WireCalls
 
 // The workload is what clients do during a hunt.
 //
@@ -23,24 +24,31 @@ package final class WorkloadClient {
     private let layout: Layout
     private let enclosure: Enclosure?
     private let transport: Transport
+    private let book: AddressBook
     private let gossip: GossipClient
     private var exchanges: [UInt64: Exchange] = [:]
 
-    /// - Parameter enclosure: that of the copy, to which the commands belong like its nodes.
+    /// The copy's `enclosure` and `loopback` hold for the commands as for its nodes.
     package init(
         _ plan: HuntPlan,
         nodes: [NodeSettings],
         in layout: Layout,
         _ transport: Transport,
-        enclosure: Enclosure? = nil
+        enclosure: Enclosure? = nil,
+        loopback: Loopback = Loopback()
     ) {
+        book = AddressBook(loopback)
+        for node in nodes { book.apply(.added(node: node.number, ports: node.listeningPorts)) }
         self.enclosure = enclosure
         self.plan = plan
         self.nodes = nodes
         self.layout = layout
         self.transport = transport
-        gossip = GossipClient(layout, transport)
+        gossip = GossipClient(layout, transport, loopback)
     }
+
+    /// What the commands have met outside the copy.
+    package var remarks: [String] { book.remarks.map(\.text) }
 
     func write(_ value: String, key: String, at node: Int, done: @escaping (NodeAnswer) -> Void) {
         begin(done) { [self] exchange in
@@ -96,8 +104,10 @@ package final class WorkloadClient {
                 return exchange.finish(NodeAnswer(.unknown, "\(error)"))
             }
             let ports = nodes.map { String($0.port(named: plan.read?.port)) }.joined(separator: " ")
-            let variables = ["HUNT_HISTORY": path, "HUNT_PORTS": ports]
-            run(command, variables, timeout: WorkloadLimits.judgingTime, exchange) { result in
+            let variables = [
+                "HUNT_HISTORY": path, "HUNT_PORTS": ports, "HUNT_HOSTS": nodes.map(\.host).joined(separator: " "),
+            ]
+            run(command, variables, on: nil, timeout: WorkloadLimits.judgingTime, exchange) { result in
                 // With 126 and 127 a shell says that it could not run the program.
                 guard case .code(let code) = result.status, code != 126, code != 127 else {
                     return NodeAnswer(.unknown, result.complaint ?? "")
@@ -126,14 +136,14 @@ package final class WorkloadClient {
     }
 
     private func send(_ request: RequestPlan, value: String, key: String, to node: NodeSettings, _ exchange: Exchange) {
-        let port = UInt16(node.port(named: request.port))
-        let values = RequestText.values(value: value, key: key, node: node, port: Int(port))
+        let port = NodePort(node.port(named: request.port), of: node, book.loopback)
+        let values = RequestText.values(value: value, key: key, node: node, port: port.number)
         let rules = request.rules
         exchange.limit(to: request.timeout)
         switch request.form {
         case .command(let words):
             run(words.map { $0.filled(with: values) }, as: request, at: node, exchange)
-        case _ where !node.listens(on: Int(port)):
+        case _ where !node.listeningPorts.contains(port.number):
             exchange.fail("\(node.name) is private and takes no connections")
         case .http(let method, let target, let body):
             exchange.request(
@@ -164,8 +174,9 @@ package final class WorkloadClient {
             return exchange.fail("\(error)")
         }
         variables["PORT"] = String(node.port)
+        if book.loopback.hosts != nil { variables["HOST"] = node.host }
         for named in node.namedPorts { variables[named.variable] = String(named.port) }
-        run(command, variables, timeout: request.timeout, exchange) { result in
+        run(command, variables, on: node.number, timeout: request.timeout, exchange) { result in
             guard case .code(let code) = result.status else { return NodeAnswer(.unknown, result.complaint ?? "") }
             if result.isTruncated { return NodeAnswer(.unknown, "the output of \(command[0]) is too long") }
             let output = AnswerRules.text(result.lines.joined(separator: "\n").utf8)
@@ -177,6 +188,7 @@ package final class WorkloadClient {
     private func run(
         _ command: [String],
         _ variables: [String: String],
+        on host: Int?,
         timeout: Duration,
         _ exchange: Exchange,
         meaning: @escaping (NodeCommand.Result) -> NodeAnswer
@@ -197,6 +209,7 @@ package final class WorkloadClient {
             like: request,
             timeout: timeout,
             loop: transport.loop,
+            spawn: { request throws(SpawnError) in try CommandCalls.spawn(request, on: host, book, transport.loop) },
             report: { [transport] in transport.report("\($0)") },
             done: { exchange.finish(meaning($0)) }
         )

@@ -195,7 +195,7 @@ struct TopScreen {
             let process = chosen.pid.map { "pid \($0)" } ?? "no process"
             notes.append(
                 "\(name): "
-                    + (["port \(chosen.port)", process] + StatusTable.remarks(on: chosen)).joined(separator: ", ")
+                    + ([chosen.place, process] + StatusTable.remarks(on: chosen)).joined(separator: ", ")
             )
         }
         if shown.count < state.status.nodes.count {
@@ -315,5 +315,13 @@ enum TopHelp {
             "  " + style(.strong, row.0) + String(repeating: " ", count: left + 2 - row.0.count) + row.1
         }
         return [""] + rows.map(text) + [""] + columns.map(text) + ["", style(.faint, "  any key: back")]
+    }
+}
+
+extension NodeStatus {
+    /// `port 4001`, or the host with everything that the node listens on.
+    fileprivate var place: String {
+        let ports = listens?.isEmpty == false ? socketsText : "\(port)"
+        return host == "localhost" ? "port \(ports)" : "\(host), port \(ports)"
     }
 }

@@ -301,14 +301,14 @@ private final class Held {
     ) throws -> ProcessHandle.Outcome {
         let request = SpawnRequest(command: "/bin/bash", arguments: ["-c", "exec 3<>/dev/tcp/127.0.0.1/\(port)"])
         var failure: (any Error)?
-        let process = try request.spawnIntercepted { _, calls in
+        let process = try request.spawn(intercepting: [.connect]) { _, calls in
             do {
                 while true {
                     _ = try Readable.wait(for: [calls.descriptor.rawValue], until: .distantFuture)
                     guard let call = try calls.next() else { return }
-                    #expect(!call.isListen)
+                    #expect(call.kind == .connect)
                     // The C library may ask a local service for the address first.
-                    if try calls.address(of: call) == .loopbackIPv4(port: port) { return try answer(calls, call) }
+                    if try call.address() == .loopbackIPv4(port: port) { return try answer(calls, call) }
                     calls.proceed(call.id)
                 }
             } catch {
@@ -332,7 +332,7 @@ private final class Held {
         let listener = try StreamSocket.listen(on: .loopbackIPv4(port: 0))
         let other = try listener.localAddress()
         let outcome = try connect(to: 1) { calls, call in
-            guard let socket = try calls.socket(of: call) else { return }
+            let socket = try calls.descriptor(of: call)
             let result = try socket.connectInstead(to: other)
             if let result { calls.end(call.id, result) } else { calls.proceed(call.id) }
         }

@@ -18,7 +18,7 @@ import Testing
         let listeners = TCPSocket.all(.listening, inTable: Array(table.utf8))
         #expect(listeners.map(\.localPort) == [4001])
         #expect(open.map(\.localPort) == [54321, 4001])
-        #expect(open.map(\.remotePort) == [4001, 54321])
+        #expect(open.map(\.remote.port) == [4001, 54321])
     }
 
     @Test func theTableIsReadNoFurtherThanItsListeners() {
@@ -57,8 +57,8 @@ import Testing
         let client = try StreamSocket.make(for: address)
         _ = try client.connect(to: address)
         // Open as soon as the kernel has queued it: nobody needs to accept it.
-        #expect(try eventually { try TCPSocket.dialled(to: [port]).count == 1 })
-        let connections = try TCPSocket.dialled(to: [port])
+        #expect(try eventually { try TCPSocket.connected().filter { $0.remote.port == port }.count == 1 })
+        let connections = try TCPSocket.connected().filter { $0.remote.port == port }
         let inodes = TCPSocket.inodes(heldBy: CurrentProcess.pid)
         #expect(connections.allSatisfy { inodes.contains($0.inode) })
         #expect(TCPSocket.inodes(heldBy: 1 << 30).isEmpty)

@@ -19,7 +19,7 @@ import Testing
 
     private func probe(_ port: UInt16, isIdle: Bool = false) -> PortProbe {
         PortProbe(
-            port: port,
+            addresses: SocketAddress.loopbacks(port: port),
             interval: .milliseconds(20),
             loop: loop,
             isIdle: { isIdle },

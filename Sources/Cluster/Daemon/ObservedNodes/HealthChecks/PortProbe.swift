@@ -24,6 +24,8 @@ protocol Probe: AnyObject {
 /// sends nothing, and some end. So a program that is still loading gets more time, and one that a connection has harmed
 /// gets no further ones.
 ///
+/// A program without a TCP listener is serving if it has the port for UDP. Nothing is sent to it there.
+///
 /// The first attempts follow each other quickly, and each pause is a quarter longer than the last, so that readiness is
 /// noticed soon; afterwards there is one attempt per interval. A connection that is not accepted stays open, and no
 /// further one is added to the program's queue.
@@ -46,8 +48,10 @@ final class PortProbe: EventSource, Probe {
     /// Returns whether the program is known to be still loading, so that a connection would only wait for it.
     var isLoading: (_ busyFor: Duration) -> Bool = { _ in false }
     var reportContact: (Contact) -> Void = { _ in }
+    /// Returns whether the program has the port for UDP.
+    var takesDatagrams: () -> Bool = { false }
 
-    private let port: UInt16
+    private let addresses: [SocketAddress]
     private let loop: EventLoop
     private let interval: Duration
     private let isIdle: () -> Bool
@@ -66,19 +70,20 @@ final class PortProbe: EventSource, Probe {
     var complaint: String? { nil }
 
     /// - Parameters:
+    ///   - addresses: where the port may be; not empty.
     ///   - isIdle: returns whether the program is known to wait for events.
     ///   - report: called with true when the program has accepted a connection or waits for one, and with false when
     ///     nothing listens. Not called while a connection waits to be accepted: the program may only be busy.
     init(
-        port: UInt16,
+        addresses: [SocketAddress],
         interval: Duration,
         loop: EventLoop,
         isIdle: @escaping () -> Bool,
         report: @escaping (_ isServing: Bool) -> Void
     ) {
-        self.port = port
+        self.addresses = addresses
         self.isIdle = isIdle
-        address = .loopbackIPv4(port: port)
+        address = addresses[0]
         self.interval = interval
         self.loop = loop
         self.report = report
@@ -124,7 +129,7 @@ final class PortProbe: EventSource, Probe {
         } else if !isConnected {
             // The attempt has timed out, because the program's queue is full.
             closeSocket()
-            untried = SocketAddress.loopbacks(port: port)[...]
+            untried = addresses[...]
             tryNext()
         } else if isAccepted {
             reportIfAccepted()
@@ -151,7 +156,7 @@ final class PortProbe: EventSource, Probe {
                 closeSocket()
             }
         }
-        finish(isServing: false)
+        finish(isServing: takesDatagrams())
     }
 
     private var hasConnected: Bool {
@@ -167,12 +172,12 @@ final class PortProbe: EventSource, Probe {
     /// Returns whether the program has accepted all connections and waits for events. Returns nil if nothing listens on the
     /// port, or if the kernel cannot tell.
     private func inspectListener() -> Bool? {
-        for address in SocketAddress.loopbacks(port: port) {
+        for address in addresses {
             if let waiting = (try? AcceptQueue.count(at: address)) ?? nil {
                 return waiting == 0 && (!mayConnect || isIdle())
             }
         }
-        return nil
+        return takesDatagrams() ? isIdle() : nil
     }
 
     /// Whether the program still listens where the probe has connected; true if the kernel cannot tell.

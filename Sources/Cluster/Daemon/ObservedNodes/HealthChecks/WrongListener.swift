@@ -3,25 +3,23 @@ import Posix
 
 /// Where a program listens, if others cannot reach it there.
 enum WrongListener: Equatable {
-    case ports([UInt16], insteadOf: UInt16)
+    /// - Parameter canDeclare: whether each node has an address of its own, so that all may have the same port.
+    case ports([UInt16], insteadOf: UInt16, canDeclare: Bool = false)
     /// The right port at another address, such as 127.0.1.1, which Debian gives to the host's name.
-    case address(SocketAddress)
-    case udp(port: UInt16)
+    case address(SocketAddress, insteadOf: String = "127.0.0.1")
 
     /// Judges the sockets of a program; nil if one is right, or if there is none yet.
     ///
     /// - Parameter allowed: all ports that belong to the node.
-    init?(tcp: [SocketAddress], udp: [SocketAddress], port: UInt16, allowed: [Int]) {
-        let own = tcp.filter { $0.port == port }
-        let others = Set(tcp.compactMap(\.port)).filter { !allowed.contains(Int($0)) }
-        if own.contains(where: { $0.isAny || $0 == .loopbackIPv4(port: port) || $0 == .loopbackIPv6(port: port) }) {
+    init?(_ sockets: [SocketAddress], host: String? = nil, port: UInt16, allowed: [Int]) {
+        let own = sockets.filter { $0.port == port }
+        let others = Set(sockets.compactMap(\.port)).filter { !allowed.contains(Int($0)) }
+        if own.contains(where: { $0.isAny || $0.isLocalhost || $0.host == host }) {
             return nil
         } else if let address = own.first {
-            self = .address(address)
-        } else if udp.contains(where: { $0.port == port }) {
-            self = .udp(port: port)
+            self = .address(address, insteadOf: host ?? "127.0.0.1")
         } else if !others.isEmpty {
-            self = .ports(others.sorted(), insteadOf: port)
+            self = .ports(others.sorted(), insteadOf: port, canDeclare: host != nil)
         } else {
             return nil
         }
@@ -29,18 +27,17 @@ enum WrongListener: Equatable {
 
     var text: String {
         switch self {
-        case .ports(let ports, let own):
+        case .ports(let ports, let own, _):
             "listens on \(ReadableText.few(ports.map(String.init))), not on its PORT \(own)"
-        case .address(let address): "listens on \(address) only, but others dial 127.0.0.1"
-        case .udp(let port): "listens on UDP port \(port), but others dial TCP"
+        case .address(let address, let host): "listens on \(address) only, but others dial \(host)"
         }
     }
 
     var advice: String {
         switch self {
+        case .ports(let ports, _, canDeclare: true): "Name its port in cluster.yaml, as in: worker: {port: \(ports[0])}"
         case .ports: "Listen on the port in the variable PORT"
-        case .address: "Listen on 127.0.0.1"
-        case .udp: "Listen on TCP; or, if your nodes talk UDP, put this into cluster.yaml: health: {check: none}"
+        case .address(_, let host): "Listen on \(host)"
         }
     }
 }

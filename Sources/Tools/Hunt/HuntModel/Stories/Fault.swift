@@ -13,26 +13,29 @@ package struct Fault: Hashable, Sendable {
         /// Keeps a message back, so that those on other links overtake it.
         case hold
         case delay
-        /// Loses packets, which TCP sends again.
+        /// Loses packets. TCP sends them again, and UDP does not.
         case loss
         /// Loses whole messages.
         case drop
         case disk, clock
+        /// Delivers datagrams twice, or after the next one.
+        case duplicate, reorder
 
         /// A program may rely on TCP, which never drops a message from the middle of a connection.
         package static let usual = allCases.filter { $0 != .drop }
 
         package var needsWire: Bool { ![.kill, .pause, .clock].contains(self) }
+        package var needsDatagrams: Bool { self == .duplicate || self == .reorder }
         package var needsTrigger: Bool { self == .tear || self == .hold }
 
-        /// How many nodes a fault may name. A delay, loss or drop without nodes is on every link.
+        /// How many nodes a fault may name. One that impairs links and names none is on every link.
         func roleCounts(among nodes: Int) -> [Int] {
             switch self {
             case .kill, .pause, .disk, .clock: [1]
             case .cut, .silence: Array(1...nodes)
             case .oneway: [2]
             case .tear, .hold: [0]
-            case .delay, .loss, .drop: [0, 2]
+            case .delay, .loss, .drop, .duplicate, .reorder: [0, 2]
             }
         }
 
@@ -41,7 +44,7 @@ package struct Fault: Hashable, Sendable {
             switch self {
             case .kill, .pause, .cut, .silence, .oneway, .tear, .hold: nil
             case .delay, .disk: ("ms", 1...10_000)
-            case .loss, .drop: ("%", 1...100)
+            case .loss, .drop, .duplicate, .reorder: ("%", 1...100)
             case .clock: ("s", -86_400...86_400)
             }
         }
@@ -75,6 +78,8 @@ package struct ActiveFault: Equatable, Sendable {
     package let fault: Fault
     package let nodes: [Int]
     package let message: HeldMessage?
+    /// Whether the nodes send datagrams, to which some faults do something else than to a connection.
+    package var meetsDatagrams = false
 
     package init(_ fault: Fault, leader: Int, message: HeldMessage? = nil) {
         self.fault = fault
@@ -88,7 +93,7 @@ package struct ActiveFault: Equatable, Sendable {
         case .kill, .pause, .disk, .clock, .hold: false
         case .cut, .silence: nodes.contains(from) != nodes.contains(to)
         case .tear: nodes.contains(from) && nodes.contains(to)
-        case .oneway, .delay, .loss, .drop: nodes.isEmpty || nodes == [from, to]
+        case .oneway, .delay, .loss, .drop, .duplicate, .reorder: nodes.isEmpty || nodes == [from, to]
         }
     }
 
@@ -122,6 +127,9 @@ package struct ActiveFault: Equatable, Sendable {
         let percent = isBlocked ? 100 : max(amount(.loss), amount(.drop))
         var impairment = LinkImpairment(delayMilliseconds: amount(.delay), loss: Double(percent) / 100)
         impairment.retransmits = percent > 0 && (isBlocked || amount(.drop) == 0)
+        (impairment.duplication, impairment.reordering) = (
+            Double(amount(.duplicate)) / 100, Double(amount(.reorder)) / 100
+        )
         return impairment
     }
 }

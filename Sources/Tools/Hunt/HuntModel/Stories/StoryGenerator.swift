@@ -11,7 +11,7 @@ package struct StoryGenerator: Sendable {
     private static let maxTypes = 200
 
     package let nodes: Int
-    package var kinds = Fault.Kind.usual
+    package var kinds = Fault.Kind.usual.filter { !$0.needsDatagrams }
     package var keys = 1
     /// Whether clients also read while the faults last.
     package var reads = false
@@ -86,7 +86,7 @@ package struct StoryGenerator: Sendable {
         switch kind {
         case .kill, .pause, .cut, .silence, .oneway, .tear, .hold: 0
         case .delay, .disk: min(5 + span / pick([2, 5, 20]), 1_000)
-        case .loss, .drop: pick([10, 30, 50])
+        case .loss, .drop, .duplicate, .reorder: pick([10, 30, 50])
         case .clock: pick([-3_600, -30, -2, 1, 4, 30].filter { .seconds($0) <= maxClockLead })
         }
     }

@@ -11,7 +11,7 @@ struct HTTPAnswer {
 
 extension Exchange {
     /// Sends a line, and finishes when the whole lines that have come back match `yes` or `no`.
-    func send(line: String, port: UInt16, rules: AnswerRules) {
+    func send(line: String, port: NodePort, rules: AnswerRules) {
         let lineFeed = UInt8(ascii: "\n")
         var received: [UInt8] = []
         SocketCall(Array(line.utf8) + (line.utf8.last == lineFeed ? [] : [lineFeed]), port: port, for: self) {
@@ -30,7 +30,7 @@ extension Exchange {
     }
 
     /// Sends an HTTP request, and finishes with its response.
-    func request(_ method: String, _ target: String, body: String, port: UInt16, rules: AnswerRules) {
+    func request(_ method: String, _ target: String, body: String, port: NodePort, rules: AnswerRules) {
         request(method, target, body: body, port: port) { response in
             let answer = rules.answer(toStatus: response.status, body: response.body)
             guard response.mayBeTruncated, rules.isRead else { return self.finish(answer) }
@@ -39,7 +39,8 @@ extension Exchange {
         }
     }
 
-    func request(_ method: String, _ target: String, body: String, port: UInt16, then: @escaping (HTTPAnswer) -> Void) {
+    func request(_ method: String, _ target: String, body: String, port: NodePort, then: @escaping (HTTPAnswer) -> Void)
+    {
         var parser = HTTPResponseParser(limits: HTTPLimits(bodyBytes: WorkloadLimits.answerBytes), method: method)
         var head: HTTPResponseHead?
         var content: [UInt8] = []
@@ -63,8 +64,8 @@ extension Exchange {
         }
     }
 
-    private static func bytes(_ method: String, _ target: String, body: String, port: UInt16) -> [UInt8] {
-        var fields = HTTPFields([("Host", "localhost:\(port)")])
+    private static func bytes(_ method: String, _ target: String, body: String, port: NodePort) -> [UInt8] {
+        var fields = HTTPFields([("Host", port.authority)])
         if method != "GET" || !body.isEmpty { fields.add("Content-Length", String(body.utf8.count)) }
         if let first = body.first {
             let other = body.contains("=") ? "application/x-www-form-urlencoded" : "text/plain"

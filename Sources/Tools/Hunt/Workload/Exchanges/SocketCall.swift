@@ -2,7 +2,7 @@ import Basics
 import EventLoop
 import Posix
 
-/// Sends bytes to a port of the loopback, and passes on what comes back.
+/// Sends bytes to a port of a node, and passes on what comes back.
 ///
 /// Each call has its own connection: a late answer cannot be taken for that of the next request, and a server that
 /// serves one client at a time is not blocked.
@@ -13,7 +13,7 @@ final class SocketCall: EventSource {
     private static let pieceBytes = 16 << 10
 
     private let exchange: Exchange
-    private let port: UInt16
+    private let port: Int
     private let reader: Reader
     private var addresses: [SocketAddress]
     private var socket: FileDescriptor?
@@ -22,11 +22,11 @@ final class SocketCall: EventSource {
     private var receivedBytes = 0
 
     @discardableResult
-    init(_ request: [UInt8], port: UInt16, for exchange: Exchange, reader: @escaping Reader) {
+    init(_ request: [UInt8], port: NodePort, for exchange: Exchange, reader: @escaping Reader) {
         self.exchange = exchange
-        self.port = port
+        self.port = port.number
         self.reader = reader
-        addresses = [.loopbackIPv4(port: port), .loopbackIPv6(port: port)]
+        addresses = port.addresses
         unsent = request[...]
         super.init()
         exchange.atEnd(close)

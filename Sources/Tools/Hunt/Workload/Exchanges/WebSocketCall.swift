@@ -10,7 +10,7 @@ final class WebSocketCall: ConnectionOwner {
     @discardableResult
     init(
         _ message: String,
-        port: UInt16,
+        port: NodePort,
         path: String,
         over transport: Transport,
         for exchange: Exchange,
@@ -20,7 +20,7 @@ final class WebSocketCall: ConnectionOwner {
         self.exchange = exchange
         self.reader = reader
         do {
-            let connection = transport.dial(try WebSocketURL("ws://localhost:\(port)\(path)"))
+            let connection = transport.dial(try WebSocketURL("ws://\(port.authority)\(path)"), via: port.addresses)
             connection.owner = self
             exchange.atEnd { connection.canSend ? connection.close(.normal) : connection.drop() }
         } catch {

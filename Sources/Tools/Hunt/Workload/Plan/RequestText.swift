@@ -17,7 +17,8 @@ struct RequestText {
         var values = [
             "value": value, "value.base64": Base64.encode(Array(value.utf8)),
             "key": key, "key.base64": Base64.encode(Array(key.utf8)),
-            "port": String(port), "name": node.name, "number": String(node.number), "address": node.address,
+            "host": node.host, "port": String(port), "name": node.name, "number": String(node.number),
+            "address": node.address,
         ]
         for named in node.namedPorts { values["port.\(named.name)"] = String(named.port) }
         return values

@@ -1,0 +1,16 @@
+# SWIM membership over UDP, in 140 lines of Python. It has a bug for `supervisor hunt` to find.
+#
+# Debian packages: python3 curl
+# Try: curl http://HOST:7946/members, with a host that `supervisor status` shows
+
+name: swim
+nodes: 3
+template: none   # the nodes need no files
+hosts: separate   # each node has an address of its own, in the variable HOST
+
+worker:
+  command: [python3, ../node.py]   # run in the folder of each node, such as node-1
+  port: 7946   # on every node: UDP for the members, TCP for clients
+  env:
+    NAME: "{{name}}"
+    SEED: node-1

@@ -1,0 +1,116 @@
+// The filter that suspends a program's system calls (seccomp(2)).
+#define _GNU_SOURCE
+#include "CLinux.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/audit.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#if defined(__x86_64__)
+#define NATIVE_ARCHITECTURE AUDIT_ARCH_X86_64
+#elif defined(__aarch64__)
+#define NATIVE_ARCHITECTURE AUDIT_ARCH_AARCH64
+#endif
+
+// Linux 5.19; an older kernel refuses it, and then the filter is installed without.
+#ifndef SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
+#define SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV (1UL << 5)
+#endif
+
+// The places in `conditions` below. A filter sees a call's arguments, but neither memory nor what a descriptor is.
+enum condition { IF_DATAGRAM_SOCKET = 0, IF_DUPLICATING = 6, IF_ADDRESSED = 9, IF_WATCHED = 11, ALWAYS = 14, NEVER = 15 };
+
+static const struct rule {
+    int number;
+    enum linux_call_kind kind;
+    enum condition condition;
+} rules[] = {
+    {__NR_write, LINUX_CALL_SEND, IF_WATCHED},
+    {__NR_writev, LINUX_CALL_SEND, IF_WATCHED},
+    {__NR_sendto, LINUX_CALL_SEND, IF_ADDRESSED},
+    {__NR_sendmsg, LINUX_CALL_SEND, IF_WATCHED},
+    {__NR_sendmmsg, LINUX_CALL_SEND, IF_WATCHED},
+    {__NR_socket, LINUX_CALL_SOCKET, IF_DATAGRAM_SOCKET},
+    {__NR_dup, LINUX_CALL_DUPLICATE, IF_WATCHED},
+    {__NR_fcntl, LINUX_CALL_DUPLICATE, IF_DUPLICATING},
+#ifdef __NR_dup2 // Newer architectures lack it.
+    {__NR_dup2, LINUX_CALL_RENUMBER, IF_WATCHED},
+#endif
+    {__NR_dup3, LINUX_CALL_RENUMBER, IF_WATCHED},
+    {__NR_connect, LINUX_CALL_CONNECT, ALWAYS},
+    {__NR_bind, LINUX_CALL_BIND, ALWAYS},
+    {__NR_listen, LINUX_CALL_LISTEN, ALWAYS},
+    {__NR_getsockname, LINUX_CALL_OWN_ADDRESS, ALWAYS},
+    {__NR_fsync, LINUX_CALL_SYNC, ALWAYS},
+    {__NR_fdatasync, LINUX_CALL_SYNC, ALWAYS},
+    // io_uring could connect and send without any of the calls above, so this call is suspended to be refused.
+    {__NR_io_uring_setup, LINUX_CALL_RING_SETUP, ALWAYS},
+};
+
+enum { RULE_COUNT = sizeof rules / sizeof *rules };
+
+#define LOAD(field) BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, field))
+// Compares at the place `here`, and goes on at the place `yes` or `no`.
+#define BRANCH(here, comparison, value, yes, no) \
+    BPF_JUMP(BPF_JMP | comparison | BPF_K, value, (yes) - (here) - 1, (no) - (here) - 1)
+
+static const struct sock_filter conditions[] = {
+    [IF_DATAGRAM_SOCKET] = LOAD(args[0]),
+    BRANCH(1, BPF_JEQ, AF_INET, 3, 2),
+    BRANCH(2, BPF_JEQ, AF_INET6, 3, NEVER),
+    LOAD(args[1]),
+    BPF_STMT(BPF_ALU | BPF_AND | BPF_K, ~(SOCK_NONBLOCK | SOCK_CLOEXEC)),
+    BRANCH(5, BPF_JEQ, SOCK_DGRAM, ALWAYS, NEVER),
+
+    [IF_DUPLICATING] = LOAD(args[1]),
+    BRANCH(7, BPF_JEQ, F_DUPFD, IF_WATCHED, 8),
+    BRANCH(8, BPF_JEQ, F_DUPFD_CLOEXEC, IF_WATCHED, NEVER),
+
+    [IF_ADDRESSED] = LOAD(args[5]),
+    BRANCH(10, BPF_JEQ, 0, IF_WATCHED, ALWAYS),
+
+    [IF_WATCHED] = LOAD(args[0]),
+    BRANCH(12, BPF_JGE, LINUX_FIRST_WATCHED_DESCRIPTOR, 13, NEVER),
+    BRANCH(13, BPF_JGT, LINUX_LAST_WATCHED_DESCRIPTOR, NEVER, ALWAYS),
+
+    [ALWAYS] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
+    [NEVER] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+};
+
+enum linux_call_kind linux_kind_of_call(const struct linux_call *call) {
+    for (int index = 0; index < RULE_COUNT; index++) {
+        if (rules[index].number == call->number) return rules[index].kind;
+    }
+    return LINUX_CALL_OTHER;
+}
+
+int linux_install_filter(unsigned kinds) {
+#ifdef NATIVE_ARCHITECTURE
+    enum { FIRST_RULE = 3, FIRST_CONDITION = FIRST_RULE + RULE_COUNT };
+    struct sock_filter code[FIRST_CONDITION + sizeof conditions / sizeof *conditions] = {
+        LOAD(arch),
+        BRANCH(1, BPF_JEQ, NATIVE_ARCHITECTURE, 2, FIRST_CONDITION + NEVER),
+        LOAD(nr),
+    };
+    for (int here = FIRST_RULE; here < FIRST_CONDITION; here++) {
+        const struct rule *rule = &rules[here - FIRST_RULE];
+        int yes = FIRST_CONDITION + (kinds & 1U << rule->kind ? rule->condition : NEVER);
+        int no = here + 1 < FIRST_CONDITION ? here + 1 : FIRST_CONDITION + NEVER;
+        code[here] = (struct sock_filter)BRANCH(here, BPF_JEQ, rule->number, yes, no);
+    }
+    for (int place = 0; place <= NEVER; place++) code[FIRST_CONDITION + place] = conditions[place];
+    struct sock_fprog program = {sizeof code / sizeof *code, code};
+    unsigned long flags = SECCOMP_FILTER_FLAG_NEW_LISTENER | SECCOMP_FILTER_FLAG_SPEC_ALLOW;
+    int listener = (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER,
+                                flags | SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV, &program);
+    if (listener >= 0 || errno != EINVAL) return listener;
+    return (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags, &program);
+#else
+    errno = ENOSYS;
+    return -1;
+#endif
+}

@@ -1,0 +1,160 @@
+import CLinux
+import Glibc
+
+/// A suspended system call that waits for an answer from ``InterceptedCalls``.
+///
+/// Whatever reads the caller's memory throws EPERM or EACCES if this process may not trace the caller.
+package struct InterceptedCall {
+    /// What a call does, in the order of `linux_call_kind`.
+    package enum Kind: UInt32, CaseIterable, Sendable {
+        /// Makes a datagram socket.
+        case socket
+        /// `dup` or `fcntl` of a watched descriptor.
+        case duplicate
+        /// `dup2` of a watched descriptor.
+        case renumber
+        case bind, listen, connect
+        /// Sends to an address, or writes to a watched descriptor.
+        case send
+        /// `getsockname`.
+        case ownAddress
+        /// `fsync` or `fdatasync`.
+        case sync
+        /// `io_uring_setup`.
+        case ringSetup
+        case other
+    }
+
+    /// How ``InterceptedCalls/end(_:_:)`` ends a call.
+    package enum Result: Equatable, Sendable {
+        case value(Int)
+        case failure(code: Int32)
+
+        package static let success = value(0)
+        /// The connection is being established in the background, as for every nonblocking socket.
+        package static let inProgress = failure(code: EINPROGRESS)
+        package static let refused = failure(code: ECONNREFUSED)
+        package static let interrupted = failure(code: EINTR)
+        /// The kernel seems to lack the call.
+        package static let unsupported = failure(code: ENOSYS)
+    }
+
+    /// The descriptors on which every write is intercepted.
+    package static let watchedDescriptors = Int32(LINUX_FIRST_WATCHED_DESCRIPTOR)...Int32(LINUX_LAST_WATCHED_DESCRIPTOR)
+
+    let raw: linux_call
+    package let kind: Kind
+
+    init(_ raw: linux_call) {
+        self.raw = raw
+        kind = withUnsafePointer(to: raw) { Kind(rawValue: linux_kind_of_call($0).rawValue) } ?? .other
+    }
+
+    /// Reads what ``bytes`` has written; nil for anything else.
+    package init?(bytes: [UInt8]) {
+        guard bytes.count == MemoryLayout<linux_call>.size else { return nil }
+        self.init(bytes.withUnsafeBytes { $0.loadUnaligned(as: linux_call.self) })
+    }
+
+    /// The call in a form in which another process can take it over.
+    package var bytes: [UInt8] { withUnsafeBytes(of: raw, Array.init) }
+
+    /// The number with which the call is answered.
+    package var id: UInt64 { raw.id }
+
+    package var thread: Int32 { raw.thread }
+
+    /// The caller's number of the descriptor that the call is about.
+    package var descriptor: Int32 { Int32(truncatingIfNeeded: raw.arguments.0) }
+
+    /// The backlog of `listen`, or the new number of `dup2`.
+    package var number: Int32 { Int32(truncatingIfNeeded: raw.arguments.1) }
+
+    /// The path of the caller's executable; nil if it cannot be read.
+    package var executable: String? { try? Directory.linkTarget("/proc/\(thread)/exe") }
+
+    // MARK: Descriptors
+
+    /// The lowest number that a duplicate may have.
+    package var lowestDuplicate: Int32 { withUnsafePointer(to: raw, linux_lowest_duplicate) }
+
+    var closesOnExec: Bool {
+        kind == .socket
+            ? number & Int32(SOCK_CLOEXEC.rawValue) != 0
+            : withUnsafePointer(to: raw, linux_duplicate_closes_on_exec) != 0
+    }
+
+    /// Makes the socket that the caller asks for; nil if it is no UDP socket, or if the caller has a network of its own.
+    package func makeSocket() throws(SystemCallError) -> FileDescriptor? {
+        let (family, wanted) = (descriptor, Int32(truncatingIfNeeded: raw.arguments.2))
+        guard wanted == 0 || wanted == IPPROTO_UDP, try Directory.linkTarget("/proc/\(thread)/ns/net") == Self.network
+        else { return nil }
+        let type = number | Int32(SOCK_CLOEXEC.rawValue)
+        return FileDescriptor(owning: try systemCall("socket", "UDP") { socket(family, type, wanted) })
+    }
+
+    private static let network = try? Directory.linkTarget("/proc/self/ns/net")
+
+    // MARK: Addresses
+
+    /// Returns the address of `bind` or `connect`; nil if it is of an unknown family.
+    package func address() throws(SystemCallError) -> SocketAddress? {
+        var storage = sockaddr_storage()
+        let count = min(Int(UInt32(truncatingIfNeeded: raw.arguments.2)), MemoryLayout<sockaddr_storage>.size)
+        try withUnsafeMutableBytes(of: &storage) { bytes throws(SystemCallError) in
+            try read(raw.arguments.1, into: UnsafeMutableRawBufferPointer(rebasing: bytes[..<count]))
+        }
+        return SocketAddress(storage)
+    }
+
+    /// Stores the result of `getsockname` in the caller's memory.
+    package func store(_ address: SocketAddress) throws(SystemCallError) {
+        var room: socklen_t = 0
+        try withUnsafeMutableBytes(of: &room) { bytes throws(SystemCallError) in try read(raw.arguments.2, into: bytes)
+        }
+        try address.withSystemAddress { pointer, length throws(SystemCallError) in
+            try write(UnsafeRawBufferPointer(start: pointer, count: Int(min(room, length))), at: raw.arguments.1)
+            try withUnsafeBytes(of: length) { bytes throws(SystemCallError) in try write(bytes, at: raw.arguments.2) }
+        }
+    }
+
+    private func read(_ place: UInt64, into bytes: UnsafeMutableRawBufferPointer) throws(SystemCallError) {
+        _ = try systemCall("process_vm_readv", "thread \(thread)") {
+            linux_read_memory(thread, place, bytes.baseAddress, bytes.count)
+        }
+    }
+
+    private func write(_ bytes: UnsafeRawBufferPointer, at place: UInt64) throws(SystemCallError) {
+        _ = try systemCall("process_vm_writev", "thread \(thread)") {
+            linux_write_memory(thread, place, bytes.baseAddress, bytes.count)
+        }
+    }
+
+    // MARK: Datagrams
+
+    /// The size of the buffer that ``datagram(_:into:)`` needs.
+    package static let datagramBufferBytes = Int(LINUX_DATAGRAM_BUFFER_BYTES)
+
+    package var datagramCount: Int { Int(withUnsafePointer(to: raw, linux_datagram_count)) }
+
+    /// Reads one of the datagrams that the call sends.
+    package func datagram(_ index: Int, into buffer: UnsafeMutableRawBufferPointer) throws(SystemCallError) -> Datagram
+    {
+        precondition(buffer.count >= Self.datagramBufferBytes)
+        var (raw, datagram) = (raw, Datagram())
+        _ = try systemCall("process_vm_readv", "thread \(thread)") {
+            linux_read_datagram(&raw, Int32(index), buffer.baseAddress, &datagram.raw)
+        }
+        return datagram
+    }
+
+    /// Notes that a datagram was sent, and returns the result of the call if that was the last one.
+    package func sent(_ datagram: Datagram, _ index: Int) throws(SystemCallError) -> Result {
+        var raw = raw
+        guard linux_is_batch(&raw) != 0 else { return .value(datagram.payload.count) }
+        _ = try systemCall("process_vm_writev", "thread \(thread)") {
+            linux_note_sent_bytes(&raw, Int32(index), UInt32(datagram.payload.count))
+        }
+        return .value(index + 1)
+    }
+}

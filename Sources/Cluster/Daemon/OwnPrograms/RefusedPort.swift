@@ -1,0 +1,56 @@
+import Basics
+import ClusterConfig
+import ControlAPI
+import Posix
+import WireCalls
+
+/// An address that a program has asked for and not got. The program has the kernel's error; this says why.
+struct RefusedPort {
+    let asked: SocketAddress
+    let transport: IPProtocol
+    let error: SystemCallError
+
+    /// Returns what is in the way, and what to do; nil if the program's own error says as much.
+    func explanation(for node: Int, _ book: AddressBook) -> LastExit.Explanation? {
+        let (number, isShared) = (asked.port ?? 0, book.loopback.hosts == nil)
+        let port = "\(transport.rawValue.uppercased()) port \(number)"
+        let separate = "put `hosts: separate` and `worker: {port: \(number)}` into cluster.yaml"
+        if error.isPermissionDenied {
+            let advice =
+                isShared ? "Use a port from 1024 on, or \(separate)" : "Listen on {{host}}, or on all addresses"
+            return .init("may not listen on \(port), which is reserved for root", advice: advice)
+        }
+        if error.isMissingAddress, asked.ipFamily == .ipv4 {
+            let summary = "cannot listen on \(asked.host), which is no address of this machine"
+            return .init(summary, advice: "Listen on {{host}}, or on all addresses")
+        }
+        guard error.isAddressInUse else { return nil }
+        let destination = book.destination(asked, transport, from: node)
+        if let other = book.socket(transport, at: destination.address)?.node ?? otherNode(than: node, book),
+            other != node
+        {
+            let advice =
+                isShared
+                ? "Listen on the port in the variable PORT. If all nodes need this port, \(separate)"
+                : "Listen on {{host}}, or on all addresses"
+            return .init("cannot listen on \(port), because \(NodeName.name(of: other)) does", advice: advice)
+        }
+        guard book.socket(transport, at: destination.address) == nil,
+            let inode = try? TCPSocket.inode(serving: destination.address, transport)
+        else { return nil }
+        let holder = (try? PortHolder.find(inode: inode)).map { "pid \($0.pid) (\(ReadableText.harmless($0.command)))" }
+        return .init(
+            "cannot listen on \(port), because \(holder ?? "another user's process") does",
+            advice: "End that process, or give the nodes another port"
+        )
+    }
+
+    /// Returns a node whose socket is at one of the addresses that a wildcard would include.
+    private func otherNode(than node: Int, _ book: AddressBook) -> Int? {
+        guard asked.isAny, book.loopback.isPlain else { return nil }
+        return book.nodes.first { other in
+            other != node
+                && book.sockets(of: other).contains { $0.transport == transport && $0.asked.port == asked.port }
+        }
+    }
+}

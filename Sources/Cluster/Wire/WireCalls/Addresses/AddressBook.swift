@@ -1,0 +1,226 @@
+import Posix
+
+/// Knows which node is at an address, from the sockets that the nodes' programs have bound.
+package final class AddressBook {
+    /// Where something leads that a program dials or sends to.
+    package struct Destination: Equatable {
+        /// Nil for an address that belongs to no node.
+        package let node: Int?
+        /// The actual address.
+        package let address: SocketAddress
+        /// The socket there; nil if the node has none, or if it is not a node's.
+        let binding: Binding?
+    }
+
+    private struct Key: Hashable {
+        let transport: IPProtocol
+        let address: SocketAddress
+    }
+
+    private struct Member {
+        var ports: [Int]
+        /// By actual address.
+        var sockets: [Key: Binding] = [:]
+        /// The keys of ``sockets``, oldest first.
+        var order: [Key] = []
+    }
+
+    /// How many sockets of a node are remembered. Closing one is not intercepted, so the oldest ones make room.
+    static let maxSockets = 4_096
+    private static let maxRemarks = 32
+    private static let maxOthers = 65_536
+
+    package private(set) var loopback: Loopback
+    package private(set) var remarks: [Remark] = []
+    /// Called with each change that is made here, and not with those that ``apply(_:)`` takes over.
+    package var changed: (BookChange) -> Void = { _ in }
+    private var members: [Int: Member] = [:]
+    /// The sockets of all nodes, each by its published and by its actual address.
+    private var index: [Key: Binding] = [:]
+    /// The nodes that are expected at published addresses. The wildcard stands for all addresses of this machine.
+    private var expected: [SocketAddress: Int] = [:]
+    private var unixSockets: [String: Int] = [:]
+    private var services = MachineServices()
+
+    package init(_ loopback: Loopback = Loopback()) {
+        self.loopback = loopback
+    }
+
+    // MARK: Questions
+
+    package var nodes: [Int] { members.keys.sorted() }
+
+    func has(node: Int) -> Bool { members[node] != nil }
+
+    /// Returns the sockets that a node has bound since its start, oldest first. It may have closed some of them.
+    package func sockets(of node: Int) -> [Binding] {
+        members[node].map { member in member.order.compactMap { member.sockets[$0] } } ?? []
+    }
+
+    func socket(of node: Int, _ transport: IPProtocol, actuallyAt address: SocketAddress) -> Binding? {
+        members[node]?.sockets[Key(transport: transport, address: address)]
+    }
+
+    /// Returns the socket that gets what is sent to a published or actual address.
+    package func socket(_ transport: IPProtocol, at address: SocketAddress) -> Binding? {
+        Self.find(address) { index[Key(transport: transport, address: $0)] }
+    }
+
+    /// Returns the UDP sockets that would receive a broadcast or a multicast to this port.
+    func groupReceivers(on port: UInt16) -> [Binding] {
+        members.values.flatMap(\.sockets.values).filter {
+            $0.transport == .udp && $0.asked.port == port && $0.peer == nil
+                && ($0.asked.isAny || $0.asked.isMulticast || $0.asked.isBroadcast)
+        }.sorted { $0.node < $1.node }
+    }
+
+    func node(atUnixSocket path: String) -> Int? { unixSockets[path] }
+
+    /// Returns the node that listens at an actual address, or that is expected there.
+    package func node(listeningAt address: SocketAddress) -> Int? {
+        socket(.tcp, at: address)?.node ?? expectedNode(at: address)
+    }
+
+    /// Finds where an address leads for a program.
+    ///
+    /// - Parameter caller: the node whose `localhost` the program has; nil for a program outside all nodes.
+    package func destination(_ dialled: SocketAddress, _ transport: IPProtocol, from caller: Int?) -> Destination {
+        let port = dialled.port ?? 0
+        var wanted = dialled.isAny ? dialled.ipFamily.loopback.with(port: port) : dialled.unmapped
+        if let caller, loopback.hosts != nil, wanted.isLocalhost {
+            let own = loopback.address(of: caller, port: port)
+            if index[Key(transport: transport, address: own)] != nil || expected[own] != nil { wanted = own }
+        }
+        if let binding = socket(transport, at: wanted) {
+            return Destination(
+                node: binding.node,
+                address: binding.actual.isAny ? wanted : binding.actual,
+                binding: binding
+            )
+        }
+        let (node, actual) = (expectedNode(at: wanted), loopback.actual(wanted))
+        guard let copy = loopback.copy else { return Destination(node: node, address: actual, binding: nil) }
+        guard wanted.isOfThisMachine, !loopback.isActualInCopy(wanted) else {
+            return Destination(node: nil, address: wanted, binding: nil)
+        }
+        // In a copy, 127.0.0.1, ::1 and the machine's other addresses have one actual address.
+        if let binding = index[Key(transport: transport, address: actual)] {
+            return Destination(node: binding.node, address: actual, binding: binding)
+        }
+        guard node == nil else { return Destination(node: node, address: actual, binding: nil) }
+        let access = services.access(to: wanted, transport, insteadOf: actual, from: copy)
+        if let text = access.remark { remark(text, on: [], limitsFaults: false) }
+        return Destination(node: nil, address: access.isAllowed ? wanted : actual, binding: nil)
+    }
+
+    private func expectedNode(at address: SocketAddress) -> Int? {
+        if let node = loopback.node(at: address), has(node: node) { return node }
+        return Self.find(address) { expected[$0] }
+    }
+
+    /// Looks an address up as the kernel does: first by itself, then among the wildcards.
+    private static func find<Value>(_ address: SocketAddress, _ look: (SocketAddress) -> Value?) -> Value? {
+        if let exact = look(address) { return exact }
+        let port = address.port ?? 0
+        let wild = look(address.ipFamily.any.with(port: port)) ?? look(SocketAddress.IPFamily.ipv6.any.with(port: port))
+        return wild != nil && address.isOfThisMachine ? wild : nil
+    }
+
+    // MARK: Changes
+
+    package func record(_ change: BookChange) {
+        apply(change)
+        changed(change)
+    }
+
+    /// Records a remark, unless it is known.
+    func remark(_ text: String, on nodes: [Int], limitsFaults: Bool = true) {
+        guard remarks.count < Self.maxRemarks, !remarks.contains(where: { $0.text == text }) else { return }
+        record(.remark(Remark(text: text, nodes: nodes, limitsFaults: limitsFaults)))
+    }
+
+    /// Takes over a change that was made in the other book.
+    package func apply(_ change: BookChange) {
+        switch change {
+        case .loopback(let new): loopback = new
+        case .added(let node, let ports):
+            members[node, default: Member(ports: ports)].ports = ports
+            for port in ports.map(UInt16.init(clamping:)) {
+                let wildcard = SocketAddress.IPFamily.ipv6.any.with(port: port)
+                expected[loopback.published(wildcard, by: node)] = node
+            }
+        case .expected(let node, let address):
+            if has(node: node), expected.count < Self.maxOthers { expected[address] = node }
+        case .bound(let binding): insert(binding)
+        case .boundUnixSocket(let node, let path): if unixSockets.count < Self.maxOthers { unixSockets[path] = node }
+        case .remark(let remark): if !remarks.contains(remark) { remarks.append(remark) }
+        case .exited(let node): closeSockets(of: node)
+        case .removed(let node):
+            closeSockets(of: node)
+            members[node] = nil
+            expected = expected.filter { $0.value != node }
+        }
+    }
+
+    /// The changes that turn an empty book into this one.
+    package var contents: [BookChange] {
+        [.loopback(loopback)] + members.map { .added(node: $0.key, ports: $0.value.ports) }
+            + expected.map { .expected(node: $0.value, $0.key) } + members.keys.flatMap(sockets).map(BookChange.bound)
+            + unixSockets.map { .boundUnixSocket(node: $0.value, path: $0.key) } + remarks.map(BookChange.remark)
+    }
+
+    private func keys(of binding: Binding) -> (published: Key, actual: Key) {
+        let published = loopback.published(binding.asked, by: binding.node)
+        return (
+            Key(transport: binding.transport, address: published),
+            Key(transport: binding.transport, address: binding.actual)
+        )
+    }
+
+    private func insert(_ binding: Binding) {
+        guard has(node: binding.node) else { return }
+        let (published, actual) = keys(of: binding)
+        // A socket that will dial from a port can share it with a listener, and two nodes can reserve the same port.
+        if binding.origin == .reserved, members[binding.node]?.sockets[actual]?.asked == binding.asked { return }
+        if let replaced = members[binding.node]?.sockets.updateValue(binding, forKey: actual) {
+            removeFromIndex(replaced)
+        } else {
+            members[binding.node]?.order.append(actual)
+        }
+        if members[binding.node]?.order.count ?? 0 > Self.maxSockets { forgetOldSockets(of: binding.node) }
+        if binding.origin == .reserved, index[actual]?.origin == .program { return }
+        index[actual] = binding
+        // Of a node's two sockets for IPv4 and IPv6, the first gets what is sent to its host.
+        if index[published].map({ $0.node != binding.node || $0.asked == binding.asked }) ?? true {
+            index[published] = binding
+        }
+    }
+
+    /// Forgets a quarter of a node's sockets; first those that have only sent.
+    private func forgetOldSockets(of node: Int) {
+        let all = sockets(of: node)
+        let byWorth = all.filter { $0.origin == .sending } + all.filter { $0.origin != .sending }
+        for binding in byWorth.prefix(Self.maxSockets / 4) {
+            members[node]?.sockets[keys(of: binding).actual] = nil
+            removeFromIndex(binding)
+        }
+        let kept = members[node]?.sockets ?? [:]
+        members[node]?.order.removeAll { kept[$0] == nil }
+    }
+
+    private func removeFromIndex(_ binding: Binding) {
+        let (published, actual) = keys(of: binding)
+        for key in [published, actual] where index[key] == binding { index[key] = nil }
+    }
+
+    private func closeSockets(of node: Int) {
+        for binding in sockets(of: node) {
+            removeFromIndex(binding)
+            if binding.origin == .program { apply(.expected(node: node, keys(of: binding).published.address)) }
+        }
+        members[node] = members[node].map { Member(ports: $0.ports) }
+        unixSockets = unixSockets.filter { $0.value != node }
+        // A copy restarts its nodes all the time, and never with another program.
+        if loopback.copy == nil { remarks.removeAll { $0.nodes.contains(node) } }
+    }
+}

@@ -1,0 +1,158 @@
+import ClusterConfig
+import ControlAPI
+import JSON
+import Posix
+
+/// A socket of a node. ``Loopback`` explains its addresses; none of them is in mapped form.
+package struct Binding: Equatable, Sendable {
+    /// How the socket has got its port.
+    package enum Origin: String, Sendable {
+        /// The program has named it.
+        case program
+        /// The program has named it for a TCP socket that does not listen, or not yet.
+        case reserved
+        /// The program has bound port 0, or listens without having bound.
+        case kernel
+        /// A UDP socket has sent without having bound.
+        case sending
+    }
+
+    package let node: Int
+    package let transport: IPProtocol
+    package let asked: SocketAddress
+    package let actual: SocketAddress
+    package let origin: Origin
+    package let inode: UInt64
+    /// The actual address to which a UDP socket is connected. It receives from no other.
+    var peer: SocketAddress?
+
+    package init(
+        node: Int,
+        _ transport: IPProtocol,
+        asked: SocketAddress,
+        actual: SocketAddress,
+        origin: Origin,
+        inode: UInt64
+    ) {
+        self.node = node
+        self.transport = transport
+        self.asked = asked
+        self.actual = actual
+        self.origin = origin
+        self.inode = inode
+    }
+}
+
+/// Something that users have to know about the traffic of some nodes.
+package struct Remark: Hashable, Sendable {
+    package let text: String
+    /// The remark ends with a process of these nodes.
+    let nodes: [Int]
+    /// Whether it names traffic that faults do not reach.
+    package let limitsFaults: Bool
+}
+
+/// A change of the ``AddressBook``. The daemon and the wire process send these to each other to keep their books equal.
+package enum BookChange: Equatable, Sendable {
+    case loopback(Loopback)
+    /// The node exists, and is expected at the ports that cluster.yaml declares.
+    case added(node: Int, ports: [Int])
+    /// A node has had a socket at this published address, and is expected there again.
+    case expected(node: Int, SocketAddress)
+    case bound(Binding)
+    case boundUnixSocket(node: Int, path: String)
+    case remark(Remark)
+    /// The node's sockets are closed.
+    case exited(node: Int)
+    case removed(node: Int)
+}
+
+extension BookChange {
+    package init(_ json: JSONValue) throws(DocumentError) {
+        let fields = try FieldReader(json)
+        switch try fields.string("change") {
+        case "loopback": self = .loopback(try Loopback(fields))
+        case "added": self = .added(node: try fields.integer("node"), ports: try fields.integers("ports"))
+        case "expected": self = .expected(node: try fields.integer("node"), try fields.address("at"))
+        case "bound": self = .bound(try Binding(fields))
+        case "unix": self = .boundUnixSocket(node: try fields.integer("node"), path: try fields.string("path"))
+        case "remark":
+            let (text, nodes) = (try fields.string("text"), try fields.integers("nodes"))
+            self = .remark(Remark(text: text, nodes: nodes, limitsFaults: try fields.bool("limits")))
+        case "exited": self = .exited(node: try fields.integer("node"))
+        case "removed": self = .removed(node: try fields.integer("node"))
+        default: throw fields.bad("change", "a change of the address book")
+        }
+    }
+
+    package var json: JSONValue {
+        switch self {
+        case .loopback(let loopback):
+            [
+                "change": "loopback", "hosts": .optional(loopback.hosts?.base, JSONValue.integer),
+                "port": .optional(loopback.copy?.firstPort, JSONValue.integer),
+                "directory": .optional(loopback.copy?.directory, JSONValue.string),
+            ]
+        case .added(let node, let ports):
+            ["change": "added", "node": .integer(node), "ports": .array(ports.map(JSONValue.integer))]
+        case .expected(let node, let address): ["change": "expected", "node": .integer(node), "at": .address(address)]
+        case .bound(let binding):
+            [
+                "change": "bound", "node": .integer(binding.node), "protocol": .string(binding.transport.rawValue),
+                "asked": .address(binding.asked), "actual": .address(binding.actual),
+                "origin": .string(binding.origin.rawValue), "inode": .integer(binding.inode),
+                "peer": .optional(binding.peer, JSONValue.address),
+            ]
+        case .boundUnixSocket(let node, let path): ["change": "unix", "node": .integer(node), "path": .string(path)]
+        case .remark(let remark):
+            [
+                "change": "remark", "text": .string(remark.text), "nodes": .array(remark.nodes.map(JSONValue.integer)),
+                "limits": .bool(remark.limitsFaults),
+            ]
+        case .exited(let node): ["change": "exited", "node": .integer(node)]
+        case .removed(let node): ["change": "removed", "node": .integer(node)]
+        }
+    }
+}
+
+extension Loopback {
+    fileprivate init(_ fields: FieldReader) throws(DocumentError) {
+        var (hosts, copy): (HostBlock?, Copy?)
+        if fields.has("hosts") { hosts = HostBlock(base: UInt32(try fields.integer("hosts"))) }
+        if fields.has("port") {
+            let port = try fields.integer("port", in: 1...Int(.max - Copy.portCount))
+            copy = Copy(firstPort: UInt16(port), directory: try fields.string("directory"))
+        }
+        self.init(hosts: hosts, copy: copy)
+    }
+}
+
+extension Binding {
+    fileprivate init(_ fields: FieldReader) throws(DocumentError) {
+        guard let transport = IPProtocol(rawValue: try fields.string("protocol")),
+            let origin = Origin(rawValue: try fields.string("origin"))
+        else { throw fields.bad("protocol", "tcp or udp, with the origin of the port") }
+        self.init(
+            node: try fields.integer("node"),
+            transport,
+            asked: try fields.address("asked"),
+            actual: try fields.address("actual"),
+            origin: origin,
+            inode: try fields.unsigned("inode")
+        )
+        peer = try fields.optional("peer", fields.address)
+    }
+}
+
+extension JSONValue {
+    static func address(_ address: SocketAddress) -> JSONValue { .string("\(address)") }
+}
+
+extension FieldReader {
+    func address(_ name: String) throws(DocumentError) -> SocketAddress {
+        guard let address = SocketAddress(literalWithPort: try string(name)) else {
+            throw bad(name, "an address with a port")
+        }
+        return address
+    }
+}

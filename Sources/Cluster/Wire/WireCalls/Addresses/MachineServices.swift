@@ -1,0 +1,55 @@
+import Basics
+import ClusterFiles
+import Posix
+
+/// Decides whether a copy may reach a socket of the machine: a database, yes; a node of another cluster, never.
+struct MachineServices {
+    struct Access {
+        let isAllowed: Bool
+        /// What the user has to know about it.
+        var remark: String?
+    }
+
+    private static let maxKnown = 1_024
+    private static let namePort: UInt16 = 53
+
+    /// By the inode of the socket. Finding its process means reading the descriptors of all processes.
+    private var known: [UInt64: Access] = [:]
+
+    /// - Parameter inCopy: the actual address that `address` has in the copy. A socket there comes first.
+    mutating func access(
+        to address: SocketAddress,
+        _ transport: IPProtocol,
+        insteadOf inCopy: SocketAddress,
+        from copy: Loopback.Copy
+    ) -> Access {
+        guard (try? TCPSocket.inode(serving: inCopy, transport)) == nil,
+            let inode = try? TCPSocket.inode(serving: address, transport)
+        else { return Access(isAllowed: false) }
+        if let access = known[inode] { return access }
+        let access = Self.judge(try? PortHolder.find(inode: inode), at: address, transport, from: copy)
+        if known.count == Self.maxKnown { known = [:] }
+        known[inode] = access
+        return access
+    }
+
+    /// - Parameter holder: nil for a process of another user.
+    private static func judge(
+        _ holder: PortHolder?,
+        at address: SocketAddress,
+        _ transport: IPProtocol,
+        from copy: Loopback.Copy
+    ) -> Access {
+        let cluster = holder.flatMap { ProcessMarker.cluster(of: $0.pid) }
+        if cluster == copy.directory || address.port == namePort { return Access(isAllowed: true) }
+        let port = "\(transport.rawValue.uppercased()) port \(address.port ?? 0)"
+        guard let cluster else {
+            let name = holder.map { ReadableText.harmless($0.command) } ?? "a process of another user"
+            let remark =
+                "the nodes use \(port) of this machine (\(name)), which is not copied: what they do there is real"
+            return Access(isAllowed: true, remark: remark)
+        }
+        let remark = "the nodes were kept from \(port), which belongs to the running cluster in \(cluster)"
+        return Access(isAllowed: false, remark: remark)
+    }
+}

@@ -1,0 +1,143 @@
+import ClusterConfig
+import Posix
+
+/// Carries out `bind` and `listen`, and enters the sockets in the address book.
+///
+/// Both happen here, and not in the kernel after the answer, so that a socket is in the book before anybody can reach it.
+extension SocketCalls {
+    func bind(_ call: InterceptedCall) throws(SystemCallError) {
+        guard let given = try call.address() else { return calls.proceed(call.id) }
+        if case .unix(let path) = given {
+            if let node { book.record(.boundUnixSocket(node: node, path: call.absolute(unixPath: path))) }
+            return calls.proceed(call.id)
+        }
+        let socket = try calls.descriptor(of: call)
+        guard let transport = socket.ipProtocol, !given.isLinkLocal || given.isMulticast && !loopback.isPlain else {
+            return calls.proceed(call.id)
+        }
+        let asked = given.unmapped
+        // A TCP socket without a port of its own is entered if it listens. Go probes the stack with such sockets.
+        if asked.port == 0, transport == .tcp { return calls.proceed(call.id) }
+        do throws(SystemCallError) {
+            let actual = actualAddress(for: socket, transport, asked, of: call)
+            if !loopback.isPlain, actual != asked || actual.port == 0 { socket.allowMappedAddresses() }
+            try bindPatiently(socket, to: actual == asked ? given : actual.mapped(like: given), transport)
+            let origin: Binding.Origin = transport == .tcp ? .reserved : asked.port == 0 ? .kernel : .program
+            _ = try enter(socket, transport, asked: asked, origin: origin)
+            calls.end(call.id, .success)
+            guard asked.port != 0, transport == .udp else { return }
+            traffic?.opened(asked, transport, error: nil)
+            remarkIfUnwatched(call.descriptor)
+        } catch {
+            traffic?.opened(asked, transport, error: error)
+            calls.end(call.id, .failure(code: error.code))
+        }
+    }
+
+    func listen(_ call: InterceptedCall) throws(SystemCallError) {
+        let socket = try calls.descriptor(of: call)
+        guard let node, socket.ipProtocol == .tcp, let local = try? socket.localAddress(), local.port != nil else {
+            return calls.proceed(call.id)
+        }
+        let known = book.socket(of: node, .tcp, actuallyAt: local.unmapped)
+        do throws(SystemCallError) {
+            try socket.listen(backlog: call.number)
+            let asked = known?.asked ?? local.unmapped
+            _ = try enter(socket, .tcp, asked: asked, origin: local.port == 0 ? .kernel : .program)
+            calls.end(call.id, .success)
+            traffic?.opened(asked, .tcp, error: nil)
+        } catch {
+            traffic?.opened(known?.asked ?? local, .tcp, error: error)
+            calls.end(call.id, .failure(code: error.code))
+        }
+    }
+
+    /// Returns the address that a socket gets in place of the one that it has asked for.
+    private func actualAddress(
+        for socket: borrowing FileDescriptor,
+        _ transport: IPProtocol,
+        _ asked: SocketAddress,
+        of call: InterceptedCall
+    ) -> SocketAddress {
+        if loopback.isPlain { return asked }
+        // The kernel chooses a port that nobody else has. All translated traffic is IPv4, so ::1 would receive none of it.
+        if asked.port == 0 { return asked.isLocalhost ? .loopbackIPv4(port: 0) : asked }
+        // The kernel refuses an address of another machine.
+        guard asked.isMulticast || asked.isOfThisMachine else { return asked }
+        let first = loopback.actual(host.map { loopback.published(asked, by: $0) } ?? asked)
+        guard first != asked || loopback.node(at: asked) != nil, let other = book.socket(transport, at: first),
+            other.actual == first
+        else { return first }
+        // Two sockets that could live side by side on a host of their own must not meet at the translated address.
+        let sharesDatagrams = transport == .udp && socket.sharesPort
+        let isSideBySide =
+            other.node == node
+            ? (other.asked != asked || sharesDatagrams) && call.callerHolds(other.inode) : sharesDatagrams
+        return isSideBySide ? first.with(port: 0) : first
+    }
+
+    /// Binds a socket. A UDP port may be taken only for the moment in which ``Datagram/send(as:)`` borrows it.
+    private func bindPatiently(
+        _ socket: borrowing FileDescriptor,
+        to address: SocketAddress,
+        _ transport: IPProtocol
+    ) throws(SystemCallError) {
+        do {
+            try socket.bind(to: address)
+        } catch let error where error.isAddressInUse && transport == .udp && address.isAny {
+            CurrentProcess.yieldProcessor()
+            try socket.bind(to: address)
+        }
+    }
+
+    /// Enters a socket that has its port in the book, and returns the entry; nil for a socket of a command.
+    func enter(
+        _ socket: borrowing FileDescriptor,
+        _ transport: IPProtocol,
+        asked: SocketAddress,
+        origin: Binding.Origin
+    ) throws(SystemCallError) -> Binding? {
+        guard let node else { return nil }
+        let actual = try socket.localAddress().unmapped
+        var binding = Binding(
+            node: node,
+            transport,
+            asked: asked.port == 0 ? asked.with(port: actual.port ?? 0) : asked,
+            actual: actual,
+            origin: origin,
+            inode: try TCPSocket.inode(of: socket)
+        )
+        if transport == .udp {
+            binding.peer = try? socket.peerAddress().unmapped
+            // Delayed datagrams are sent from a second socket with the same port.
+            if actual.isAny { try socket.allowSharingPort() }
+        }
+        if origin == .program { remarkIfShared(binding) }
+        book.record(.bound(binding))
+        return binding
+    }
+
+    /// Tells the user if two nodes have the same port, as SO_REUSEPORT allows.
+    private func remarkIfShared(_ binding: Binding) {
+        guard let other = book.socket(binding.transport, at: binding.actual), other.node != binding.node,
+            other.actual == binding.actual,
+            (try? TCPSocket.serving(binding.transport))?.contains(where: { $0.inode == other.inode }) == true
+        else { return }
+        book.remark(
+            "several nodes listen on \(binding.transport.rawValue.uppercased()) port \(binding.asked.port ?? 0), so "
+                + "faults cannot tell them apart; give each an address of its own with `hosts: separate` in cluster.yaml",
+            on: [binding.node, other.node]
+        )
+    }
+}
+
+extension InterceptedCall {
+    fileprivate func callerHolds(_ inode: UInt64) -> Bool { TCPSocket.inodes(heldBy: thread).contains(inode) }
+
+    /// Returns a path of a Unix socket in a form that is the same for all processes.
+    func absolute(unixPath path: String) -> String {
+        if path.isEmpty || path.utf8.first == 0 { return "@" + path.dropFirst() }
+        let (folder, name) = File.split(path.hasPrefix("/") ? path : "/proc/\(thread)/cwd/\(path)")
+        return "\((try? Directory.canonicalPath(folder)) ?? folder)/\(name)"
+    }
+}

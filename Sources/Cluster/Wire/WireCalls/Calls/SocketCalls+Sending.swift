@@ -1,0 +1,180 @@
+import Posix
+
+/// Carries out the calls that send datagrams.
+extension SocketCalls {
+    /// The largest payload of a datagram over IPv4. The kernel refuses more, unless it is told to split it.
+    private static let maxPayloadBytes = 65_507
+    /// Only a payload beyond the usual size of a packet is worth asking whether its socket splits it.
+    private static let packetBytes = 1_200
+
+    func send(_ call: InterceptedCall) throws(SystemCallError) {
+        let socket = try calls.descriptor(of: call)
+        let buffer = UnsafeMutableRawBufferPointer.allocate(
+            byteCount: InterceptedCall.datagramBufferBytes,
+            alignment: 16
+        )
+        defer { buffer.deallocate() }
+        guard socket.ipProtocol == .udp else {
+            let isAddressed = !InterceptedCall.watchedDescriptors.contains(call.descriptor)
+            guard isAddressed, case .unix(let path) = try call.datagram(0, into: buffer).address else {
+                return calls.proceed(call.id)
+            }
+            return finish(call, reach(unixPath: path, of: call))
+        }
+        var result: InterceptedCall.Result?
+        for index in 0..<call.datagramCount {
+            do throws(SystemCallError) {
+                let datagram = try call.datagram(index, into: buffer)
+                if try !carry(datagram, from: socket, of: call) {
+                    // The kernel can send a single datagram itself, and knows how to wait for room.
+                    if call.datagramCount == 1 { break }
+                    try datagram.send(from: socket)
+                }
+                result = try call.sent(datagram, index)
+            } catch {
+                if index == 0, error.call == "process_vm_readv", error.isPermissionDenied { throw error }
+                result = result ?? .failure(code: error.code)
+                break
+            }
+        }
+        finish(call, result)
+    }
+
+    /// Sends, keeps or drops a datagram. Returns false for one that needs nothing of that.
+    private func carry(
+        _ datagram: Datagram,
+        from socket: borrowing FileDescriptor,
+        of call: InterceptedCall
+    ) throws(SystemCallError) -> Bool {
+        guard let dialled = datagram.isAddressed ? datagram.address : try? socket.peerAddress(), let port = dialled.port
+        else { return false }
+        if port == NameService.port, try NameService(book, asker: host).answers(datagram, from: socket) { return true }
+        if dialled.isMulticast || dialled.isBroadcast {
+            return try carry(datagram, toGroup: dialled, from: socket, of: call)
+        }
+        let destination = book.destination(dialled, .udp, from: host)
+        if node != nil, destination.node != nil {
+            try deliver(datagram, to: destination, dialled: dialled, from: socket, of: call)
+        } else if destination.address != dialled.unmapped, !dialled.isAny || !loopback.isPlain {
+            var redirected = datagram
+            redirected.send(to: destination.address.mapped(like: try socket.localAddress()))
+            try redirected.send(from: socket)
+        } else {
+            return false
+        }
+        return true
+    }
+
+    /// Gives each node that listens a datagram of its own. A translated socket would miss the real broadcast.
+    private func carry(
+        _ datagram: Datagram,
+        toGroup group: SocketAddress,
+        from socket: borrowing FileDescriptor,
+        of call: InterceptedCall
+    ) throws(SystemCallError) -> Bool {
+        let port = group.port ?? 0
+        let receivers = book.groupReceivers(on: port).filter { !$0.asked.isMulticast || $0.asked == group.unmapped }
+        if loopback.isPlain {
+            guard let node, receivers.contains(where: { $0.node != node }) else { return false }
+            book.remark(
+                "the nodes send \(group.isMulticast ? "multicasts" : "broadcasts") to \(group.unmapped), which are not seen "
+                    + "and which faults do not reach; `hosts: separate` in cluster.yaml carries them",
+                on: [node]
+            )
+            return false
+        }
+        // The kernel refuses this call.
+        if !group.isMulticast, !socket.mayBroadcast { return false }
+        for receiver in receivers where receiver.node != node || !group.isMulticast || socket.loopsMulticast {
+            let address = receiver.actual.isAny ? .loopbackIPv4(port: port) : receiver.actual
+            let destination = AddressBook.Destination(node: receiver.node, address: address, binding: receiver)
+            try deliver(datagram, to: destination, dialled: group, from: socket, of: call)
+        }
+        return true
+    }
+
+    /// Passes a datagram for a node to the ``NodeTraffic``, one segment after the other, and sends what that lets pass.
+    private func deliver(
+        _ datagram: Datagram,
+        to destination: AddressBook.Destination,
+        dialled: SocketAddress,
+        from socket: borrowing FileDescriptor,
+        of call: InterceptedCall
+    ) throws(SystemCallError) {
+        let whole = datagram.payload
+        var size = datagram.segmentBytes
+        if size == 0, whole.count > Self.packetBytes { size = socket.segmentBytes }
+        if size == 0, whole.count > Self.maxPayloadBytes { throw .tooLong(datagram: dialled) }
+        // The kernel tells a connected socket at its next call that nobody has listened.
+        if !datagram.isAddressed, let error = try socket.pendingError(of: "send", about: "\(dialled)") { throw error }
+        let local = try boundAddress(of: socket)
+        var segment = datagram
+        if destination.address != dialled.unmapped { segment.send(to: destination.address.mapped(like: local)) }
+        guard let sender = try sender(socket, at: local.unmapped, of: call) else {
+            return try segment.send(from: socket)
+        }
+        let route = route(from: sender, to: destination, dialled: dialled.unmapped)
+        for start in stride(from: 0, to: max(whole.count, 1), by: size == 0 ? .max : size) {
+            segment.payload = UnsafeRawBufferPointer(rebasing: whole.dropFirst(start).prefix(size == 0 ? .max : size))
+            guard route.to == route.from || traffic?.carry(segment.payload, route) == true else { continue }
+            if route.source == route.actualSource {
+                try segment.send(from: socket)
+            } else if route.source.port == route.actualSource.port, sender.actual.isAny {
+                try segment.send(from: socket, as: route.source)
+            } else {
+                try route.send(segment.payload, noting: book)
+            }
+        }
+    }
+
+    /// Returns a socket's own address. Binds the socket first if it has none, as the kernel would when sending.
+    private func boundAddress(of socket: borrowing FileDescriptor) throws(SystemCallError) -> SocketAddress {
+        let local = try socket.localAddress()
+        guard local.port == 0 else { return local }
+        if !loopback.isPlain { socket.allowMappedAddresses() }
+        try socket.bind(to: local)
+        return try socket.localAddress()
+    }
+
+    /// Returns the entry of a socket that sends, and makes one if the book has none; nil for a socket of a command.
+    private func sender(
+        _ socket: borrowing FileDescriptor,
+        at local: SocketAddress,
+        of call: InterceptedCall
+    ) throws(SystemCallError) -> Binding? {
+        guard let node else { return nil }
+        let known = book.socket(of: node, .udp, actuallyAt: local)
+        if let known, known.origin == .program { return known }
+        // The kernel may have given the port of a closed socket to this one.
+        if let known, known.inode == (try TCPSocket.inode(of: socket)) { return known }
+        remarkIfUnwatched(call.descriptor)
+        return try enter(socket, .udp, asked: local, origin: .sending)
+    }
+
+    private func route(from sender: Binding, to destination: AddressBook.Destination, dialled: SocketAddress)
+        -> DatagramRoute
+    {
+        let target = destination.address
+        // The kernel gives a datagram from the wildcard the address that lies nearest to its destination.
+        func definite(_ address: SocketAddress, towards other: SocketAddress) -> SocketAddress {
+            let isFit = !address.isAny && !address.isMulticast && !address.isBroadcast
+            if isFit, address.ipFamily == target.ipFamily { return address }
+            let isNear = other.isLoopback || other.isAny || other.ipFamily != target.ipFamily
+            return (isNear ? target.ipFamily.loopback : other).with(port: address.port ?? 0)
+        }
+        let actual = definite(sender.actual, towards: target)
+        let isGroup = dialled.isMulticast || dialled.isBroadcast
+        var source = definite(loopback.published(sender.asked, by: sender.node), towards: isGroup ? target : dialled)
+        if let peer = destination.binding?.peer, peer == actual || sender.actual.isAny && peer.port == actual.port {
+            source = peer
+        }
+        return DatagramRoute(
+            from: sender.node,
+            to: destination.node ?? sender.node,
+            source: loopback.isPlain ? actual : source,
+            actualSource: actual,
+            destination: target,
+            hasReceiver: destination.binding != nil
+        )
+    }
+}

@@ -1,0 +1,150 @@
+import ClusterConfig
+import Posix
+
+// This target answers the socket calls of programs. The daemon, the wire process, the hunt and `exec` all use it, so a
+// program sees the same network whoever answers.
+//
+//     Addresses/   Loopback translates addresses for separate hosts and for copies; the AddressBook knows which node is
+//                  at an address; MachineServices decides what else a copy may reach
+//     Calls/       SocketCalls carries out one call on a duplicate of the program's socket, and leaves traffic between
+//                  nodes to a NodeTraffic; NameService answers questions for the names of nodes; CommandCalls serves a
+//                  program that is no node; InterceptionTest finds out whether the machine allows all this
+
+/// Whoever applies the faults to what one node sends to others.
+package protocol NodeTraffic: AnyObject {
+    /// Connects a TCP socket to another node.
+    ///
+    /// - Parameter answer: called once with the result of the program's call; nil if the kernel has to finish it.
+    func connect(
+        _ socket: consuming FileDescriptor,
+        _ dial: Dial,
+        answer: (InterceptedCall.Result?) -> Void
+    ) throws(SystemCallError)
+
+    /// Takes a datagram to another node. Returns true if the caller is to send it at once.
+    func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool
+
+    /// The node has tried to listen on a port, or to take datagrams there.
+    ///
+    /// - Parameter error: nil if that has succeeded.
+    func opened(_ asked: SocketAddress, _ transport: IPProtocol, error: SystemCallError?)
+}
+
+/// Answers the socket calls of one process and its descendants.
+package final class SocketCalls {
+    package let calls: InterceptedCalls
+    let book: AddressBook
+    /// The node whose `localhost` the processes have; nil if they have none of their own.
+    let host: Int?
+    /// Nil for a command, whose sockets belong to no node and meet no faults.
+    package weak var traffic: (any NodeTraffic)?
+
+    package init(_ calls: consuming InterceptedCalls, on host: Int?, _ book: AddressBook) {
+        self.calls = calls
+        self.host = host
+        self.book = book
+    }
+
+    /// The node to which the sockets belong.
+    var node: Int? { traffic == nil ? nil : host }
+    var name: String { host.map(NodeName.name) ?? "a command" }
+    var loopback: Loopback { book.loopback }
+
+    /// Answers a call.
+    ///
+    /// - Throws: if the caller cannot be inspected, or has closed the socket. The call still waits then.
+    package func answer(_ call: InterceptedCall) throws(SystemCallError) {
+        switch call.kind {
+        case .socket: try makeSocket(call)
+        case .duplicate: try duplicate(call)
+        case .renumber: try renumber(call)
+        case .bind: try bind(call)
+        case .listen: try listen(call)
+        case .connect: try connect(call)
+        case .send: try send(call)
+        case .ownAddress: try tellOwnAddress(call)
+        case .ringSetup: calls.end(call.id, .unsupported)
+        case .sync, .other: calls.proceed(call.id)
+        }
+    }
+
+    /// Answers a call for which ``answer(_:)`` has thrown. In a copy, an untranslated address would lead to the user's
+    /// own cluster, so there the call fails.
+    package func answerBlindly(_ call: InterceptedCall, after error: SystemCallError) {
+        let mayLeave = loopback.copy != nil && [.bind, .connect, .send].contains(call.kind)
+        finish(call, mayLeave ? .failure(code: error.code) : nil)
+    }
+
+    /// Ends the calls that a killed process may have received without answering. The kernel ignores the other answers.
+    ///
+    /// Nobody knows any more what these calls were, so they proceed only if neither a fault nor a translation can apply.
+    ///
+    /// - Parameter isCut: whether a fault has cut any link of the node.
+    package func endLostCalls(from first: UInt64, count: UInt64, isCut: Bool) {
+        for id in (0...count).map({ first &+ $0 }) {
+            if isCut || !loopback.isPlain { calls.end(id, isCut ? .refused : .interrupted) } else { calls.proceed(id) }
+        }
+    }
+
+    /// - Parameter result: nil to let the kernel carry out the call.
+    func finish(_ call: InterceptedCall, _ result: InterceptedCall.Result?) {
+        if let result { calls.end(call.id, result) } else { calls.proceed(call.id) }
+    }
+
+    // MARK: Watched descriptors
+
+    /// Gives the program its UDP socket under a number whose writes are intercepted.
+    private func makeSocket(_ call: InterceptedCall) throws(SystemCallError) {
+        guard let socket = try call.makeSocket() else { return calls.proceed(call.id) }
+        give(socket, for: call)
+    }
+
+    private func duplicate(_ call: InterceptedCall) throws(SystemCallError) {
+        let socket = try calls.descriptor(of: call)
+        guard socket.ipProtocol == .udp, call.lowestDuplicate <= InterceptedCall.watchedDescriptors.lowerBound else {
+            return calls.proceed(call.id)
+        }
+        give(socket, for: call)
+    }
+
+    /// Without room among the watched numbers, the kernel chooses one; ``remarkIfUnwatched(_:)`` tells the user later.
+    private func give(_ socket: borrowing FileDescriptor, for call: InterceptedCall) {
+        if (try? calls.end(call, giving: socket)) == nil { calls.proceed(call.id) }
+    }
+
+    private func renumber(_ call: InterceptedCall) throws(SystemCallError) {
+        let socket = try calls.descriptor(of: call)
+        if socket.ipProtocol == .udp {
+            let peer = (try? socket.peerAddress()).map { book.destination($0, .udp, from: host) }
+            if peer.map({ $0.node != nil }) ?? true { remarkIfUnwatched(call.number) }
+        }
+        calls.proceed(call.id)
+    }
+
+    /// Tells the user of a UDP socket on which only `sendto` is intercepted.
+    func remarkIfUnwatched(_ descriptor: Int32) {
+        guard let node, !InterceptedCall.watchedDescriptors.contains(descriptor) else { return }
+        book.remark(
+            "\(name) has a UDP socket under a descriptor that is not watched; what it sends there with write, send or "
+                + "sendmsg is not seen, and faults do not reach it",
+            on: [node]
+        )
+    }
+
+    // MARK: The own address
+
+    /// Shows a program in a copy the address that it has asked for, instead of the actual one.
+    private func tellOwnAddress(_ call: InterceptedCall) throws(SystemCallError) {
+        let socket = try calls.descriptor(of: call)
+        guard let node, let transport = socket.ipProtocol, let local = try? socket.localAddress(),
+            let binding = book.socket(of: node, transport, actuallyAt: local.unmapped), binding.asked != binding.actual
+        else { return calls.proceed(call.id) }
+        // A connection that a wildcard has accepted has a definite address.
+        let isConnected = (try? socket.peerAddress()) != nil
+        let shown =
+            isConnected && binding.asked.isAny
+            ? loopback.address(of: node, port: binding.asked.port ?? 0) : binding.asked
+        try call.store(shown.mapped(like: local))
+        calls.end(call.id, .success)
+    }
+}

@@ -1,0 +1,118 @@
+import Basics
+import ControlAPI
+
+/// Reports the datagrams from one node to another, applies the link's faults, and keeps those that have to wait.
+///
+/// Unlike the messages of a connection, datagrams do not depend on each other. A lost one stays lost, and one that a trap
+/// holds is overtaken by the others.
+package struct DatagramQueue<Route> {
+    package enum Fate: Equatable {
+        /// The caller sends the datagram now.
+        case passes
+        /// ``takeDue(now:_:)`` returns it later; after the release of its traps, if it has sprung any.
+        case waits(TrappedMessage?)
+        case isLost
+        /// It is lost because too much waits already.
+        case overflows
+    }
+
+    private struct Waiting {
+        let bytes: [UInt8]
+        let route: Route
+        var arrival: Instant
+        var copies = 1
+        /// The ids of the traps that hold it.
+        var traps: [Int] = []
+
+        var cost: Int { DatagramQueue.cost(ofBytes: bytes.count) }
+    }
+
+    /// The most memory for the datagrams that wait.
+    package static var maxBytes: Int { 8 << 20 }
+    /// How long a reordered datagram waits for another one to overtake it.
+    package static var reorderTimeout: Duration { .seconds(1) }
+
+    private static func cost(ofBytes count: Int) -> Int { count + 160 }
+
+    private var onTheirWay = FIFOQueue<Waiting>()
+    private var trapped: [Waiting] = []
+    /// The datagram that follows the next one.
+    private var reordered: Waiting?
+    private var usedBytes = 0
+
+    package init() {}
+
+    /// When ``takeDue(now:_:)`` has something to return; nil if nothing waits for a time.
+    package var nextArrival: Instant? {
+        [onTheirWay.first?.arrival, reordered.map { $0.arrival + Self.reorderTimeout }].compactMap(\.self).min()
+    }
+
+    /// Decides about a datagram, and reports it.
+    ///
+    /// - Parameter isCut: whether a fault has cut the link.
+    package mutating func sent(
+        _ bytes: UnsafeRawBufferPointer,
+        _ route: Route,
+        isCut: Bool,
+        _ context: StreamContext
+    ) -> Fate {
+        let (link, type) = (context.link, bytes.messageType)
+        var context = context
+        context.marks.insert(.datagram)
+        let isLost = isCut || link.losesDatagram(type: type)
+        if isLost || usedBytes + Self.cost(ofBytes: bytes.count) > Self.maxBytes {
+            context.report(datagram: bytes, type: type, isLost: true)
+            return isLost ? .isLost : .overflows
+        }
+        let arrival = link.arrival(ofBytes: bytes.count, now: context.now)
+        let caught = context.springTraps(type: type)
+        context = context.arriving(at: arrival)
+        let isDuplicated = link.draw(\.duplication)
+        let isReordered = reordered == nil && caught == nil && link.draw(\.reordering)
+        if isDuplicated { context.marks.insert(.duplicated) }
+        if isReordered { context.marks.insert(.reordered) }
+        context.report(datagram: bytes, type: type, isLost: false)
+        let isUntouched = arrival <= context.now && caught == nil && !isDuplicated && !isReordered
+        if isUntouched, onTheirWay.isEmpty, reordered == nil { return .passes }
+        var waiting = Waiting(bytes: Array(bytes), route: route, arrival: arrival, copies: isDuplicated ? 2 : 1)
+        usedBytes += waiting.cost
+        if let caught {
+            waiting.traps = caught.traps.map(\.id)
+            trapped.append(waiting)
+        } else if isReordered {
+            reordered = waiting
+        } else {
+            onTheirWay.append(waiting)
+            if let overtaken = reordered.take() { onTheirWay.append(overtaken) }
+        }
+        return .waits(caught)
+    }
+
+    /// Removes the datagrams whose time has come, and passes each to `send`; a duplicated one twice.
+    package mutating func takeDue(now: Instant, _ send: (UnsafeRawBufferPointer, Route) -> Void) {
+        if let late = reordered, late.arrival + Self.reorderTimeout <= now {
+            reordered = nil
+            onTheirWay.append(late)
+        }
+        while let next = onTheirWay.first, next.arrival <= now {
+            _ = onTheirWay.popFirst()
+            usedBytes -= next.cost
+            for _ in 0..<next.copies { next.bytes.withUnsafeBytes { send($0, next.route) } }
+        }
+    }
+
+    /// Lets the datagrams arrive as early as the link's present faults allow.
+    package mutating func hasten(_ link: LinkDirection, now: Instant) {
+        if link.conditions?.impairment.reordering ?? 0 == 0, let waiting = reordered.take() {
+            onTheirWay.append(waiting)
+        }
+        let latest = link.latestArrival(now: now)
+        onTheirWay.modifyAll { $0.arrival = min($0.arrival, latest) }
+    }
+
+    package mutating func releaseTraps(where isMeant: (_ id: Int) -> Bool) {
+        for index in trapped.indices { trapped[index].traps.removeAll(where: isMeant) }
+        for released in trapped where released.traps.isEmpty { onTheirWay.append(released) }
+        trapped.removeAll(where: \.traps.isEmpty)
+    }
+}

@@ -1,0 +1,106 @@
+import ControlAPI
+import JSON
+
+/// What the daemon tells the wire process. Descriptors travel with the message.
+package enum WireOrder: Equatable, Sendable {
+    /// Keep this duplicate of the descriptor at which calls of a node's processes arrive (`pid` is the first of them),
+    /// and answer them while no daemon runs. `isComplete` is false for a process that an earlier release has started.
+    /// Only the wire process of such a release reads `ports`, on which the node listens.
+    case keepCalls(node: String, pid: Int, ports: [Int], isComplete: Bool = true)
+    /// Receive these calls from now on, and pass on as ``WireReport/call(pid:_:)`` what only the daemon can answer.
+    case receiveCalls(pid: Int)
+    /// Make this change in the address book.
+    case book(JSONValue)
+    /// Carry a datagram that the daemon has read from a node.
+    case datagram(route: JSONValue, [UInt8])
+    /// The daemon answers this call now, and later the calls with the numbers behind it. If the daemon is killed, answer
+    /// those that it has left open.
+    case answering(pid: Int, call: UInt64)
+    /// Relay between two sockets: the dialler's, and the one that leads to the accepter.
+    case relay(id: Int, from: String, to: String)
+    /// Replace the current faults.
+    case faults(Faults)
+    /// Hold a message, and report ``WireReport/sprung(trap:from:to:type:)``. A trap ends with the daemon that has set it.
+    case trap(Trap)
+    /// Let the trap's message go on, or stop waiting for one.
+    case release(trap: Int)
+    /// Answer with ``WireReport/synced(request:)`` after carrying out all earlier orders and reporting everything.
+    case sync(request: Int)
+    /// Exit. All nodes have stopped.
+    case end
+
+    /// How many calls of a process the daemon answers before it sends ``answering(pid:call:)`` again.
+    package static let callsPerAnnouncement: UInt64 = 128
+
+    /// The first byte of the short form, in which the most frequent order is sent. The pid (4 bytes) and the call
+    /// (8 bytes) follow, lowest byte first.
+    private static let answeringMark: UInt8 = 1
+    /// The first byte of a datagram. Its route follows as JSON, then a zero byte and the payload.
+    private static let datagramMark: UInt8 = 2
+
+    package init(parsing bytes: [UInt8]) throws(DocumentError) {
+        if bytes.first == Self.answeringMark, bytes.count == 13 {
+            let pid = bytes[1..<5].reversed().reduce(0) { $0 << 8 | Int($1) }
+            self = .answering(pid: pid, call: bytes[5...].reversed().reduce(0) { $0 << 8 | UInt64($1) })
+            return
+        }
+        if bytes.first == Self.datagramMark, let end = bytes.firstIndex(of: 0) {
+            let route = try FieldReader(parsing: bytes[1..<end]).json("route")
+            self = .datagram(route: route ?? .null, Array(bytes[(end + 1)...]))
+            return
+        }
+        let fields = try FieldReader(parsing: bytes)
+        switch try fields.string("type") {
+        case "receive-calls": self = .receiveCalls(pid: try fields.integer("pid"))
+        case "book": self = .book(fields.json("change") ?? .null)
+        case "keep-calls":
+            self = .keepCalls(
+                node: try fields.string("node"),
+                pid: try fields.integer("pid"),
+                ports: try fields.integers("ports"),
+                isComplete: try fields.isComplete()
+            )
+        case "relay":
+            self = .relay(id: try fields.id(), from: try fields.string("from"), to: try fields.string("to"))
+        case "faults": self = .faults(try Faults(try fields.object("faults")))
+        case "trap": self = .trap(try Trap(try fields.object("trap")))
+        case "release": self = .release(trap: try fields.id())
+        case "sync": self = .sync(request: try fields.integer("request"))
+        case "end": self = .end
+        default: throw fields.bad("type", "keep-calls, receive-calls, book, relay, faults, trap, release, sync or end")
+        }
+    }
+
+    package var bytes: [UInt8] {
+        let document: JSONValue
+        switch self {
+        case .answering(let pid, let call):
+            return [Self.answeringMark] + (0..<4).map { UInt8(truncatingIfNeeded: pid >> ($0 * 8)) }
+                + (0..<8).map { UInt8(truncatingIfNeeded: call >> ($0 * 8)) }
+        case .datagram(let route, let payload):
+            return [Self.datagramMark] + (["route": route] as JSONValue).bytes(.compact) + [0] + payload
+        case .keepCalls(let node, let pid, let ports, let isComplete):
+            document = [
+                "type": "keep-calls", "node": .string(node), "pid": .integer(pid),
+                "ports": .array(ports.map(JSONValue.integer)), "complete": .bool(isComplete),
+            ]
+        case .receiveCalls(let pid): document = ["type": "receive-calls", "pid": .integer(pid)]
+        case .book(let change): document = ["type": "book", "change": change]
+        case .relay(let id, let from, let to):
+            document = ["type": "relay", "id": .integer(id), "from": .string(from), "to": .string(to)]
+        case .faults(let faults): document = ["type": "faults", "faults": faults.json]
+        case .trap(let trap): document = ["type": "trap", "trap": trap.json]
+        case .release(let id): document = ["type": "release", "id": .integer(id)]
+        case .sync(let request): document = ["type": "sync", "request": .integer(request)]
+        case .end: document = ["type": "end"]
+        }
+        return document.bytes(.compact)
+    }
+}
+
+extension FieldReader {
+    func id() throws(DocumentError) -> Int { try integer("id", in: 0...Int.max) }
+
+    /// Earlier releases do not write this member.
+    func isComplete() throws(DocumentError) -> Bool { try optional("complete", bool) ?? false }
+}

@@ -1,0 +1,133 @@
+import ControlAPI
+import JSON
+
+/// What the wire process tells the daemon.
+package enum WireReport: Equatable, Sendable {
+    /// The first message to every daemon. What the wire process has kept from an earlier one follows.
+    case hello(version: String, pid: Int, revision: Int = WireReport.revision)
+    /// Returned to a later daemon: the descriptor of ``WireOrder/keepCalls(node:pid:ports:isComplete:)``.
+    case calls(node: String, pid: Int, isComplete: Bool = true)
+    /// A call that the daemon is to answer, as the bytes of an `InterceptedCall`.
+    case call(pid: Int, [UInt8])
+    /// The counterpart of ``WireOrder/answering(pid:call:)``, for the calls that the wire process receives.
+    case answering(pid: Int, call: UInt64)
+    /// The wire process cannot follow ``WireOrder/receiveCalls(pid:)``, because it lacks the descriptor.
+    case cannotReceive(pid: Int)
+    /// A change in the address book.
+    case book(JSONValue)
+    /// A datagram has found a receiver for the first time since the link was cut or a node has exited; or the first one
+    /// with a type has.
+    case sendsDatagrams(from: String, to: String, areTyped: Bool)
+    /// So many more datagrams were dropped because too many waited.
+    case overflowed(from: String, to: String, count: Int)
+    /// Told to a later daemon: a connection that is being relayed.
+    case relaying(id: Int, from: String, to: String)
+    /// A later daemon now has everything.
+    case complete
+    /// The answer to ``WireOrder/sync(request:)``.
+    case synced(request: Int)
+    /// A connection has ended.
+    case closed(id: Int)
+    /// The wire process has recognised the protocol of a connection.
+    case speaks(id: Int, StreamProtocol)
+    /// A trap holds a message.
+    case sprung(trap: Int, from: String, to: String, type: String)
+    /// The nodes that send each other the same transactions without end; empty once their connections have closed.
+    case loop(senders: [String])
+    /// Messages between nodes: the bytes of a ``ControlAPI/MessageBatch``.
+    case messages([UInt8])
+
+    /// The version in `hello`: the release that has last changed these messages. A daemon replaces only a wire process
+    /// with another one, because that closes all connections, and some programs never dial again. A further kind
+    /// of report needs no new version: a daemon skips those that it does not know.
+    package static let version = Version.first
+    /// Counts the additions within a ``version``. Revision 1 has traps, retransmissions, and drops lines of JSON.
+    /// Revision 2 has datagrams and the address book.
+    package static let revision = 2
+
+    /// The first byte of a batch, which is binary. No JSON text begins with it.
+    private static let messagesMark: UInt8 = 1
+    /// The first byte of a call. The pid follows in 4 bytes, lowest first, then the call.
+    private static let callMark: UInt8 = 2
+
+    package init(parsing bytes: [UInt8]) throws(DocumentError) {
+        if bytes.first == Self.messagesMark {
+            self = .messages(Array(bytes.dropFirst()))
+            return
+        }
+        if bytes.first == Self.callMark, bytes.count > 5 {
+            self = .call(pid: bytes[1..<5].reversed().reduce(0) { $0 << 8 | Int($1) }, Array(bytes[5...]))
+            return
+        }
+        let fields = try FieldReader(parsing: bytes)
+        switch try fields.string("type") {
+        case "hello":
+            let revision = fields.has("revision") ? try fields.integer("revision") : 0
+            self = .hello(version: try fields.string("version"), pid: try fields.integer("pid"), revision: revision)
+        case "calls":
+            let (node, pid) = (try fields.string("node"), try fields.integer("pid"))
+            self = .calls(node: node, pid: pid, isComplete: try fields.isComplete())
+        case "answering": self = .answering(pid: try fields.integer("pid"), call: try fields.unsigned("call"))
+        case "cannot-receive": self = .cannotReceive(pid: try fields.integer("pid"))
+        case "book": self = .book(fields.json("change") ?? .null)
+        case "datagrams":
+            let (from, to) = (try fields.string("from"), try fields.string("to"))
+            self = .sendsDatagrams(from: from, to: to, areTyped: try fields.bool("typed"))
+        case "overflowed":
+            let (from, to) = (try fields.string("from"), try fields.string("to"))
+            self = .overflowed(from: from, to: to, count: try fields.integer("count"))
+        case "relaying":
+            self = .relaying(id: try fields.id(), from: try fields.string("from"), to: try fields.string("to"))
+        case "complete": self = .complete
+        case "synced": self = .synced(request: try fields.integer("request"))
+        case "closed": self = .closed(id: try fields.id())
+        case "sprung":
+            let (from, to) = (try fields.string("from"), try fields.string("to"))
+            self = .sprung(trap: try fields.id(), from: from, to: to, type: try fields.string("message"))
+        case "loop": self = .loop(senders: try fields.strings("senders"))
+        case "speaks":
+            guard let form = StreamProtocol(rawValue: try fields.string("form")) else {
+                throw fields.bad("form", "a protocol that this release knows")
+            }
+            self = .speaks(id: try fields.id(), form)
+        default: throw fields.bad("type", "a report that this release knows")
+        }
+    }
+
+    package var bytes: [UInt8] {
+        let document: JSONValue
+        switch self {
+        case .messages(let batch): return [Self.messagesMark] + batch
+        case .hello(let version, let pid, let revision):
+            document = [
+                "type": "hello", "version": .string(version), "pid": .integer(pid), "revision": .integer(revision),
+            ]
+        case .calls(let node, let pid, let isComplete):
+            document = ["type": "calls", "node": .string(node), "pid": .integer(pid), "complete": .bool(isComplete)]
+        case .call(let pid, let call):
+            return [Self.callMark] + (0..<4).map { UInt8(truncatingIfNeeded: pid >> ($0 * 8)) } + call
+        case .answering(let pid, let call):
+            document = ["type": "answering", "pid": .integer(pid), "call": .integer(call)]
+        case .cannotReceive(let pid): document = ["type": "cannot-receive", "pid": .integer(pid)]
+        case .book(let change): document = ["type": "book", "change": change]
+        case .sendsDatagrams(let from, let to, let areTyped):
+            document = ["type": "datagrams", "from": .string(from), "to": .string(to), "typed": .bool(areTyped)]
+        case .overflowed(let from, let to, let count):
+            document = ["type": "overflowed", "from": .string(from), "to": .string(to), "count": .integer(count)]
+        case .relaying(let id, let from, let to):
+            document = ["type": "relaying", "id": .integer(id), "from": .string(from), "to": .string(to)]
+        case .complete: document = ["type": "complete"]
+        case .synced(let request): document = ["type": "synced", "request": .integer(request)]
+        case .closed(let id): document = ["type": "closed", "id": .integer(id)]
+        case .sprung(let id, let from, let to, let type):
+            document = [
+                "type": "sprung", "id": .integer(id), "from": .string(from), "to": .string(to),
+                "message": .string(type),
+            ]
+        case .loop(let senders): document = ["type": "loop", "senders": .array(senders.map(JSONValue.string))]
+        case .speaks(let id, let form):
+            document = ["type": "speaks", "id": .integer(id), "form": .string(form.rawValue)]
+        }
+        return document.bytes(.compact)
+    }
+}

@@ -1,0 +1,92 @@
+import Basics
+import ControlAPI
+import EventLoop
+import Posix
+import WireCalls
+import WireModel
+
+/// Carries the datagrams from one node to another, and sends each delayed one when it is due.
+final class DatagramLink {
+    let link: LinkDirection
+    private unowned let wire: WireProcess
+    private var queue = DatagramQueue<DatagramRoute>()
+    private lazy var timer = DeadlineTimer(wire.loop) { [unowned self] in sendDue() }
+    private var isCut: Bool
+    /// What the daemon was told: nil until a datagram has had a receiver, then whether any had a type.
+    private var areTyped: Bool?
+    /// How many datagrams were dropped because too many waited, and how many of those the daemon knows of.
+    private var overflow = (count: 0, reported: 0)
+    private var hasLoggedFailure = false
+
+    init(_ link: LinkDirection, _ faults: Faults, _ wire: WireProcess) {
+        self.link = link
+        self.wire = wire
+        isCut = faults.isCut(link.from, link.to)
+    }
+
+    /// Takes a datagram, and returns true if the caller is to send it at once.
+    func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {
+        let fate = queue.sent(payload, route, isCut: isCut, wire.context(on: link))
+        wire.recorded()
+        switch fate {
+        case .isLost: return false
+        case .overflows:
+            overflow.count += 1
+            return false
+        case .waits(let caught):
+            if let caught { wire.report(caught, on: link) }
+            awaitNext()
+        case .passes: break
+        }
+        if route.hasReceiver, areTyped != true, areTyped != payload.hasType {
+            areTyped = payload.hasType
+            reportLink()
+        }
+        return fate == .passes
+    }
+
+    func reportLink() {
+        if let areTyped { wire.report(.sendsDatagrams(from: link.from, to: link.to, areTyped: areTyped)) }
+    }
+
+    func reportOverflow() {
+        guard overflow.count > overflow.reported else { return }
+        wire.report(.overflowed(from: link.from, to: link.to, count: overflow.count - overflow.reported))
+        overflow.reported = overflow.count
+    }
+
+    /// One of the two nodes has exited, so the next datagram makes a new link.
+    func unlink() { areTyped = nil }
+
+    /// Drops what waits on a link that is cut now, or releases what waits because of earlier faults.
+    func apply(_ faults: Faults) {
+        isCut = faults.isCut(link.from, link.to)
+        if isCut { (queue, areTyped) = (DatagramQueue(), nil) }
+        queue.hasten(link, now: wire.loop.now)
+        sendDue()
+    }
+
+    func releaseTraps(where isMeant: (_ id: Int) -> Bool) {
+        queue.releaseTraps(where: isMeant)
+        sendDue()
+    }
+
+    private func sendDue() {
+        queue.takeDue(now: wire.loop.now, send)
+        awaitNext()
+    }
+
+    func send(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) {
+        do {
+            try route.send(payload, noting: wire.book)
+        } catch {
+            if !hasLoggedFailure { WireProcess.log("cannot send a datagram from \(link.from) to \(link.to): \(error)") }
+            hasLoggedFailure = true
+        }
+    }
+
+    private func awaitNext() {
+        guard let next = queue.nextArrival else { return timer.cancel() }
+        if next != timer.deadline { timer.set(to: next) }
+    }
+}

@@ -1,0 +1,64 @@
+import Basics
+import ClusterConfig
+import CommandKit
+import ControlAPI
+import EventLoop
+import Posix
+import WireCalls
+
+/// Runs a command with the network of a node that has a host of its own: `localhost` is that node, and the names of the
+/// others resolve. Without this, `exec 1 redis-cli` would talk to the machine's own Redis.
+struct NodeView {
+    private let node: Int
+    private let book: AddressBook
+
+    /// Returns nil if the nodes share the machine's addresses.
+    init?(of name: String, in status: ClusterStatus) {
+        guard let own = status.nodes.first(where: { $0.name == name }),
+            case .ipv4(let address, _) = SocketAddress(literal: own.host, port: 0)
+        else { return nil }
+        node = own.number
+        book = AddressBook(Loopback(hosts: HostBlock(base: address)))
+        for node in status.nodes {
+            book.apply(.added(node: node.number, ports: [node.port] + node.ports.values))
+            for binding in (node.listens ?? []).compactMap({ Self.binding($0, of: node.number) }) {
+                book.apply(.bound(binding))
+            }
+        }
+    }
+
+    private static func binding(_ socket: ListeningSocket, of node: Int) -> Binding? {
+        guard let transport = IPProtocol(rawValue: socket.transport),
+            let published = SocketAddress(literal: socket.host, port: UInt16(clamping: socket.port))
+        else { return nil }
+        let actual = socket.actual.flatMap(SocketAddress.init(literalWithPort:)) ?? published
+        return Binding(node: node, transport, asked: published, actual: actual, origin: .program, inode: 0)
+    }
+
+    /// Runs the command as a child, because this process has to answer its calls.
+    ///
+    /// - Returns: its exit code, or why it has not started.
+    func run(_ request: SpawnRequest) throws(SystemCallError) -> Result<Int32, SpawnError> {
+        var request = request
+        (request.input, request.output, request.standing) = (0, .descriptors(output: 1, error: 2), .member)
+        let loop = try EventLoop()
+        var (child, code): (ChildExitSource?, Int32) = (nil, 1)
+        // The terminal sends the first two to the command, too.
+        _ = try SignalSource([.interrupt, .quit, .terminate, .hangUp], loop: loop) { signal in
+            if signal == .terminate || signal == .hangUp { _ = try? child?.process.send(signal) }
+        }
+        let process: ProcessHandle
+        do {
+            process = try CommandCalls.spawn(request, on: node, book, loop)
+        } catch {
+            return .failure(error)
+        }
+        child = try ChildExitSource(process, loop: loop) { status in
+            if case .code(let own) = status { code = Int32(own) }
+            if case .signal(let signal) = status { code = 128 + signal.rawValue }
+            loop.stop()
+        }
+        try loop.run()
+        return .success(code)
+    }
+}

@@ -1,0 +1,18 @@
+import ClusterConfig
+import Posix
+import WireCalls
+
+/// A port of a node, as the node knows it and as a client of the hunt reaches it.
+struct NodePort {
+    let number: Int
+    /// The host and the port for a request, such as `localhost:4001`.
+    let authority: String
+    /// Where to connect, in order.
+    let addresses: [SocketAddress]
+
+    init(_ number: Int, of node: NodeSettings, _ loopback: Loopback) {
+        self.number = number
+        authority = "\(node.host):\(number)"
+        addresses = loopback.actualAddresses(of: node.number, port: UInt16(clamping: number))
+    }
+}

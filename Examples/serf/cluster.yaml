@@ -1,23 +1,17 @@
 # An agent that tells every node who else is there and who has failed.
 #
 # Debian packages: serf
-# Try: serf members -rpc-addr=127.0.0.1:5001
+# Try: supervisor exec 1 serf members
 
 name: serf
 nodes: 3
 template: none   # the servers need no files
+hosts: separate  # each node has an address and a name, as on a machine of its own
 
 worker:
-  ports: [rpc]   # for commands such as `serf members`: 5001 for node-1
-  command:
-    - serf
-    - agent
-    - -node={{name}}
-    - -bind=127.0.0.1:{{port}}
-    - -rpc-addr=127.0.0.1:{{port.rpc}}
-    - "{{list.joins}}"   # an argument for each node that is known at the start
-    - -retry-interval=1s
-    - -profile=local
+  command: [serf, agent, "-node={{name}}", "-bind={{host}}", "{{list.joins}}", -retry-interval=1s, -profile=local]
+  port: 7946   # UDP for gossip, TCP for joining
+  ports: {rpc: 7373}   # for commands such as `serf members`
 
 lists:
-  joins: {of: known, each: "-retry-join=127.0.0.1:{{port}}"}
+  joins: {of: known, each: "-retry-join={{host}}"}   # an argument for each node that is known at the start

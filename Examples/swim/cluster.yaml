@@ -1,7 +1,7 @@
 # SWIM membership over UDP, in 140 lines of Python. It has a bug for `supervisor hunt` to find.
 #
 # Debian packages: python3 curl
-# Try: curl http://HOST:7946/members, with a host that `supervisor status` shows
+# Try: supervisor exec 1 curl http://localhost:7946/members
 
 name: swim
 nodes: 3

@@ -133,6 +133,7 @@ enum Check {
             _ = try start.start()
             let client = try ControlClient(mesh.layout, DaemonWaiter(invocation, mesh.layout, interruption))
             result = .success(try MeshCheck(mesh, client, until: invocation.deadline, report: report).run(rules))
+            for caveat in try client.status().caveats { invocation.console.note(caveat) }
         } catch {
             result = .failure(error)
         }

@@ -60,7 +60,7 @@ struct MeshCheck {
         guard !rules.isEmpty else { return }
         let names = (1...count).map { mesh.node($0).name }
         let logs = names.map { LogFile(of: $0, at: mesh.layout.logPath(of: $0)) }
-        let control = NodeControl(
+        var control = NodeControl(
             original: mesh.original,
             arguments: mesh.plan.worker.command,
             restart: { () throws(CheckError) in
@@ -81,6 +81,13 @@ struct MeshCheck {
             },
             newLog: { newLog(of: logs) }
         )
+        control.repeatedCrash = { () throws(CheckError) in
+            let nodes = try controlling { () throws(Failure) in try client.status().nodes }
+            let crashing = nodes.first { $0.restarts >= NodeCheck.maxCrashes && $0.lastExit?.explanation != nil }
+            guard let crashing, let summary = crashing.lastExit?.explanation?.summary else { return nil }
+            return
+                "\(crashing.name) keeps exiting: \(summary.replacing(mesh.layout.nodePath(crashing.name), with: "."))"
+        }
         do {
             let check = try NodeCheck(try nodes(count), control, until: deadline)
             check.loopback = mesh.loopback

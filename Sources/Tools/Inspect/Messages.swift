@@ -182,7 +182,7 @@ struct MessageFilter {
 
     private func passes(_ message: NodeMessage) -> Bool {
         if let ends, !ends.contains(message.from), !ends.contains(message.to) { return false }
-        if let type, message.type?.lowercased() != type { return false }
+        if let type, (message.type ?? message.kind).lowercased() != type { return false }
         if let link, NodePair(message.from, message.to) != link { return false }
         if let expression, !expression.matches(message.text ?? "") { return false }
         return true

@@ -48,9 +48,25 @@ package struct InterceptedCalls: ~Copyable {
     ///
     /// - Throws: EPERM if this process may not take descriptors of the caller.
     package func descriptor(of call: InterceptedCall) throws(SystemCallError) -> FileDescriptor {
-        let process = try process(of: call)
+        try descriptor(of: call, in: try process(of: call))
+    }
+
+    /// The same, but keeps the pidfd of the thread for its next call: opening one takes longer than sending a datagram.
+    package func descriptor(of call: InterceptedCall, keeping known: inout CallingThread?) throws(SystemCallError)
+        -> FileDescriptor
+    {
+        if let known, known.id == call.thread, let taken = try? descriptor(of: call, in: known.process) { return taken }
+        let thread = CallingThread(id: call.thread, process: try process(of: call))
+        known = thread
+        return try descriptor(of: call, in: thread.process)
+    }
+
+    private func descriptor(of call: InterceptedCall, in process: borrowing FileDescriptor) throws(SystemCallError)
+        -> FileDescriptor
+    {
+        let pidfd = process.rawValue
         let number = try systemCall("pidfd_getfd", "thread \(call.thread)") {
-            linux_take_descriptor(process.rawValue, call.descriptor)
+            linux_take_descriptor(pidfd, call.descriptor)
         }
         let taken = FileDescriptor(owning: number)
         // The thread may have exited, and another one may have its id.
@@ -81,6 +97,17 @@ package struct InterceptedCalls: ~Copyable {
             throw SystemCallError("pidfd_open", "thread \(thread)", code: ESRCH)
         }
         return FileDescriptor(owning: try systemCall("pidfd_open", "process \(process)") { pidfd_open(process, 0) })
+    }
+}
+
+/// A thread that has made an intercepted call.
+package final class CallingThread {
+    fileprivate let id: Int32
+    fileprivate let process: FileDescriptor
+
+    fileprivate init(id: Int32, process: consuming FileDescriptor) {
+        self.id = id
+        self.process = process
     }
 }
 

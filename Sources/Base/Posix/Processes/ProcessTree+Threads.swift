@@ -13,8 +13,10 @@ extension ProcessTree {
 }
 
 extension ProcessActivity {
-    /// Whether the thread waits in accept(2).
-    package var isAccepting: Bool { state == "S" && waitsIn?.hasPrefix("inet_csk_accept") == true }
+    /// Whether the thread waits in accept(2), or for a datagram.
+    package var isAccepting: Bool {
+        state == "S" && ["inet_csk_accept", "__skb_wait_for_more_packets"].contains { waitsIn?.hasPrefix($0) == true }
+    }
 
     /// Whether the thread is known not to wait for events: it computes, or waits for a time, a lock or a child.
     package var isOccupied: Bool {

@@ -86,6 +86,9 @@ extension SocketAddress {
         return number == .max || unmapped.tryOut(Glibc.connect) == EACCES
     }
 
+    /// Whether datagrams to the address are for several hosts.
+    package var isGroup: Bool { isMulticast || isBroadcast }
+
     /// Whether connections to the address stay on this machine.
     package var isOfThisMachine: Bool {
         isLoopback || isAny || tryBinding() == 0

@@ -41,7 +41,7 @@ extension OpenAPI {
         object([
             "schema": ["const": .integer(ClusterStatus.schema)], "name": text, "directory": text,
             "supervisor": ["anyOf": [reference("Supervisor"), ["type": "null"]]], "mesh": reference("Mesh"),
-            "nodes": list(reference("Node")), "notes": list(text),
+            "nodes": list(reference("Node")), "notes": list(text), "unreached": list(text), "caveats": list(text),
             "unapplied_configuration": ["anyOf": [text, ["type": "null"]]],
         ])
     }
@@ -67,22 +67,31 @@ extension OpenAPI {
 
     private static var faultyLink: JSONValue {
         let maxSeconds = Int64(LinkImpairment.maxDelayMilliseconds / 1_000)
+        let share: JSONValue = ["type": "number", "minimum": 0, "maximum": 1]
         return object(
             [
                 "from": text, "to": text,
                 "delay_seconds": ["type": "number", "minimum": 0, "maximum": .integer(maxSeconds)],
-                "loss": ["type": "number", "minimum": 0, "maximum": 1],
+                "loss": share, "duplicate": share, "reorder": share,
                 "retransmits": flag, "bytes_per_second": optional("integer"),
                 "drop": list(object(["type": text, "first": optional("integer")], optional: ["first"])),
             ],
-            optional: ["delay_seconds", "loss", "retransmits", "bytes_per_second", "drop"]
+            optional: ["delay_seconds", "loss", "retransmits", "duplicate", "reorder", "bytes_per_second", "drop"]
+        )
+    }
+
+    private static var socket: JSONValue {
+        object(
+            ["protocol": ["enum": ["tcp", "udp"]], "host": text, "port": count, "actual": text],
+            optional: ["actual"]
         )
     }
 
     private static var node: JSONValue {
         object([
             "name": text, "number": count, "state": reference("NodeState"), "pid": optional("integer"),
-            "port": ["type": "integer", "minimum": 1, "maximum": 65_535], "public": flag,
+            "port": ["type": "integer", "minimum": 1, "maximum": 65_535], "public": flag, "host": text,
+            "listens": ["type": ["array", "null"], "items": socket],
             "ports": ["type": "object", "additionalProperties": count], "address": optional("string"),
             "peers": ["type": ["array", "null"], "items": text], "transactions": optional("integer"),
             "restarts": count, "last_exit": ["anyOf": [reference("LastExit"), ["type": "null"]]],
@@ -127,8 +136,9 @@ extension OpenAPI {
             [
                 "cursor": count, "time": time, "from": text, "to": text, "type": optional("string"), "bytes": count,
                 "text": optional("string"), "lost": flag, "delay_seconds": seconds, "count": count,
+                "hex": text, "datagram": flag, "duplicated": flag, "reordered": flag,
             ],
-            optional: ["lost", "delay_seconds", "count"]
+            optional: ["lost", "delay_seconds", "count", "hex", "datagram", "duplicated", "reordered"]
         )
     }
 

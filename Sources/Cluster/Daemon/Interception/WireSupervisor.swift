@@ -57,10 +57,12 @@ final class WireSupervisor {
 
     /// - Throws: if the nodes are to have separate hosts, and their addresses cannot be translated.
     func requireForSeparateHosts() throws(APIError) {
-        guard cluster.setup.plan.hosts == .separate, !isActive else { return }
+        guard cluster.setup.plan.hosts == .separate,
+            let reason = isActive ? Loopback.obstacle : obstacle ?? "its process has not started"
+        else { return }
         throw APIError(
             .configuration,
-            "`hosts: separate` needs the wire, which cannot run here: \(obstacle ?? "its process has not started")\n"
+            "`hosts: separate` needs the wire, which cannot run here: \(reason)\n"
                 + "Or share the machine's addresses: delete `hosts` and `worker.port`, and use {{port}}"
         )
     }

@@ -78,7 +78,7 @@ final class OwnProgram {
         let state = node.lifecycle.state
         if state == .ready { hasAwaitedPortInVain = false }
         guard node.missedDeadline == nil else { return }
-        node.explanation = nil
+        let before = exchange(&node.explanation, with: nil)?.advice
         // The log cannot explain an exit that a stop or a signal from outside has caused.
         guard state != .stopping, ![.unknown, .signal(.kill), .signal(.terminate)].contains(status) else { return }
         // Without health checks a program is ready from its start.
@@ -102,6 +102,8 @@ final class OwnProgram {
             [logged, refusal.summary].compactMap(\.self).joined(separator: "; "),
             advice: refusal.advice
         )
+        // The node that has won the port does not fail, so `up` would wait for it before it reports the others.
+        if let advice = refusal.advice, advice != before { node.warn(refusal.summary, advice: advice) }
     }
 
     /// Why the process has not got the port that it has last asked for; nil if it has, or if nobody knows.

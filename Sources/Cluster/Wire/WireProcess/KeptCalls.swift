@@ -79,6 +79,7 @@ final class KeptCalls: EventSource {
     }
 
     private func forward(_ call: InterceptedCall) {
+        sockets.notice(call)
         if forwarded.count % Self.maxForwarded == Self.maxForwarded - 1 {
             forwarded.removeAll { !sockets.calls.isWaiting($0) }
         }

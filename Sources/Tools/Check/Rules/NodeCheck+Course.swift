@@ -10,7 +10,7 @@ extension NodeCheck {
 
     private func address(ofNode number: UInt16) -> String {
         if loopback.hosts == nil { return "ws://localhost:\(node.address.port - 1 + number)" }
-        return number == 1 ? "ws://\(node.address.hostField)" : standIns[Int(number) - 2].address
+        return (nodes.map { "ws://\($0.address.hostField)" } + standIns.map(\.address))[Int(number) - 1]
     }
 
     func namesKnownPeers() throws(CheckError) {
@@ -47,8 +47,22 @@ extension NodeCheck {
         _ = try connect()
     }
 
-    func acceptsSecond() throws(CheckError) { _ = try connect(to: nodes[1]) }
-    func acceptsThird() throws(CheckError) { _ = try connect(to: nodes[2]) }
+    func acceptsSecond() throws(CheckError) { try accepts(nodes[1]) }
+    func acceptsThird() throws(CheckError) { try accepts(nodes[2]) }
+
+    /// Gives up early if the program keeps crashing beside its peers, as one with a fixed port does.
+    private func accepts(_ other: CheckedNode) throws(CheckError) {
+        var (client, crash): (Client, String?) = (dial(other), nil)
+        _ = try wait(Self.startTimeout, lookingEvery: Self.pause) { () throws(CheckError) in
+            if client.hasEnded { (client, crash) = (dial(other), try control?.repeatedCrash()) }
+            return client.isOpen || crash != nil
+        }
+        if client.isOpen { return }
+        throw broken(
+            "\(other.name) accepts a WebSocket connection at \(other.address)",
+            butGot: [crash].compactMap(\.self)
+        )
+    }
 
     func dialsNewAddress() throws(CheckError) {
         let peer = try listen()

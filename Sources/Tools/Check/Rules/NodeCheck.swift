@@ -68,6 +68,8 @@ package struct NodeControl {
     let condition: () throws(CheckError) -> Condition
     /// Returns what the node has logged since the last call.
     let newLog: () -> Log
+    /// Returns why a node of the mesh keeps crashing; nil if none does, or if nobody knows.
+    var repeatedCrash: () throws(CheckError) -> String? = { nil }
 
     package init(
         original: TemporaryMesh.Original,

@@ -28,7 +28,7 @@ extension NodeCheck {
     /// How long a connection has to stay open: a program that crashes when it dials its known peers does so soon.
     private static let steadyTime: Duration = .milliseconds(250)
     /// How often a program may crash in a row before it counts as broken.
-    private static let maxCrashes = 3
+    static let maxCrashes = 3
 
     /// Finds out whether the node runs while its known peers are down. Afterwards the check plays these peers.
     ///

@@ -24,7 +24,8 @@ extension Rule {
             "node-2 accepts a connection",
             .mesh,
             needs: [16],
-            hint: "node-2 runs the same program with another PORT. What in it holds for node-1 only?",
+            hint:
+                "node-2 runs the same program with another PORT. What in it holds for node-1 only, such as a fixed port?",
             NodeCheck.acceptsSecond
         ),
         Rule(

@@ -128,11 +128,11 @@ package struct TemporaryMesh {
         }
     }
 
-    /// Why this machine does not let the supervisor intercept calls; nil if it does.
+    /// Why this machine does not let the supervisor translate addresses; nil if it does.
     private static let obstacleOfMachine: String? = {
         do throws(WireObstacle) {
             try InterceptionTest().finish()
-            return nil
+            return Loopback.obstacle
         } catch {
             return "\(error)"
         }

@@ -69,7 +69,9 @@ package struct Shortfall {
         }
         if let waiting = status.nodes.first(where: { $0.state != .ready && $0.reason != nil }) {
             return "Fix this, then type: supervisor restart \(waiting.name) --update\n"
-                + "A program finds the port of its node in the variable PORT"
+                + (waiting.host == "localhost"
+                    ? "A program finds the port of its node in the variable PORT"
+                    : "After a change of cluster.yaml, type instead: supervisor down && supervisor up")
         }
         return "Wait longer with: supervisor wait \(includingPools ? "--converged " : "")--timeout 2m"
     }

@@ -168,7 +168,9 @@ final class Hunter {
         failedStarts = life.startDuration == nil ? failedStarts + 1 : 0
         guard lives > 1, (1...Self.maxFailedStarts).contains(failedStarts), case .failure(let failure) = life.result
         else { return false }
-        setup.invocation.console.note("starting a life again: \(ReadableText.onOneLine(failure.message))")
+        setup.invocation.console.note(
+            "starting a life again: \(ReadableText.onOneLine(failure.message.replacing("\n", with: "; ")))"
+        )
         return true
     }
 

@@ -95,6 +95,7 @@ struct ClusterPlanWritingTests {
                 name: mesh
                 nodes: 3
                 base_port: 4000
+                hosts: shared
                 template: templates/node
                 worker:
                   command: [node-worker]

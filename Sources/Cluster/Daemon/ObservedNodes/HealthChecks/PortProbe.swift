@@ -124,7 +124,7 @@ final class PortProbe: EventSource, Probe {
         busySince = isWaiting == false ? busySince ?? loop.now : nil
         if isWaiting == true {
             finish(isServing: true)
-        } else if let busySince, !mayConnect || loop.now - busySince < Self.timeout || isLoading(loop.now - busySince) {
+        } else if let busySince, !mayConnect || mayStayBusy(loop.now - busySince) {
             schedule()
         } else if !isConnected {
             // The attempt has timed out, because the program's queue is full.
@@ -138,6 +138,9 @@ final class PortProbe: EventSource, Probe {
             schedule()
         }
     }
+
+    /// Many programs without connections send and sleep in turns, and so seem to be loading for ever.
+    private func mayStayBusy(_ time: Duration) -> Bool { time < Self.timeout || isLoading(time) && !takesDatagrams() }
 
     // MARK: Connecting
 

@@ -70,7 +70,7 @@ package final class AddressBook {
     func groupReceivers(on port: UInt16) -> [Binding] {
         members.values.flatMap(\.sockets.values).filter {
             $0.transport == .udp && $0.asked.port == port && $0.peer == nil
-                && ($0.asked.isAny || $0.asked.isMulticast || $0.asked.isBroadcast)
+                && ($0.asked.isAny || $0.asked.isGroup)
         }.sorted { $0.node < $1.node }
     }
 
@@ -191,9 +191,9 @@ package final class AddressBook {
         if binding.origin == .reserved, index[actual]?.origin == .program { return }
         index[actual] = binding
         // Of a node's two sockets for IPv4 and IPv6, the first gets what is sent to its host.
-        if index[published].map({ $0.node != binding.node || $0.asked == binding.asked }) ?? true {
-            index[published] = binding
-        }
+        let first = index[published].flatMap { $0.node == binding.node && $0.asked != binding.asked ? $0 : nil }
+        let isSecond = first?.actual == loopback.actual(published.address) && binding.actual != first?.actual
+        if !isSecond, !binding.asked.isGroup { index[published] = binding }
     }
 
     /// Forgets a quarter of a node's sockets; first those that have only sent.

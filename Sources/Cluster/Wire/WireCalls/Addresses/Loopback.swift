@@ -1,5 +1,4 @@
 import ClusterConfig
-import Glibc
 import Posix
 
 /// How the programs of a cluster see the loopback.
@@ -36,10 +35,18 @@ package struct Loopback: Equatable, Sendable {
 
     /// The lowest port that this user may bind.
     private static let firstOpenPort: UInt16 = {
-        if geteuid() == 0 { return 0 }
+        if SocketAddress.ipv4(HostBlock.ofCopies.base, port: 1).bindingError?.isPermissionDenied != true { return 0 }
         let text = try? File.read("/proc/sys/net/ipv4/ip_unprivileged_port_start", limitInBytes: 16)
         return min(text.flatMap { UInt16(String(decoding: $0.dropLast(), as: UTF8.self)) } ?? 1_024, 1_024)
     }()
+
+    /// Why addresses cannot be translated on this machine; nil if they can.
+    package static var obstacle: String? {
+        guard SocketAddress.ipv4(HostBlock.ofCopies.base, port: 0).bindingError?.isMissingAddress == true else {
+            return nil
+        }
+        return "this machine lacks the addresses 127.0.0.0/8; as root, type: ip address add 127.0.0.1/8 dev lo"
+    }
 
     /// Nil if the nodes share the machine's addresses.
     package let hosts: HostBlock?
@@ -72,7 +79,7 @@ package struct Loopback: Equatable, Sendable {
 
     /// Returns the address under which other nodes know a socket.
     package func published(_ asked: SocketAddress, by node: Int) -> SocketAddress {
-        let meansOwnHost = asked.isAny || asked.isLocalhost || asked.isMulticast || asked.isBroadcast
+        let meansOwnHost = asked.isAny || asked.isLocalhost || asked.isGroup
         return hosts != nil && meansOwnHost ? address(of: node, port: asked.port ?? 0) : asked
     }
 
@@ -99,5 +106,17 @@ package struct Loopback: Equatable, Sendable {
     func node(at address: SocketAddress) -> Int? {
         guard case .ipv4(let number, _) = address else { return nil }
         return hosts?.node(at: number)
+    }
+}
+
+extension SocketAddress {
+    /// Why a new UDP socket cannot have this address; nil if it can.
+    fileprivate var bindingError: SystemCallError? {
+        do {
+            try Datagram.socket(for: self).bind(to: self)
+            return nil
+        } catch {
+            return error
+        }
     }
 }

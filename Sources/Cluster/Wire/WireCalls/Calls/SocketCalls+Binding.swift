@@ -65,15 +65,19 @@ extension SocketCalls {
         // The kernel refuses an address of another machine.
         guard asked.isMulticast || asked.isOfThisMachine else { return asked }
         let first = loopback.actual(host.map { loopback.published(asked, by: $0) } ?? asked)
+        // Nobody sends to such a socket by its host, so it leaves that place to others.
+        if asked.isGroup { return first.with(port: 0) }
         guard first != asked || loopback.node(at: asked) != nil, let other = book.socket(transport, at: first),
             other.actual == first
         else { return first }
         // Two sockets that could live side by side on a host of their own must not meet at the translated address.
         let sharesDatagrams = transport == .udp && socket.sharesPort
-        let isSideBySide =
-            other.node == node
-            ? (other.asked != asked || sharesDatagrams) && call.callerHolds(other.inode) : sharesDatagrams
-        return isSideBySide ? first.with(port: 0) : first
+        guard other.node == node else { return sharesDatagrams ? first.with(port: 0) : first }
+        let open = TCPSocket.inodes(heldBy: call.thread)
+        let isRepeated = book.sockets(of: other.node).contains {
+            $0.asked == asked && $0.transport == transport && open.contains($0.inode)
+        }
+        return open.contains(other.inode) && (sharesDatagrams || !isRepeated) ? first.with(port: 0) : first
     }
 
     /// Binds a socket. A UDP port may be taken only for the moment in which ``Datagram/send(as:)`` borrows it.
@@ -132,8 +136,6 @@ extension SocketCalls {
 }
 
 extension InterceptedCall {
-    fileprivate func callerHolds(_ inode: UInt64) -> Bool { TCPSocket.inodes(heldBy: thread).contains(inode) }
-
     /// Returns a path of a Unix socket in a form that is the same for all processes.
     func absolute(unixPath path: String) -> String {
         if path.isEmpty || path.utf8.first == 0 { return "@" + path.dropFirst() }

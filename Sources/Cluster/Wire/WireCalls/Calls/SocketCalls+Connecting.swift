@@ -30,7 +30,9 @@ extension SocketCalls {
         if socket.ipProtocol == .udp { return finish(call, try connectDatagrams(socket, to: dialled, call)) }
         guard socket.isUnusedTCP, dialled.isOfThisMachine else { return calls.proceed(call.id) }
         let destination = book.destination(dialled, .tcp, from: host)
-        let source = try bindSource(of: socket, towards: destination)
+        // Servers trust clients on their own host, and know them by the address of `localhost`.
+        let isLocalClient = destination.node == host && (dialled.isLocalhost || dialled.isAny)
+        let source = isLocalClient ? nil : try bindSource(of: socket, towards: destination)
         guard let node, let traffic, let to = destination.node, to != node else {
             // Even an address that stays as it is gets dialled here: a node could begin to listen there before the
             // kernel has carried out the call, and that connection would pass all faults.
@@ -70,19 +72,20 @@ extension SocketCalls {
         to dialled: SocketAddress,
         _ call: InterceptedCall
     ) throws(SystemCallError) -> InterceptedCall.Result? {
-        if dialled.isLinkLocal || dialled.isBroadcast || dialled.isMulticast { return nil }
+        if dialled.isLinkLocal || dialled.isGroup { return nil }
         let destination = book.destination(dialled, .udp, from: host)
         if destination.node != nil { remarkIfUnwatched(call.descriptor) }
         if loopback.isPlain { return nil }
+        // Connecting changes the actual address of a socket on the wildcard.
+        let local = try socket.localAddress().unmapped
+        let known = node.flatMap { book.socket(of: $0, .udp, actuallyAt: local) }
         _ = try bindSource(of: socket, towards: destination)
         var result = socket.connect(to: destination.address, insteadOf: dialled)
         // A machine without a network has no route to its name server, and the resolver would not even ask.
         if case .failure = result, dialled.port == NameService.port {
             result = socket.connect(to: .loopbackIPv4(port: NameService.port), insteadOf: dialled)
         }
-        if let node, let known = book.socket(of: node, .udp, actuallyAt: try socket.localAddress().unmapped) {
-            _ = try enter(socket, .udp, asked: known.asked, origin: known.origin)
-        }
+        if let known { _ = try enter(socket, .udp, asked: known.asked, origin: known.origin) }
         return result
     }
 

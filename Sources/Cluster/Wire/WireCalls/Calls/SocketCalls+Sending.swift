@@ -4,16 +4,18 @@ import Posix
 extension SocketCalls {
     /// The largest payload of a datagram over IPv4. The kernel refuses more, unless it is told to split it.
     private static let maxPayloadBytes = 65_507
-    /// Only a payload beyond the usual size of a packet is worth asking whether its socket splits it.
+    /// Up to this size, a socket is not asked again whether it has begun to split its payloads.
     private static let packetBytes = 1_200
+    private static let maxPlainSenders = 256
 
     func send(_ call: InterceptedCall) throws(SystemCallError) {
-        let socket = try calls.descriptor(of: call)
         let buffer = UnsafeMutableRawBufferPointer.allocate(
             byteCount: InterceptedCall.datagramBufferBytes,
             alignment: 16
         )
         defer { buffer.deallocate() }
+        if let sender = plainSenders[call.key], try passOn(call, from: sender, into: buffer) { return }
+        let socket = try calls.descriptor(of: call, keeping: &sendingThread)
         guard socket.ipProtocol == .udp else {
             let isAddressed = !InterceptedCall.watchedDescriptors.contains(call.descriptor)
             guard isAddressed, case .unix(let path) = try call.datagram(0, into: buffer).address else {
@@ -40,6 +42,25 @@ extension SocketCalls {
         finish(call, result)
     }
 
+    /// Answers the usual call without taking the caller's socket, which would cost as much as everything else: one small
+    /// datagram to another node, whose addresses need no translation. Returns false for any other call.
+    private func passOn(_ call: InterceptedCall, from sender: Binding, into buffer: UnsafeMutableRawBufferPointer)
+        throws(SystemCallError) -> Bool
+    {
+        guard call.datagramCount == 1, let traffic, let datagram = try? call.datagram(0, into: buffer),
+            datagram.segmentBytes == 0, datagram.payload.count <= Self.packetBytes,
+            let dialled = datagram.address?.unmapped, let port = dialled.port, port != NameService.port,
+            !dialled.isGroup
+        else { return false }
+        let destination = book.destination(dialled, .udp, from: host)
+        let route = route(from: sender, to: destination, dialled: dialled)
+        guard route.to != route.from, destination.address == dialled, route.source == route.actualSource else {
+            return false
+        }
+        finish(call, traffic.carry(datagram.payload, route) ? nil : try call.sent(datagram, 0))
+        return true
+    }
+
     /// Sends, keeps or drops a datagram. Returns false for one that needs nothing of that.
     private func carry(
         _ datagram: Datagram,
@@ -49,7 +70,7 @@ extension SocketCalls {
         guard let dialled = datagram.isAddressed ? datagram.address : try? socket.peerAddress(), let port = dialled.port
         else { return false }
         if port == NameService.port, try NameService(book, asker: host).answers(datagram, from: socket) { return true }
-        if dialled.isMulticast || dialled.isBroadcast {
+        if dialled.isGroup {
             return try carry(datagram, toGroup: dialled, from: socket, of: call)
         }
         let destination = book.destination(dialled, .udp, from: host)
@@ -102,8 +123,7 @@ extension SocketCalls {
         of call: InterceptedCall
     ) throws(SystemCallError) {
         let whole = datagram.payload
-        var size = datagram.segmentBytes
-        if size == 0, whole.count > Self.packetBytes { size = socket.segmentBytes }
+        let size = datagram.segmentBytes > 0 ? datagram.segmentBytes : socket.segmentBytes
         if size == 0, whole.count > Self.maxPayloadBytes { throw .tooLong(datagram: dialled) }
         // The kernel tells a connected socket at its next call that nobody has listened.
         if !datagram.isAddressed, let error = try socket.pendingError(of: "send", about: "\(dialled)") { throw error }
@@ -114,6 +134,12 @@ extension SocketCalls {
             return try segment.send(from: socket)
         }
         let route = route(from: sender, to: destination, dialled: dialled.unmapped)
+        // A closed descriptor is not noticed, but only an intercepted call puts another socket under a watched one.
+        if datagram.isAddressed, size == 0, destination.address == dialled.unmapped, route.source == route.actualSource,
+            InterceptedCall.watchedDescriptors.contains(call.descriptor), plainSenders.count < Self.maxPlainSenders
+        {
+            plainSenders[call.key] = sender
+        }
         for start in stride(from: 0, to: max(whole.count, 1), by: size == 0 ? .max : size) {
             segment.payload = UnsafeRawBufferPointer(rebasing: whole.dropFirst(start).prefix(size == 0 ? .max : size))
             guard route.to == route.from || traffic?.carry(segment.payload, route) == true else { continue }
@@ -157,14 +183,16 @@ extension SocketCalls {
         let target = destination.address
         // The kernel gives a datagram from the wildcard the address that lies nearest to its destination.
         func definite(_ address: SocketAddress, towards other: SocketAddress) -> SocketAddress {
-            let isFit = !address.isAny && !address.isMulticast && !address.isBroadcast
+            let isFit = !address.isAny && !address.isGroup
             if isFit, address.ipFamily == target.ipFamily { return address }
             let isNear = other.isLoopback || other.isAny || other.ipFamily != target.ipFamily
             return (isNear ? target.ipFamily.loopback : other).with(port: address.port ?? 0)
         }
         let actual = definite(sender.actual, towards: target)
-        let isGroup = dialled.isMulticast || dialled.isBroadcast
-        var source = definite(loopback.published(sender.asked, by: sender.node), towards: isGroup ? target : dialled)
+        var source = definite(
+            loopback.published(sender.asked, by: sender.node),
+            towards: dialled.isGroup ? target : dialled
+        )
         if let peer = destination.binding?.peer, peer == actual || sender.actual.isAny && peer.port == actual.port {
             source = peer
         }
@@ -177,4 +205,8 @@ extension SocketCalls {
             hasReceiver: destination.binding != nil
         )
     }
+}
+
+extension InterceptedCall {
+    fileprivate var key: SIMD2<Int32> { SIMD2(thread, descriptor) }
 }

@@ -38,6 +38,10 @@ package final class SocketCalls {
     let host: Int?
     /// Nil for a command, whose sockets belong to no node and meet no faults.
     package weak var traffic: (any NodeTraffic)?
+    /// The thread that has last sent a datagram.
+    var sendingThread: CallingThread?
+    /// The sockets whose datagrams need no translation, by thread and descriptor; see ``passOn(_:from:into:)``.
+    var plainSenders: [SIMD2<Int32>: Binding] = [:]
 
     package init(_ calls: consuming InterceptedCalls, on host: Int?, _ book: AddressBook) {
         self.calls = calls
@@ -54,6 +58,7 @@ package final class SocketCalls {
     ///
     /// - Throws: if the caller cannot be inspected, or has closed the socket. The call still waits then.
     package func answer(_ call: InterceptedCall) throws(SystemCallError) {
+        notice(call)
         switch call.kind {
         case .socket: try makeSocket(call)
         case .duplicate: try duplicate(call)
@@ -66,6 +71,11 @@ package final class SocketCalls {
         case .ringSetup: calls.end(call.id, .unsupported)
         case .sync, .other: calls.proceed(call.id)
         }
+    }
+
+    /// Takes note of a call, whoever answers it. Any call but a send may change what a descriptor is.
+    package func notice(_ call: InterceptedCall) {
+        if call.kind != .send, !plainSenders.isEmpty { plainSenders = [:] }
     }
 
     /// Answers a call for which ``answer(_:)`` has thrown. In a copy, an untranslated address would lead to the user's

@@ -9,7 +9,7 @@ import WebSocket
 @testable import WireModel
 
 /// Two programs, as the relay sees them: what each says, what the other gets, and what is reported.
-private struct Talk {
+struct Talk {
     var dialler = MessageStream(.dialler)
     var accepter = MessageStream(.accepter)
     let recorder = MessageRecorder(maxBatchBytes: 1 << 20)
@@ -137,7 +137,9 @@ private func frame(
         #expect(talk.heard[.dialler] == answer + first)
         #expect(talk.dues.allSatisfy { $0 == talk.now })
         #expect(talk.dialler.form == .webSocket)
-        let expected = ["2>1  5 first", "1>2 HELLO \(Self.hello.utf8.count) \(Self.hello)", "1>2  4 abcd", "1>2  2 "]
+        let expected = [
+            "2>1  5 first", "1>2 HELLO \(Self.hello.utf8.count) \(Self.hello)", "1>2  4 abcd", "1>2  2 \u{1}\u{2}",
+        ]
         #expect(try talk.reported() == expected)
     }
 
@@ -236,13 +238,17 @@ private func frame(
         #expect(try talk.reported() == expected)
     }
 
-    @Test func otherBytesAreCounted() throws {
+    @Test func otherProtocolsShowTheirFirstBytes() throws {
         var talk = Talk()
         talk.say([0x16, 3, 1, 0], .dialler)
-        talk.say([UInt8](repeating: 0xFF, count: 8), .dialler)
-        talk.say([UInt8](repeating: 0, count: 9), .accepter)
+        talk.say([UInt8](repeating: 0x41, count: 8), .dialler)
+        talk.say([UInt8](repeating: 0, count: 20), .accepter)
         #expect(talk.dialler.form == .bytes)
-        #expect(try talk.reported() == ["1>2  12 ", "2>1  9 "])
+        #expect(
+            try talk.reported() == [
+                "1>2  12 \u{16}\u{3}\u{1}\0AAAAAAAA", "2>1  20 " + String(repeating: "\0", count: 16),
+            ]
+        )
     }
 
     @Test(arguments: [1, 5, .max], ["", "\n", "\r\n"])
@@ -333,17 +339,21 @@ private func frame(
             .keepCalls(node: "node-1", pid: 77, ports: [4_001, 5_001]), .answering(pid: 70_000, call: .max - 1),
             .relay(id: 3, from: "node-1", to: "node-2"), .faults(faults), .sync(request: 3), .end,
             .trap(Trap(id: 1)), .trap(Trap(id: 2, type: "A", from: "a", to: "b", nth: 3, deliversHalf: true)),
-            .release(trap: 2),
+            .release(trap: 2), .receiveCalls(pid: 77), .book(["a": 1]), .datagram(route: ["to": 2], [0, 1, 0]),
         ]
         for order in orders { #expect(try WireOrder(parsing: order.bytes) == order) }
         let reports: [WireReport] = [
             .hello(version: "1", pid: 4), .calls(node: "node-1", pid: 77), .relaying(id: 1, from: "a", to: "b"),
             .complete, .synced(request: 9), .closed(id: 1), .speaks(id: 1, .lines), .messages([1, 2, 3]),
-            .sprung(trap: 1, from: "a", to: "b", type: ""),
+            .sprung(trap: 1, from: "a", to: "b", type: ""), .call(pid: 70_000, [0, 1]), .answering(pid: 7, call: .max),
+            .cannotReceive(pid: 7), .book(["a": 1]), .sendsDatagrams(from: "a", to: "b", areTyped: true),
+            .overflowed(from: "a", to: "b", count: 3),
         ]
         for report in reports { #expect(try WireReport(parsing: report.bytes) == report) }
         let old = try WireReport(parsing: Array(#"{"type":"hello","version":"1","pid":4}"#.utf8))
         #expect(old == .hello(version: "1", pid: 4, revision: 0))
+        let oldCalls = try WireReport(parsing: Array(#"{"type":"calls","node":"a","pid":4}"#.utf8))
+        #expect(oldCalls == .calls(node: "a", pid: 4, isComplete: false))
         #expect(throws: DocumentError.self) { try WireOrder(parsing: []) }
         #expect(throws: DocumentError.self) { try WireReport(parsing: Array(#"{"type":"x"}"#.utf8)) }
     }

@@ -2,6 +2,7 @@ import ControlAPI
 import Glibc
 import Posix
 import Testing
+import WireCalls
 import WireModel
 
 @Suite struct WireProcessTests {
@@ -134,7 +135,8 @@ import WireModel
             try bench.startDaemon()
             let expected: [WireReport?] = [
                 .hello(version: WireReport.version, pid: Int(CurrentProcess.pid)),
-                .relaying(id: 1, from: "node-1", to: "node-2"), .speaks(id: 1, .lines), .complete,
+                .relaying(id: 1, from: "node-1", to: "node-2"), .speaks(id: 1, .lines),
+                .book(BookChange.loopback(Loopback()).json), .complete,
             ]
             #expect(bench.reports.starts(with: expected))
         }

@@ -22,7 +22,15 @@
 #endif
 
 // The places in `conditions` below. A filter sees a call's arguments, but neither memory nor what a descriptor is.
-enum condition { IF_DATAGRAM_SOCKET = 0, IF_DUPLICATING = 6, IF_ADDRESSED = 9, IF_WATCHED = 11, ALWAYS = 14, NEVER = 15 };
+enum condition {
+    IF_DATAGRAM_SOCKET = 0,
+    IF_DUPLICATING = 6,
+    IF_ADDRESSED = 9,
+    IF_FAST_OPEN = 11,
+    IF_WATCHED = 13,
+    ALWAYS = 16,
+    NEVER = 17,
+};
 
 static const struct rule {
     int number;
@@ -32,7 +40,7 @@ static const struct rule {
     {__NR_write, LINUX_CALL_SEND, IF_WATCHED},
     {__NR_writev, LINUX_CALL_SEND, IF_WATCHED},
     {__NR_sendto, LINUX_CALL_SEND, IF_ADDRESSED},
-    {__NR_sendmsg, LINUX_CALL_SEND, IF_WATCHED},
+    {__NR_sendmsg, LINUX_CALL_SEND, IF_FAST_OPEN},
     {__NR_sendmmsg, LINUX_CALL_SEND, IF_WATCHED},
     {__NR_socket, LINUX_CALL_SOCKET, IF_DATAGRAM_SOCKET},
     {__NR_dup, LINUX_CALL_DUPLICATE, IF_WATCHED},
@@ -73,9 +81,12 @@ static const struct sock_filter conditions[] = {
     [IF_ADDRESSED] = LOAD(args[5]),
     BRANCH(10, BPF_JEQ, 0, IF_WATCHED, ALWAYS),
 
+    [IF_FAST_OPEN] = LOAD(args[2]),
+    BRANCH(12, BPF_JSET, MSG_FASTOPEN, ALWAYS, IF_WATCHED),
+
     [IF_WATCHED] = LOAD(args[0]),
-    BRANCH(12, BPF_JGE, LINUX_FIRST_WATCHED_DESCRIPTOR, 13, NEVER),
-    BRANCH(13, BPF_JGT, LINUX_LAST_WATCHED_DESCRIPTOR, NEVER, ALWAYS),
+    BRANCH(14, BPF_JGE, LINUX_FIRST_WATCHED_DESCRIPTOR, 15, NEVER),
+    BRANCH(15, BPF_JGT, LINUX_LAST_WATCHED_DESCRIPTOR, NEVER, ALWAYS),
 
     [ALWAYS] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
     [NEVER] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),

@@ -1,3 +1,4 @@
+import Basics
 import Glibc
 import Posix
 
@@ -99,6 +100,11 @@ package final class PacketChannel: EventSource {
         for _ in 0..<Self.packetsPerTurn where isRegistered {
             guard readPacket() else { return }
         }
+    }
+
+    /// Reads messages as they arrive, without a turn of the loop, until a condition holds or the time is up.
+    package func read(until isDone: () -> Bool, deadline: Instant) throws(SystemCallError) {
+        while isRegistered, !isDone(), try Readable.wait(for: [socket.rawValue], until: deadline) { readRest() }
     }
 
     /// Reads everything that has arrived, without waiting for a turn of the loop.

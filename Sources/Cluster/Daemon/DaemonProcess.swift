@@ -118,6 +118,7 @@ private struct RunningDaemon {
             // Before any node is started or adopted: their connections may have to be intercepted.
             cluster.wire.takeOverOrStart(after: record)
             if let record { try Restoration(cluster, record).perform() }
+            cluster.wire.awaitHandover()
             self.cluster = cluster
             self.server = server
         } catch {

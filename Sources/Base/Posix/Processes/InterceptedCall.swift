@@ -35,6 +35,8 @@ package struct InterceptedCall {
         package static let inProgress = failure(code: EINPROGRESS)
         package static let refused = failure(code: ECONNREFUSED)
         package static let interrupted = failure(code: EINTR)
+        /// The kernel has the feature switched off.
+        package static let switchedOff = failure(code: EOPNOTSUPP)
         /// The kernel seems to lack the call.
         package static let unsupported = failure(code: ENOSYS)
     }

@@ -25,6 +25,9 @@ package struct Datagram {
     /// Whether the sender has given an address. Otherwise the datagram goes to the peer of a connected socket.
     package var isAddressed: Bool { raw.address_bytes > 0 }
 
+    /// Whether these are the first bytes for a TCP socket, which the call also connects (TCP Fast Open).
+    package var opensConnection: Bool { raw.flags & Int32(MSG_FASTOPEN) != 0 }
+
     /// Nil if there is none, or if it is of an unknown family.
     package var address: SocketAddress? { SocketAddress(raw.address) }
 

@@ -8,7 +8,7 @@ import WireModel
 
 /// The process that carries the connections between nodes, as the daemon sees it; its code is `WireProcess`.
 final class WireHandle {
-    /// How long the process may take to exit.
+    /// How long the process may take to hand over what it has kept, and to exit.
     private static let timeout: Duration = .seconds(2)
 
     private let layout: Layout
@@ -51,6 +51,13 @@ final class WireHandle {
             return true
         } catch {
             return false
+        }
+    }
+
+    /// Reads reports outside the loop, until a condition holds. A process that does not answer is read later.
+    func readReports(until isDone: () -> Bool) {
+        DaemonLog.noting { () throws(SystemCallError) in
+            try channel?.read(until: isDone, deadline: MonotonicClock.now() + Self.timeout)
         }
     }
 

@@ -116,6 +116,10 @@ final class WireSupervisor {
         }
     }
 
+    /// Waits until the process of an earlier daemon has returned the nodes' calls. Until then it has their only
+    /// descriptors, and the address book is incomplete.
+    func awaitHandover() { process.readReports { !hasTakenOver } }
+
     private func startProcess() {
         do throws(WireObstacle) {
             try process.start()
@@ -147,7 +151,7 @@ final class WireSupervisor {
         let recovery = WireRecovery(cluster)
         recovery.restartUnansweredNodes()
         // A new wire process reports at once, when the first nodes are just starting and have nothing to repair.
-        guard isActive, exchange(&hasTakenOver, with: false) else { return }
+        guard exchange(&hasTakenOver, with: false), isActive else { return }
         shareBook()
         recovery.enterUnknownListeners()
         recovery.closeUnobservedConnections()

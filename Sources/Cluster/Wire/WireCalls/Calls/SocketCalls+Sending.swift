@@ -16,13 +16,7 @@ extension SocketCalls {
         defer { buffer.deallocate() }
         if let sender = plainSenders[call.key], try passOn(call, from: sender, into: buffer) { return }
         let socket = try calls.descriptor(of: call, keeping: &sendingThread)
-        guard socket.ipProtocol == .udp else {
-            let isAddressed = !InterceptedCall.watchedDescriptors.contains(call.descriptor)
-            guard isAddressed, case .unix(let path) = try call.datagram(0, into: buffer).address else {
-                return calls.proceed(call.id)
-            }
-            return finish(call, reach(unixPath: path, of: call))
-        }
+        guard socket.ipProtocol == .udp else { return finish(call, try answerOtherSend(call, buffer)) }
         var result: InterceptedCall.Result?
         for index in 0..<call.datagramCount {
             do throws(SystemCallError) {
@@ -40,6 +34,19 @@ extension SocketCalls {
             }
         }
         finish(call, result)
+    }
+
+    /// Returns the answer to a send on anything but a UDP socket.
+    private func answerOtherSend(_ call: InterceptedCall, _ buffer: UnsafeMutableRawBufferPointer)
+        throws(SystemCallError)
+        -> InterceptedCall.Result?
+    {
+        // A write under a watched number is to a file or a connection of a program with many of them.
+        if InterceptedCall.watchedDescriptors.contains(call.descriptor) { return nil }
+        let sent = try call.datagram(0, into: buffer)
+        if case .unix(let path) = sent.address { return reach(unixPath: path, of: call) }
+        // Such a connection would pass the wire. Programs fall back on `connect`.
+        return sent.opensConnection && sent.address?.isOfThisMachine == true ? .switchedOff : nil
     }
 
     /// Answers the usual call without taking the caller's socket, which would cost as much as everything else: one small

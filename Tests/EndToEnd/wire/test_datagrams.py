@@ -6,12 +6,13 @@ import json
 import os
 import shlex
 import socket
+from pathlib import Path
 
 import pytest
 
 from control import Control
 from eventually import eventually
-from hosts import PROGRAM, Hosts, running, without_capability
+from hosts import PROGRAM, Hosts, running
 
 #: Code that sends b"hello" from the socket `s` to the address `to`.
 CALLS = {
@@ -323,17 +324,23 @@ while True:
     eventually(lambda: cluster.status()["mesh"]["links"] == 1, "only the link inside the group is left")
 
 
+def capabilities(pid):
+    return next(line for line in Path(f"/proc/{pid}/status").read_text().splitlines() if line.startswith("CapPrm"))
+
+
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give the daemon more rights than the wire process")
 @pytest.mark.parametrize("config", ["hosts: shared", "hosts: separate"])
 def test_the_daemon_reads_datagrams_for_a_wire_process_that_may_not(cluster, config):
     """Yama does this to the children of a node. Here the nodes have a capability that the wire process lacks."""
     worker = {"command": ["sh", "-c", f"{shlex.join(PROGRAM)}; exit"]}
-    hosts = Hosts(cluster, 2, f"{config}\nmesh: {{links: none}}\n", worker, without_capability("sys_ptrace"))
+    hosts = Hosts(cluster, 2, f"{config}\nmesh: {{links: none}}\n", worker, ["setpriv", "--bounding-set=-sys_ptrace"])
     wire = cluster.wire_process()
     hosts.kill_daemon()
     hosts.up()
     hosts.do("restart all")
     assert cluster.wire_process() == wire
+    if capabilities(wire) == capabilities(cluster.pids()[0]):
+        pytest.skip("root lacks CAP_SYS_PTRACE here")
     one, two = hosts
     for fault, copies in {"heal": 1, "link 1 2 --delay 10ms": 1, "link 1 2 --duplicate 100%": 2, "partition 1 2": 0}.items():
         hosts.do(fault)

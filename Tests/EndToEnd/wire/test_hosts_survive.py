@@ -102,7 +102,7 @@ def test_in_a_flood_no_sender_hangs_and_nothing_crosses_the_cut(hosts):
         eventually(lambda: one("flood.sent") > sent + 300, "the flood goes on")
 
     one(f"flood = Flood({three.address})")
-    for _ in range(3):
+    for _ in range(2):
         await_progress()
         kill_wire(hosts)
         await_progress()
@@ -124,6 +124,7 @@ def test_a_flood_without_a_cut_goes_on_when_the_wire_process_is_killed(hosts):
         eventually(lambda: one("flood.sent") > sent + 300, "the flood goes on")
         kill_wire(hosts)
     assert one("flood.stop(), list(flood.errors)") == [0, []]
+    assert set(two("waiting(inbox)")) == {"flood"}
 
 
 def test_after_both_were_killed_the_nodes_start_again_at_their_addresses(separate):

@@ -137,7 +137,7 @@ def test_redis_with_its_stock_port_replicates_in_commands_that_can_be_read(clust
     start = "exec redis-server --repl-diskless-sync-delay 0 $([ $NAME = node-1 ] || echo --replicaof node-1 6379)"
     worker = {"command": ["sh", "-c", f"{start} --protected-mode no"], "port": 6379, "env": {"NAME": "{{name}}"}}
     with (cluster.directory / "cluster.yaml").open("a") as config:
-        config.write(f"template: none\nhosts: separate\nworker: {json.dumps(worker)}\n")
+        config.write(f"template: none\nhosts: separate\nworker: {json.dumps(worker)}\nstop: {{signal: KILL}}\n")
 
     def redis(number, words):
         return cluster.do("exec", number, "redis-cli", *words.split()).strip()

@@ -131,6 +131,57 @@ def test_a_server_may_answer_from_the_address_that_was_asked(hosts, fault):
     assert one("take(s)") == [["answer", two.host, port]]
 
 
+@pytest.mark.parametrize(("fault", "port"), [("heal", 7070), ("link 1 2 --delay 10ms", 7071)])
+def test_two_connected_sockets_talk_although_one_was_connected_before_the_other_was_bound(hosts, fault, port):
+    one, two, _ = hosts
+    hosts.do(fault)
+    one(f"s = udp(port={port}); s.connect({(two.host, port)})")
+    two(f"s = udp('::', {port}); s.connect({('::ffff:' + one.host, port)}); s.send(b'question')")
+    assert one("s.send(b'answer'); take(s)") == [["question", two.host, port]]
+    assert two("take(s)[0][0]") == "answer"
+
+
+@pytest.mark.parametrize(("fault", "port"), [("heal", 7072), ("link 1 2 --delay 10ms", 7073)])
+def test_sockets_of_one_node_that_share_a_port_all_send_from_it(hosts, fault, port):
+    one, two, _ = hosts
+    hosts.do(fault)
+    one(f"both = [udp(port={port}, options=[socket.SO_REUSEPORT]) for _ in range(2)]")
+    one(f"[each.sendto(b'hello', {two.address}) for each in both]")
+    assert two.take(2) == [["hello", one.host, port]] * 2
+
+
+def test_a_socket_on_a_group_gets_its_multicasts_beside_one_on_all_addresses(hosts):
+    """Responders of mDNS and SSDP share their port like this."""
+    one, two, _ = hosts
+    for name, address in {"first": "239.1.2.3", "second": "0.0.0.0"}.items():
+        two(f"{name} = udp({address!r}, 7074, [socket.SO_REUSEADDR])")
+    two("first.setsockopt(0, socket.IP_ADD_MEMBERSHIP, socket.inet_aton('239.1.2.3') + bytes(4))")
+    one("inbox.sendto(b'to the group', ('239.1.2.3', 7074))")
+    assert two("take(first), take(second)") == [[["to the group", *one.address]]] * 2
+    one(f"inbox.sendto(b'to the node', {(two.host, 7074)})")
+    assert two("take(second)[0][0]") == "to the node"
+
+
+def test_a_node_may_bind_its_name_and_many_threads_may_look_names_up(hosts):
+    one, two, _ = hosts
+    two("serve(NAME, 7075)")
+    code = """
+        said = []
+        threads = [in_background(lambda: said.extend(ask('node-2', 7075) for _ in range(10))) for _ in range(8)]
+        [thread.join() for thread in threads]
+        said
+    """
+    assert one(code) == [f"node-2 {one.host}"] * 80
+
+
+def test_a_stopped_node_keeps_its_name_and_its_address(hosts):
+    one, _, three = hosts
+    hosts.do("stop 3")
+    assert one.ask("node-3", PORT) == "ECONNREFUSED"
+    hosts.do("start 3")
+    assert (one.ask("node-3", PORT), three("HOST")) == (f"node-3 {one.host}", three.host)
+
+
 def test_a_listener_on_a_port_that_the_kernel_chose_meets_faults(hosts):
     one, two, _ = hosts
     for address in ["0.0.0.0", two.host]:

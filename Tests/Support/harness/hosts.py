@@ -126,11 +126,6 @@ def running(directory: Path, count: int, config: str = LINKLESS, worker: dict | 
         cluster.close()
 
 
-def without_capability(name: str) -> list[str]:
-    """Returns a launcher under which root lacks a capability, as other users do."""
-    return ["setpriv", f"--bounding-set=-{name}", f"--inh-caps=-{name}"] if os.geteuid() == 0 else []
-
-
 @contextmanager
 def only_loopback() -> Iterator[None]:
     """Moves this thread, and so the processes that it starts, into a network that has only a loopback.

@@ -16,6 +16,7 @@ from typing import Any
 import pytest
 
 from cluster import SUPPORT, Cluster
+from control import Control
 from eventually import eventually
 from network import NEW_NETWORK, check, libc
 from processes import kill_and_wait
@@ -90,7 +91,12 @@ class Hosts:
         command = [*launcher, *self.cluster.command("up", self.count)]
         result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
         assert result.returncode == 0, result.stderr + self.cluster.logs()
-        self.nodes = [Node(self.cluster, status) for status in self.cluster.status()["nodes"]]
+        self.nodes = [Node(self.cluster, status) for status in self.synced_status()["nodes"]]
+
+    def synced_status(self) -> dict:
+        """Returns the status once the daemon and the wire process have read all that they have told each other."""
+        with Control(self.cluster.directory) as control:
+            return control.ask("GET", "/v1/status?sync=10")[1]
 
     def __iter__(self) -> Iterator[Node]:
         return iter(self.nodes)
@@ -109,7 +115,7 @@ class Hosts:
         return self
 
     def kill_daemon(self) -> None:
-        kill_and_wait(self.cluster.status()["supervisor"]["pid"])
+        kill_and_wait(self.synced_status()["supervisor"]["pid"])
 
     def messages(self, *options: object) -> list[dict]:
         """What `supervisor messages --json` prints."""

@@ -93,7 +93,8 @@ def serve(host, port):
         while True:
             connection, caller = listener.accept()
             with connection:
-                connection.sendall(f"{NAME} {caller[0]}\n".encode())
+                # The caller may have gone already.
+                error_of(lambda: connection.sendall(f"{NAME} {caller[0]}\n".encode()))
 
     in_background(answer)
     return listener.getsockname()[1]

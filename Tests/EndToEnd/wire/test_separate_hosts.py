@@ -70,13 +70,17 @@ def test_an_undeclared_port_on_localhost_is_the_nodes_own_and_meets_faults(hosts
 
 
 @pytest.mark.parametrize(("first", "second", "port"), [("0.0.0.0", "::", 7020), ("::1", "127.0.0.1", 7021)])
-def test_a_node_may_bind_one_port_for_ipv4_and_for_ipv6_but_not_twice(hosts, first, second, port):
+def test_a_node_may_bind_one_port_for_ipv4_and_for_ipv6(hosts, first, second, port):
     one, two, _ = hosts
     for node in hosts:
         node(f"serve({first!r}, {port}); serve({second!r}, {port})")
     assert one.ask(two.host, port).startswith("node-2 ")
-    for address in [first, second]:
-        assert two(f"error_of(lambda: serve({address!r}, {port}))") == "EADDRINUSE", address
+
+
+@pytest.mark.parametrize(("addresses", "port"), [(["0.0.0.0"], 7022), (["0.0.0.0", "::"], 7023)], ids=["alone", "in a pair"])
+def test_a_node_cannot_bind_an_address_twice(hosts, addresses, port):
+    results = hosts.nodes[0](f"[error_of(lambda: serve(address, {port})) for address in {addresses * 2}]")
+    assert results[len(addresses) :] == ["EADDRINUSE"] * len(addresses)
 
 
 @pytest.mark.parametrize("fault", ["heal", "link 1 2 --delay 10ms"])

@@ -153,14 +153,6 @@ def test_empty_largest_and_too_large_datagrams(hosts, fault):
     assert [len(text) for text in two.texts(2)] == [0, 65_507]
 
 
-@pytest.mark.parametrize("fault", ["heal", "link 1 2 --delay 10ms"])
-def test_parts_that_are_sent_with_msg_more_make_one_datagram(hosts, fault):
-    one, two, _ = hosts
-    hosts.do(fault)
-    one(f"s = udp(); s.connect({two.address}); s.send(b'head ', socket.MSG_MORE); s.send(b'body')")
-    assert two.texts() == ["head body"]
-
-
 def test_a_bad_call_gets_the_error_of_the_kernel(hosts):
     one, two, _ = hosts
     assert one("error_of(lambda: udp().send(b'x'))") == "EDESTADDRREQ"

@@ -199,7 +199,7 @@ def test_a_listener_on_a_port_that_the_kernel_chose_meets_faults(hosts):
 def test_localhost_is_the_node_itself_and_otherwise_the_machine(hosts):
     one, two, _ = hosts
     two("serve('0.0.0.0', 7030)")
-    assert two.ask("localhost", PORT).startswith("node-2 ")
+    assert two.ask("localhost", PORT) == "node-2 127.0.0.1"
     assert one.ask("localhost", 7030) == "ECONNREFUSED", "only node-2 has this port"
     two(f"udp().sendto(b'to itself', ('127.0.0.1', {PORT}))")
     assert two.texts() == ["to itself"]
@@ -243,8 +243,8 @@ def test_broken_questions_do_not_stop_the_answers(hosts):
 
 def test_exec_sees_what_its_node_sees_and_meets_no_fault(hosts):
     hosts.do("partition 2")
-    for host, name in {"localhost": "node-2", "node-3": "node-3"}.items():
-        assert hosts.cluster.do("exec", 2, *ASK, host).split() == [name, hosts.nodes[1].host]
+    assert hosts.cluster.do("exec", 2, *ASK, "localhost").split() == ["node-2", "127.0.0.1"]
+    assert hosts.cluster.do("exec", 2, *ASK, "node-3").split() == ["node-3", hosts.nodes[1].host]
     assert hosts.cluster.run("exec", 2, "sh", "-c", "exit 7").returncode == 7
 
 
@@ -254,8 +254,8 @@ def test_hooks_and_readiness_checks_see_what_their_node_sees(cluster):
 
     config = f"{SEPARATE}health: {{ready: {noting('checked', 'localhost')}}}\nhooks: {{added: {noting('hooked', '$NAME')}}}\n"
     Hosts(cluster, 1, config, {"port": PORT}).do("add")
-    for number, name in [(1, "checked"), (2, "checked"), (2, "hooked")]:
-        file, expected = cluster.folder(number) / name, [f"node-{number}", cluster.node(number)["host"]]
+    for number, name, source in [(1, "checked", "127.0.0.1"), (2, "checked", "127.0.0.1"), (2, "hooked", cluster.node(2)["host"])]:
+        file, expected = cluster.folder(number) / name, [f"node-{number}", source]
         eventually(lambda: file.exists() and file.read_text().split() == expected, f"{file} names its node")
 
 

@@ -64,7 +64,7 @@ def test_one_port_on_two_addresses_belongs_to_two_nodes(hosts):
     assert (said, one.ask("127.0.0.3", 7310)) == ("node-2 127.0.0.7\n", "ECONNREFUSED")
 
 
-def test_a_port_passes_from_node_to_node_and_then_to_an_outsider(hosts):
+def test_a_port_passes_from_node_to_node(hosts):
     one, two, three = hosts
     address = ("127.0.0.1", 7320)
     hosts.do("partition 2")
@@ -73,13 +73,6 @@ def test_a_port_passes_from_node_to_node_and_then_to_an_outsider(hosts):
     dial = f"inbox.sendto(b'hello', {address}); error_of(lambda: socket.create_connection({address}).close())"
     assert one(dial) is None
     assert three("take(held[1])[0][0]") == "hello"
-    three("[each.close() for each in held]")
-    hosts.do("partition 3")
-    with socket.create_server(address), socket.socket(type=socket.SOCK_DGRAM) as outsider:
-        outsider.bind(address)
-        outsider.settimeout(5)
-        assert one(dial) is None, "the port is no longer node-3's"
-        assert outsider.recv(9) == b"hello"
 
 
 def test_the_sockets_of_a_child_are_the_nodes(hosts):

@@ -96,6 +96,11 @@ def test_a_client_socket_sends_from_its_node_and_gets_the_answer(hosts, fault, s
     assert two.take() == [["question", one.host, port]]
     two(f"inbox.sendto(b'answer', {(one.host, port)})")
     assert one("take(s)") == [["answer", prefix + two.host, PORT]]
+    hosts.do("partition 1")
+    two(f"inbox.sendto(b'cut', {(one.host, port)})")
+    hosts.do("heal")
+    two(f"inbox.sendto(b'healed', {(one.host, port)})")
+    assert one("take(s)[0][0]") == "healed"
 
 
 @pytest.mark.parametrize("source", ["0.0.0.0", "127.0.0.1"])

@@ -4,8 +4,9 @@
 //     sink                    drops all bytes, and answers the end
 //     measure WHAT PORT COUNT measures the node at PORT, and answers with the seconds that it took
 //
-// WHAT is `messages`, `megabytes`, `datagrams`, or one of those whose median is told: `echoes` (messages there and back, one
-// at a time), `sendmsg-echoes` (the same, written with sendmsg), `datagram-echoes` and `connects`.
+// WHAT is `messages`, `megabytes`, `datagrams`, `batches` (datagrams from sendmmsg), or one of those whose median is told:
+// `echoes` (messages there and back, one at a time), `sendmsg-echoes` (the same, written with sendmsg), `datagram-echoes`
+// and `connects`.
 // The messages are JSON text of MESSAGE bytes with their frame's header.
 //
 // It also takes datagrams on PORT, and answers those of the type ASK with the number of the others since the last answer.
@@ -156,22 +157,27 @@ static double measure_connects(int port, long count) {
 static const char asking[MESSAGE] = "{\"type\":\"ASK\"}", telling[MESSAGE] = "{\"type\":\"TELL\"}";
 
 // Sends `told` datagrams and a question, and returns the seconds until the answer says that all have arrived.
-static double exchange_datagrams(int socket, int port, int told) {
+static double exchange_datagrams(int socket, int port, int told, int is_batch) {
     struct sockaddr_in name = address_of(port);
     char answer[MESSAGE];
+    struct iovec piece = {(void *)telling, MESSAGE};
+    struct mmsghdr batch[DATAGRAMS_AT_ONCE];
+    for (int i = 0; i < told; i++) batch[i] = (struct mmsghdr){{&name, sizeof name, &piece, 1}};
     double start = now();
-    for (int i = 0; i <= told; i++)
+    if (is_batch) check(sendmmsg(socket, batch, told, 0) == told, "sendmmsg");
+    for (int i = is_batch ? told : 0; i <= told; i++)
         check(sendto(socket, i < told ? telling : asking, MESSAGE, 0, (void *)&name, sizeof name) == MESSAGE, "sendto");
     check(recv(socket, answer, MESSAGE, 0) == MESSAGE && atoi(answer) == told, "lost datagrams");
     return now() - start;
 }
 
 // Asks after every few datagrams, so that the receiver's buffer never overflows and only delivered ones count.
-static double measure_datagrams(int port, long count, int is_flood) {
+static double measure_datagrams(int port, long count, int is_flood, int is_batch) {
     int own = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     long rounds = is_flood ? count / DATAGRAMS_AT_ONCE : count;
     double *seconds = calloc(rounds, sizeof *seconds), total = 0;
-    for (long i = 0; i < rounds; i++) total += seconds[i] = exchange_datagrams(own, port, is_flood ? DATAGRAMS_AT_ONCE - 1 : 0);
+    for (long i = 0; i < rounds; i++)
+        total += seconds[i] = exchange_datagrams(own, port, is_flood ? DATAGRAMS_AT_ONCE - 1 : 0, is_batch);
     close(own);
     double middle = median(seconds, rounds);
     return is_flood ? total : middle;
@@ -197,8 +203,9 @@ static double measure(const char *what, int port, long count) {
     static char bytes[AT_ONCE / MESSAGE * MESSAGE];
     if (!strcmp(what, "echoes")) return measure_echoes(port, count, 0);
     if (!strcmp(what, "sendmsg-echoes")) return measure_echoes(port, count, 1);
-    if (!strcmp(what, "datagram-echoes")) return measure_datagrams(port, count, 0);
-    if (!strcmp(what, "datagrams")) return measure_datagrams(port, count, 1);
+    if (!strcmp(what, "datagram-echoes")) return measure_datagrams(port, count, 0, 0);
+    if (!strcmp(what, "datagrams")) return measure_datagrams(port, count, 1, 0);
+    if (!strcmp(what, "batches")) return measure_datagrams(port, count, 1, 1);
     if (!strcmp(what, "connects")) return measure_connects(port, count);
     if (!strcmp(what, "messages")) {
         for (size_t i = 0; i < sizeof bytes; i += MESSAGE) make_message(bytes + i, 1);

@@ -97,13 +97,18 @@ def datagrams(runs: int) -> Iterator[Figure]:
         ways = {"direct link (`wire: off`)": "off", "observed link": "on"}
         meshes = {way: stack.enter_context(PeerMesh(peer, wire)) for way, wire in ways.items()}
         echoes, flood = 5_000, 64_000
-        taken: dict[str, list[tuple[float, float]]] = {way: [] for way in ways}
+        taken: dict[tuple[str, str, str], list[float]] = {}
         for _ in range(runs + 1):
             for way, mesh in meshes.items():
-                taken[way].append((mesh.measure("datagram-echoes", echoes) * 1e6, flood / mesh.measure("datagrams", flood)))
-    for index, (what, unit) in enumerate([("a datagram of 100 bytes and its answer", "µs"), ("datagrams in one direction", "/s")]):
-        for way, samples in taken.items():
-            yield Figure(what, way, unit, tuple(sample[index] for sample in samples[1:]))  # the first one warms up
+                sample = {
+                    ("a datagram of 100 bytes and its answer", "µs"): mesh.measure("datagram-echoes", echoes) * 1e6,
+                    ("datagrams in one direction, from `sendto`", "/s"): flood / mesh.measure("datagrams", flood),
+                    ("datagrams in one direction, from `sendmmsg`", "/s"): flood / mesh.measure("batches", flood),
+                }
+                for (what, unit), value in sample.items():
+                    taken.setdefault((what, way, unit), []).append(value)
+    for (what, way, unit), samples in sorted(taken.items()):
+        yield Figure(what, way, unit, tuple(samples[1:]))  # the first one warms up
 
 
 class HostsMesh(SupervisorMesh):

@@ -109,7 +109,7 @@ def test_an_end_with_code_0_is_no_crash(own_program: MakeCluster) -> None:
 
 
 @pytest.mark.parametrize("program, remark", [
-    ("s = socket.socket(type=socket.SOCK_DGRAM); s.bind(('127.0.0.1', port))", "UDP port {}, but others dial TCP"),
+    ("s = socket.socket(type=socket.SOCK_DGRAM); s.bind(('127.0.1.1', port))", "127.0.1.1:{} only, but others dial 127.0.0.1"),
     ("s = socket.create_server(('127.0.1.1', port))", "127.0.1.1:{} only, but others dial 127.0.0.1"),
 ])
 def test_a_wrong_listener_is_named(own_program: MakeCluster, program: str, remark: str) -> None:

@@ -91,9 +91,13 @@ extension NodeCheck {
 
     func namesItself() throws(CheckError) {
         let peer = try listen()
-        let port = node.address.port
-        let namesItself = try introduce(peer).contains { (try? WebSocketURL($0))?.port == port }
-        guard namesItself else { throw broken("a HANDSHAKE whose data contains \(node.address)") }
+        // On separate hosts, `localhost` would lead each peer to itself.
+        let hosts = loopback.hosts == nil ? nil : [node.address.host, node.name]
+        let namesItself = try introduce(peer).compactMap { try? WebSocketURL($0) }.contains { address in
+            address.port == node.address.port && hosts?.contains(address.host) ?? true
+        }
+        let hint = hosts.map { _ in "End the list with your own address, ws://HOST:PORT, from these two variables." }
+        guard namesItself else { throw broken("a HANDSHAKE whose data contains \(node.address)", hint: hint) }
     }
 
     func namesOpenAddress() throws(CheckError) {

@@ -172,7 +172,7 @@ class TestServers:
         ("config", "words"),
         [
             (example("nats"), ["--addr=0.0.0.0", "--cluster=nats://0.0.0.0:4002", "--routes=nats://node-1:4001,nats://node-3:4003"]),
-            (example("serf"), ["-bind=0.0.0.0:4002", "-rpc-addr=0.0.0.0:5002", "-retry-join=node-1:4001"]),
+            (example("serf"), ["-bind=node-2", "-retry-join=node-1"]),
             ("worker: {command: [server, --listen, '127.0.0.1:{{port}}', --me, '127.0.0.1:{{port}}']}", ["0.0.0.0:4002", "node-2:4002"]),
         ],
         ids=["nats", "serf", "value in a word of its own"],

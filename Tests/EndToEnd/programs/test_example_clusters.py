@@ -5,6 +5,7 @@ The servers come from Debian; a test whose server is missing is skipped.
 
 from __future__ import annotations
 
+import json
 import re
 import shlex
 import socket
@@ -26,8 +27,15 @@ BETWEEN_NAMED_PORTS = 1000
 
 EXAMPLES = {
     "etcd": "etcd", "nats": "nats-server", "redis-cluster": "redis-server", "serf": "serf",
-    "node-js": "node", "python": "python3", "go": "go", "backup": "python3",
+    "node-js": "node", "python": "python3", "go": "go", "backup": "python3", "swim": "python3",
 }  # fmt: skip
+#: Datagrams with the old tags of each member of `swim` arrive after those with the new ones.
+LATE_DATAGRAMS = """nodes 3
+0ms reorder by 50% for 600ms
+100ms write v1 at node-1
+200ms write v2 at node-2
+300ms write v3 at node-3
+"""
 
 
 class Shelf:
@@ -92,7 +100,7 @@ def test_etcd(take: Callable[[str], Shelf]) -> None:
     cluster = shelf.cluster
 
     def etcdctl(number: int, *words: str) -> subprocess.CompletedProcess[str]:
-        return attempt("etcdctl", f"--endpoints=127.0.0.1:{shelf.port(number, 1)}", "--command-timeout=2s", *words)
+        return cluster.run("exec", number, "etcdctl", "--command-timeout=2s", *words)
 
     def eventually_has(number: int, key: str, value: str) -> None:
         """Asks only this node, which may be behind the others."""
@@ -137,7 +145,7 @@ def test_the_guide_shows_what_happens(new_cluster: Callable[..., Cluster]) -> No
     config = cluster.directory / "cluster.yaml"
     config.unlink()
     for command, shown in examples(REPOSITORY / "docs/guide/any-cluster.md"):
-        if command.startswith("etcdctl"):  # a request is lost if the leader was on the other side
+        if "etcdctl" in command:  # a request is lost if the leader was on the other side
             printed = eventually(lambda command=command: shell(cluster, f"{command} 2>&1"), command)
         else:
             printed = shell(cluster, f"{command} 2>&1")
@@ -273,13 +281,12 @@ def test_nats(take: Callable[[str], Shelf]) -> None:
 
 
 def test_serf(take: Callable[[str], Shelf]) -> None:
-    """Without a partition: Serf sends its packets over UDP, which the supervisor leaves alone."""
     shelf = take("serf")
     cluster = shelf.cluster
 
     def eventually_sees(number: int, *alive: int) -> None:
         def members() -> list[str]:
-            return run("serf", "members", f"-rpc-addr=127.0.0.1:{shelf.port(number, 1)}", "-status=alive").splitlines()
+            return cluster.do("exec", number, "serf", "members", "-status=alive").splitlines()
 
         def sees() -> bool:
             assert sorted(line.split()[0] for line in members()) == [f"node-{other}" for other in alive]
@@ -290,6 +297,15 @@ def test_serf(take: Callable[[str], Shelf]) -> None:
     cluster.do("up")
     assert "node-1" in shelf.try_it()
     eventually_sees(1, 1, 2, 3)
+    eventually_sees(3, 1, 2, 3)
+    cluster.do("partition", "1,2", "3")
+    eventually_sees(1, 1, 2)
+    eventually_sees(3, 3)
+    cluster.do("heal")
+    # Serf dials a failed member only every 30 s.
+    cluster.do("exec", 3, "serf", "join", cluster.node(1)["host"], cluster.node(2)["host"])
+    eventually_sees(1, 1, 2, 3)
+    eventually_sees(3, 1, 2, 3)
     cluster.do("kill", 2, "--for", "1h")
     eventually_sees(3, 1, 3)
     cluster.do("start", 2)
@@ -317,6 +333,47 @@ def test_backup(take: Callable[[str], Shelf]) -> None:
     assert "stored" in shelf.try_it()
     eventually(lambda: "hello" in shelf.shell("curl http://127.0.0.1:5003/values"), "node-3 has a copy")
     shelf.cluster.do("down")
+
+
+def test_swim(take: Callable[[str], Shelf]) -> None:
+    shelf = take("swim")
+    cluster = shelf.cluster
+
+    def eventually_all_alive() -> None:
+        eventually(lambda: [member["state"] for member in json.loads(shelf.try_it())] == ["alive"] * 3, "node-1 sees all")
+
+    def eventually_buries(number: int, other: int) -> None:
+        """Looks at the latest news, because a busy machine makes members suspect each other for a moment."""
+
+        def is_dead() -> bool:
+            return re.findall(rf"node-{other} is (\w+)", cluster.do("logs", number))[-1:] == ["dead"]
+
+        eventually(is_dead, f"node-{number} logs that node-{other} is dead")
+
+    cluster.do("up")
+    eventually_all_alive()
+    eventually(lambda: cluster.do("logs", 3).count("has joined") == 2, "node-3 knows both others")
+    cluster.do("partition", "1,2", "3")
+    for number, other in (1, 3), (3, 1), (3, 2):
+        eventually_buries(number, other)
+    cluster.do("heal")
+    eventually_all_alive()
+    cluster.do("down")
+    assert cluster.leftovers() == []
+
+
+def test_the_hunt_finds_the_bug_of_swim(take: Callable[[str], Shelf]) -> None:
+    cluster = take("swim").cluster
+    (cluster.directory / "hunt").mkdir()
+    (cluster.directory / "hunt/1.story").write_text(LATE_DATAGRAMS)
+    result = cluster.run("hunt", "again", "--times", 4, "--clusters", 2, "--json")
+    assert result.returncode == 1, result.stdout + result.stderr
+    assert json.loads(result.stdout)["stories"][0]["promise"] == "acknowledged"
+
+    program, plan = cluster.directory / "node.py", cluster.directory / "hunt.yaml"
+    program.write_text(program.read_text().replace(" or name == sender", ""))
+    plan.write_text(plan.read_text().replace("settle: 1s", "settle: 20s"))  # a busy machine must not break the promise
+    cluster.do("hunt", "again", "--times", 4, "--clusters", 2)
 
 
 @pytest.mark.parametrize("name", EXAMPLES)

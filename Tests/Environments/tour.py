@@ -9,6 +9,7 @@ import json
 import shutil
 import subprocess
 import sys
+import tempfile
 import traceback
 import urllib.request
 from pathlib import Path
@@ -23,8 +24,11 @@ class Cluster:
     def __init__(self, name: str) -> None:
         self.folder = Path(name)
 
+    def run(self, *words: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(["supervisor", *words], cwd=self.folder, capture_output=True, text=True, timeout=120)
+
     def do(self, *words: str) -> str:
-        result = subprocess.run(["supervisor", *words], cwd=self.folder, capture_output=True, text=True, timeout=120)
+        result = self.run(*words)
         assert result.returncode == 0, f"supervisor {' '.join(words)}: {result.stdout}{result.stderr}"
         return result.stdout
 
@@ -60,7 +64,7 @@ class Cluster:
         assert message.get("delay_seconds") == 0.05, message
 
 
-BUILT_IN, NODE, PYTHON = Cluster("built-in"), Cluster("node-js"), Cluster("python")
+BUILT_IN, NODE, PYTHON, UDP = Cluster("built-in"), Cluster("node-js"), Cluster("python"), Cluster("udp")
 
 
 def up() -> None:
@@ -127,6 +131,61 @@ def check() -> None:
     assert {rule["result"] for rule in rules} == {"kept"}, rules
 
 
+def greeters(name: str, config: str) -> Cluster:
+    """Returns a cluster of two nodes of greeter.py. `config` may use COMMAND for that program."""
+    cluster = Cluster(name)
+    cluster.folder.mkdir()
+    command = f"python3, {Path(__file__).with_name('greeter.py')}"
+    (cluster.folder / "cluster.yaml").write_text("nodes: 2\ntemplate: none\n" + config.replace("COMMAND", command))
+    return cluster
+
+
+def eventually_greeted(cluster: Cluster) -> None:
+    eventually(lambda: len(list(cluster.folder.glob("node-*/greeted"))) == 2, f"both nodes of {cluster.folder} are greeted")
+
+
+def udp_program() -> None:
+    others = "lists: {others: {of: others, each: 'localhost:{{port}}'}}"
+    cluster = greeters(UDP.folder.name, f"base_port: 4400\nworker: {{command: [COMMAND, '{{{{list.others}}}}']}}\n{others}\n")
+    cluster.do("up")
+    assert [node["state"] for node in cluster.status()["nodes"]] == ["ready", "ready"]
+    eventually_greeted(cluster)
+
+
+def datagrams() -> None:
+    def is_marked(mark: str) -> bool:
+        return any(json.loads(line).get(mark) for line in UDP.do("messages", "--json").splitlines())
+
+    try:
+        UDP.do("link", "1", "2", "--duplicate", "100%")
+        eventually(lambda: is_marked("duplicated"), "a datagram is duplicated")
+        eventually(lambda: "twice" in UDP.do("logs"), "a node gets a datagram twice")
+    finally:
+        UDP.do("down")
+
+
+def separate_hosts() -> None:
+    others = "lists: {others: {of: others, each: '{{name}}:4500'}}"
+    cluster = greeters("hosts", f"hosts: separate\nworker: {{port: 4500, command: [COMMAND, '{{{{list.others}}}}']}}\n{others}\n")
+    cluster.do("up")
+    eventually_greeted(cluster)
+    cluster.do("down")
+
+
+def own_loopback() -> None:
+    """The copy keeps port 4001, although node-1 of the built-in cluster has it."""
+    cluster = Cluster("fixed-port")
+    cluster.folder.mkdir()
+    command = "[sh, -c, 'echo $PORT > $0; exec supervisor node-worker', REPORT]"
+    with tempfile.NamedTemporaryFile("r") as report:
+        (cluster.folder / "cluster.yaml").write_text(f"worker: {{command: {command.replace('REPORT', report.name)}}}\n")
+        result = cluster.run("check", "--only", "1")
+        port = report.read().strip()
+    # A copy that moves has to work too. Only then does its warning count as advice.
+    assert result.returncode == 0 and port, f"check has exited with {result.returncode}: {result.stdout}"
+    assert port == "4001", result.stderr
+
+
 def down() -> None:
     for cluster in BUILT_IN, NODE, PYTHON:
         status = cluster.status()
@@ -146,7 +205,11 @@ STEPS = {
     "own programs": own_programs,
     "their messages": own_messages,
     "their faults": own_faults,
+    "UDP": udp_program,
+    "datagrams": datagrams,
+    "separate hosts": separate_hosts,
     "check": check,
+    "a copy's loopback": own_loopback,
     "down": down,
 }
 

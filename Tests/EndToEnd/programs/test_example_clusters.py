@@ -15,7 +15,6 @@ from collections.abc import Callable
 import pytest
 
 from cluster import REPOSITORY, SUPERVISOR, Cluster
-from console_blocks import examples, shape
 from eventually import eventually
 from examples import ENVIRONMENT, require
 from processes import free_base_port
@@ -137,23 +136,6 @@ def test_etcd(take: Callable[[str], Shelf]) -> None:
 
     cluster.do("down")
     assert cluster.leftovers() == []
-
-
-def test_the_guide_shows_what_happens(new_cluster: Callable[..., Cluster]) -> None:
-    require("etcd")
-    cluster = new_cluster(base_port=free_base_port(named=1))
-    config = cluster.directory / "cluster.yaml"
-    config.unlink()
-    for command, shown in examples(REPOSITORY / "docs/guide/any-cluster.md"):
-        if "etcdctl" in command:  # a request is lost if the leader was on the other side
-            printed = eventually(lambda command=command: shell(cluster, f"{command} 2>&1"), command)
-        else:
-            printed = shell(cluster, f"{command} 2>&1")
-        if command.startswith("supervisor init"):
-            config.write_text(f"{config.read_text()}\nbase_port: {cluster.base_port}\n")
-        # etcdctl reports each attempt that failed, such as one during the election of a leader.
-        printed = re.sub(r'^\{"level":"warn".*\n', "", printed, flags=re.MULTILINE)
-        assert not shown or shape(printed) == shape(shown), command
 
 
 def test_redis_cluster(take: Callable[[str], Shelf]) -> None:

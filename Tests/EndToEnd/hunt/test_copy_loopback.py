@@ -25,6 +25,12 @@ with socket.create_connection(("127.0.0.1", int(sys.argv[1]))) as connection:
     connection.sendall(" ".join(sys.argv[2:]).encode() + b"\\n")
     print(connection.makefile().readline())
 """
+FAST_OPEN = """
+import contextlib, socket
+with contextlib.suppress(OSError), socket.socket() as early:
+    early.sendto(b"GET\\n", socket.MSG_FASTOPEN, ("127.0.0.1", {port}))
+    early.recv(100)
+"""
 PYTHON = f"{sys.executable}, -S"
 
 
@@ -149,6 +155,16 @@ def test_a_datagram_to_a_node_that_the_copy_lacks_is_lost(project):
     project.configure("udp")
     project.cluster.do("up")
     project.write("hunt/1.story", "nodes 2\n0ms write v1 at node-1\n")
+    project.hunt(*AGAIN)
+    project.assert_untouched()
+
+
+def test_tcp_fast_open_does_not_reach_the_cluster(project):
+    """It connects without a call of connect."""
+    project.configure()
+    project.cluster.do("up")
+    program = (project.cluster.directory / "node.py").read_text()
+    project.write("node.py", FAST_OPEN.format(port=project.cluster.port(1)) + program)
     project.hunt(*AGAIN)
     project.assert_untouched()
 

@@ -186,12 +186,12 @@ def test_check_runs_a_fixed_port_beside_the_cluster(project, hosts):
     cluster = project.cluster
     port = cluster.port(1)
     fixed = f"{port} + {{{{number}}}} - 1" if hosts == "shared" else port
-    # The program ignores the port that it is given.
     command = f"""[sh, -c, 'PORT=$(({fixed})) exec "$0" node-worker', {SUPERVISOR}]"""
     if hosts == "shared":
         project.write("cluster.yaml", f"base_port: {cluster.base_port}\nworker: {{command: {command}}}\n")
     else:
-        project.write("cluster.yaml", f"hosts: separate\nworker: {{port: {port}, command: {command}}}\n")
+        advertise = "{ADVERTISE: '{{address}}'}"
+        project.write("cluster.yaml", f"hosts: separate\nworker: {{port: {port}, command: {command}, env: {advertise}}}\n")
     cluster.do("up", 3)
     rules = json.loads(cluster.do("check", "--json"))["rules"]
     assert {rule["result"] for rule in rules} == {"kept"}, rules

@@ -13,4 +13,7 @@ worker:
   port: 7946   # on every node: UDP for the members, TCP for clients
   env:
     NAME: "{{name}}"
-    SEED: node-1
+    SEEDS: "{{list.earlier}}"
+
+lists:
+  earlier: {of: earlier, each: "{{host}}", join: " "}   # a new member joins through these

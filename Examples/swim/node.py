@@ -15,7 +15,7 @@ from socketserver import ThreadingTCPServer
 from threading import Condition, Thread
 from typing import Any
 
-NAME, SEED, HOST, PORT = os.environ["NAME"], os.environ["SEED"], os.environ["HOST"], int(os.environ["PORT"])
+NAME, SEEDS, HOST, PORT = os.environ["NAME"], os.environ["SEEDS"].split(), os.environ["HOST"], int(os.environ["PORT"])
 PERIOD, ACK_TIMEOUT, SUSPICION_TIMEOUT = 0.02, 0.05, 0.3  # seconds
 MAX_TAG_BYTES = 8000  # for each member, so that four updates fit into a datagram
 Json = dict[str, Any]
@@ -131,8 +131,8 @@ ThreadingTCPServer.request_queue_size = 128
 Thread(target=ThreadingTCPServer((HOST, PORT), Clients).serve_forever, daemon=True).start()
 while True:
     with lock:
-        if SEED != NAME and SEED not in others:
-            send(SEED, {"type": "PING", "probe": 0, "origin": HOST})
+        for seed in set(SEEDS) - {member["host"] for member in others.values()}:
+            send(seed, {"type": "PING", "probe": 0, "origin": HOST})
         for name, member in others.items():
             if member["state"] == "suspect" and time.monotonic() - changed_at[name] > SUSPICION_TIMEOUT:
                 merge({**member, "state": "dead"}, NAME)

@@ -64,7 +64,8 @@ class Cluster:
         assert message.get("delay_seconds") == 0.05, message
 
 
-BUILT_IN, NODE, PYTHON, UDP = Cluster("built-in"), Cluster("node-js"), Cluster("python"), Cluster("udp")
+BUILT_IN, NODE, PYTHON = Cluster("built-in"), Cluster("node-js"), Cluster("python")
+UDP, HOSTS = Cluster("udp"), Cluster("hosts")
 
 
 def up() -> None:
@@ -165,11 +166,20 @@ def datagrams() -> None:
 
 
 def separate_hosts() -> None:
-    others = "lists: {others: {of: others, each: '{{name}}:4500'}}"
-    cluster = greeters("hosts", f"hosts: separate\nworker: {{port: 4500, command: [COMMAND, '{{{{list.others}}}}']}}\n{others}\n")
+    others = "lists: {others: {of: others, each: '{{host}}:4500'}}"
+    cluster = greeters(HOSTS.folder.name, f"hosts: separate\nworker: {{port: 4500, command: [COMMAND, '{{{{list.others}}}}']}}\n{others}\n")
     cluster.do("up")
     eventually_greeted(cluster)
-    cluster.do("down")
+
+
+def node_names() -> None:
+    """Begins with `up`, whose advice counts here too."""
+    try:
+        HOSTS.do("up")
+        found = HOSTS.do("exec", "1", "env", "RES_OPTIONS=timeout:1 attempts:1", "getent", "hosts", "node-2")
+        assert found.split()[0] == HOSTS.status()["nodes"][1]["host"], found
+    finally:
+        HOSTS.run("down")
 
 
 def own_loopback() -> None:
@@ -208,6 +218,7 @@ STEPS = {
     "UDP": udp_program,
     "datagrams": datagrams,
     "separate hosts": separate_hosts,
+    "node names": node_names,
     "check": check,
     "a copy's loopback": own_loopback,
     "down": down,

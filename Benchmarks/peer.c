@@ -197,6 +197,7 @@ static void *serve_datagrams(void *argument) {
         check(sendto(own, bytes, MESSAGE, 0, (void *)&sender, size) == MESSAGE, "sendto");
         told = 0;
     }
+    return NULL;
 }
 
 static double measure(const char *what, int port, long count) {

@@ -17,6 +17,8 @@ struct NameService {
     /// How long an answer may take through the loopback. It has usually arrived when `send` returns.
     private static let deliveryTimeout = Duration.milliseconds(5)
 
+    private static let maxRemembered = 16
+
     /// The domains that a resolver appends to a name before it tries the name alone (resolv.conf(5)).
     private static let searchDomains: Set<String> = {
         let text = String(decoding: (try? File.read("/etc/resolv.conf", limitInBytes: 64 << 10)) ?? [], as: UTF8.self)
@@ -27,6 +29,8 @@ struct NameService {
 
     private let book: AddressBook
     private let asker: Int?
+    /// The latest questions that were answered, each with the inode of its socket.
+    private var answered: [(inode: UInt64, query: NameQuery)] = []
 
     init(_ book: AddressBook, asker: Int?) {
         self.book = book
@@ -34,17 +38,23 @@ struct NameService {
     }
 
     /// Answers a datagram to a name server if it asks about a node, and returns whether it did.
-    func answers(_ datagram: Datagram, from socket: borrowing FileDescriptor) throws(SystemCallError) -> Bool {
+    mutating func answers(_ datagram: Datagram, from socket: borrowing FileDescriptor) throws(SystemCallError) -> Bool {
         guard let hosts = book.loopback.hosts, let query = NameQuery(datagram.payload),
             let answer = answer(to: query, hosts)
         else { return false }
-        guard let server = try? socket.peerAddress() else {
+        // A resolver that checks the sender of an answer ignores ours. It then repeats its question, with the same id.
+        let inode = try TCPSocket.inode(of: socket)
+        guard let server = try? socket.peerAddress(), !answered.contains(where: { $0 == (inode, query) }) else {
             let name = asker.map(NodeName.name) ?? "a command"
-            let text =
-                "\(name) has a resolver that cannot be told the names of nodes, such as musl's; use {{host}} instead"
-            book.remark(text, on: asker.map { [$0] } ?? [], limitsFaults: false)
+            let text = "\(name) cannot look up nodes by name, because its resolver (musl, c-ares or an older glibc) "
+            book.remark(
+                text + "ignores the answer; use {{host}} instead",
+                on: asker.map { [$0] } ?? [],
+                limitsFaults: false
+            )
             return false
         }
+        answered = answered.suffix(Self.maxRemembered - 1) + [(inode, query)]
         // A connected socket receives only from its peer, so the answer's sender is its peer for a moment.
         let local = try socket.localAddress()
         let responder = try Datagram.socket(for: local)

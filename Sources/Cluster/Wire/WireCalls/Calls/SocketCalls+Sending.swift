@@ -76,7 +76,7 @@ extension SocketCalls {
     ) throws(SystemCallError) -> Bool {
         guard let dialled = datagram.isAddressed ? datagram.address : try? socket.peerAddress(), let port = dialled.port
         else { return false }
-        if port == NameService.port, try NameService(book, asker: host).answers(datagram, from: socket) { return true }
+        if port == NameService.port, try names.answers(datagram, from: socket) { return true }
         if dialled.isGroup {
             return try carry(datagram, toGroup: dialled, from: socket, of: call)
         }

@@ -38,6 +38,7 @@ package final class SocketCalls {
     let host: Int?
     /// Nil for a command, whose sockets belong to no node and meet no faults.
     package weak var traffic: (any NodeTraffic)?
+    lazy var names = NameService(book, asker: host)
     /// The thread that has last sent a datagram.
     var sendingThread: CallingThread?
     /// The sockets whose datagrams need no translation, by thread and descriptor; see ``passOn(_:from:into:)``.

@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import CommandKit
 import Supervision
@@ -19,7 +20,17 @@ struct ComposeManifest {
         self.images = images
     }
 
-    var notes: [String] { deployment.notes }
+    var notes: [String] {
+        let moved = deployment.nodes.lazy.map { ($0.name, $0.ports.filter { $0.local != $0.number }) }
+        guard let (name, ports) = moved.first(where: { !$0.1.isEmpty }) else { return deployment.notes }
+        let pairs = ReadableText.list(
+            ports.map { "\($0.number) at \($0.isPublishable ? "\($0.local)" : "a free one")" }
+        )
+        return deployment.notes + [
+            "ports: the nodes cannot share a port of this machine, so its clients find \(name)'s \(pairs); "
+                + "`docker compose ps` lists all"
+        ]
+    }
 
     var text: String {
         let hasSecrets = deployment.nodes.contains(where: \.isBuiltIn)
@@ -77,8 +88,10 @@ struct ComposeManifest {
         lines += ["  environment:"] + node.sortedVariables.map { "    \($0.name.yamlScalar): \(text($0.value))" }
         lines.append("  volumes: [\"\(node.name):/data\"]")
         if !node.ports.isEmpty {
-            let ports = node.ports.map { "\"127.0.0.1:\($0.local):\($0.number)\"" }.joined(separator: ", ")
-            lines.append("  ports: [\(ports)]  # for clients on this machine only")
+            // cluster.yaml does not say which protocol a port is for.
+            let protocols = deployment.plan.hosts == .separate && !node.isBuiltIn ? ["", "/udp"] : [""]
+            let ports = node.ports.flatMap { port in protocols.map { port.published + $0 } }
+            lines.append("  ports: \(texts(ports))  # for clients on this machine only")
         }
         if node.isBuiltIn { lines.append("  secrets: [mesh-secret\(node.isPublic ? ", client-token" : "")]") }
         let check = node.isBuiltIn ? ["/node-worker", "--check", "/data"] : node.readiness
@@ -94,4 +107,12 @@ struct ComposeManifest {
 
     /// Returns a text in quotes, in which Compose replaces no variables.
     private func text(_ text: String) -> String { text.doublingDollars.yamlQuoted }
+}
+
+extension ExportedPort {
+    /// Whether ``local`` is a port. Nothing limits `base_port` for the sake of ports that have their own numbers.
+    fileprivate var isPublishable: Bool { local <= UInt16.max }
+
+    /// The entry under `ports`. Without a port of the machine, Docker chooses one.
+    fileprivate var published: String { "127.0.0.1:\(isPublishable ? "\(local)" : ""):\(number)" }
 }

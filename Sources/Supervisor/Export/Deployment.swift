@@ -23,6 +23,9 @@ struct Deployment: Sendable {
     }
 
     var runsOwnPrograms: Bool { nodes.contains { !$0.isBuiltIn } }
+
+    /// Whether a program of the user's own has a host to itself. It may then dial node names, and use any port for UDP.
+    var hasProgramsOnSeparateHosts: Bool { plan.hosts == .separate && runsOwnPrograms }
 }
 
 /// A node as it runs elsewhere.
@@ -50,7 +53,7 @@ struct ExportedPort: Equatable, Sendable {
     /// The name in `worker.ports`; nil for the port at which other nodes connect.
     let name: String?
     let number: Int
-    /// The port that the node has on the user's machine.
+    /// The port on the user's machine, which no other node has. With shared hosts, the node listens there now.
     let local: Int
 }
 
@@ -75,10 +78,17 @@ struct Place: Sendable {
     /// The folder with the files `mesh-secret` and `client-token`.
     var secrets = "/run/secrets"
 
-    /// Returns the port of a node. Nodes that share their texts also have the same ports, those of an imaginary node 0.
+    /// Returns the port of a node.
     ///
     /// - Parameter index: 0 for the port of the mesh, 1 for the first name in `worker.ports`.
     func port(_ index: Int, of number: Int, _ plan: ClusterPlan) -> Int {
-        plan.basePort + (shared == nil ? number : 0) + index * NamedPort.distance
+        let written = index == 0 ? nil : plan.worker.portNumbers[plan.worker.ports[index - 1]]
+        return written ?? derivedPort(index, of: number, plan)
+    }
+
+    /// Returns a port that follows from `worker.port` or from `base_port`. Nodes that share their texts also have the
+    /// same ports, those of an imaginary node 0.
+    func derivedPort(_ index: Int, of number: Int, _ plan: ClusterPlan) -> Int {
+        (plan.worker.port ?? plan.basePort + (shared == nil ? number : 0)) + index * NamedPort.distance
     }
 }

@@ -35,6 +35,17 @@ enum KnownServer: CaseIterable {
         }
     }
 
+    /// Returns the variables without which the server takes clients only on its loopback; none if the user has chosen
+    /// these addresses.
+    func clientVariables(for command: [String], _ variables: [String: String], host: String) -> [String: String] {
+        guard self == .etcd, !command.contains(where: { $0.contains("-client-urls") || $0.contains("-config-file") })
+        else { return [:] }
+        let added = [
+            "ETCD_LISTEN_CLIENT_URLS": "http://0.0.0.0:2379", "ETCD_ADVERTISE_CLIENT_URLS": "http://\(host):2379",
+        ]
+        return (added.keys + ["ETCD_CONFIG_FILE"]).contains { variables[$0] != nil } ? [:] : added
+    }
+
     /// Returns what the user has to do before other hosts connect to a server with this command.
     func notes(on command: [String], at place: Place) -> [String] {
         switch self {

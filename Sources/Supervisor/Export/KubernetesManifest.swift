@@ -44,7 +44,9 @@ struct KubernetesManifest {
         }
         var place = Self.place(of: plan)
         let pods = try PodNames(plan, template, at: place, main: main)
-        place.host = { [names = pods.all, service = plan.name] in "\(names[$0 - 1]).\(service)" }
+        if plan.hosts == .shared {
+            place.host = { [names = pods.all, service = plan.name] in "\(names[$0 - 1]).\(service)" }
+        }
         deployment = try Deployment(pods.plan, template, at: place)
         sets = NodeSet.all(of: deployment.nodes, main: pods.main)
         self.images = images
@@ -53,12 +55,14 @@ struct KubernetesManifest {
             common.filter { node.variables[$0.key] == $0.value }
         }
         .filter { !Variable.isIn($0.value) }
-        notes = deployment.notes + Self.notes(on: deployment.nodes) + pods.notes
+        notes = deployment.notes + Self.notes(on: deployment.nodes) + Self.notesOnPorts(of: deployment) + pods.notes
     }
 
     /// Returns the place with the nodes' names as their hosts, which is enough to see whose settings are the same.
     private static func place(of plan: ClusterPlan) -> Place {
         let service = plan.name
+        // Separate hosts keep their names, each through a Service of its own.
+        let ownHost = plan.hosts == .separate ? Variable.name : Variable.host
         var place = Place(
             name: "Kubernetes",
             supportedKeys: Set(
@@ -66,7 +70,7 @@ struct KubernetesManifest {
             ),
             folder: NodeImages.folder,
             host: { NodeName.name(of: $0) },
-            shared: (Variable.name, Variable.host),
+            shared: (Variable.name, ownHost),
             changesAddresses: true,
             bind: "\(Variable.address),127.0.0.1",
             secrets: "/run/secrets/\(service)"
@@ -74,7 +78,7 @@ struct KubernetesManifest {
         // A pod's resolver completes a name from any of these lengths.
         let domains = [""] + ["", ".svc", ".svc.cluster.local"].map { ".\(Variable.namespace)\($0)" }
         place.clientHosts = ["\(service)-client", service, Variable.host].flatMap { host in domains.map { host + $0 } }
-            .filter { $0 != Variable.host }
+            .filter { $0 != ownHost }
         return place
     }
 
@@ -87,12 +91,33 @@ struct KubernetesManifest {
         return notes
     }
 
+    private static func notesOnPorts(of deployment: Deployment) -> [String] {
+        guard deployment.hasProgramsOnSeparateHosts else { return [] }
+        let plan = deployment.plan
+        var notes = ["UDP: pods reach a node by its name, but the Service \(plan.name)-client carries only TCP"]
+        if plan.readiness == nil, plan.lifecycle.health != nil {
+            notes.append(
+                "the probes connect to PORT over TCP, and restart a program that takes only UDP there; "
+                    + "give such a program health.ready"
+            )
+        }
+        if plan.worker.port == nil {
+            notes.append(
+                "PORT and {{port}} are \(plan.basePort) in every pod, and literal ports stay as they are; "
+                    + "set worker.port to have the same port here and there"
+            )
+        }
+        return notes
+    }
+
     // MARK: Text
 
     private var name: String { deployment.plan.name }
 
     var text: String {
-        ([settings, services, budget, network] + sets.map(statefulSet)).joined(separator: "---\n").withoutBlankLines
+        let names = deployment.plan.hosts == .separate ? deployment.nodes.map(service) : []
+        let objects = [settings, services] + names + [budget, network] + sets.map(statefulSet)
+        return objects.joined(separator: "---\n").withoutBlankLines
     }
 
     /// The beginning of each object.
@@ -166,6 +191,20 @@ struct KubernetesManifest {
                 \(lines)
 
             """
+    }
+
+    private func service(of node: ExportedNode) -> String {
+        """
+        # Resolves the name \(node.name) to the address of its pod, for all ports and for UDP too.
+        apiVersion: v1
+        kind: Service
+        \(metadata(node.name))
+        spec:
+          clusterIP: None
+          publishNotReadyAddresses: true
+          selector: {app.kubernetes.io/instance: \(name.yamlScalar), apps.kubernetes.io/pod-index: "\(node.number)"}
+
+        """
     }
 
     private var budget: String {
@@ -302,7 +341,7 @@ struct KubernetesManifest {
 
     private func probes(of node: ExportedNode, in set: NodeSet) -> [String] {
         if let readiness = node.readiness {
-            let command = texts(Self.fillingInName(readiness), in: set)
+            let command = texts(fillingInName(readiness, in: set), in: set)
             return ["readinessProbe:", "  exec: {command: \(command)}", "  timeoutSeconds: 5"]
         }
         // With `health.check: none` a program need not listen at all.
@@ -320,14 +359,18 @@ struct KubernetesManifest {
             + ["# Not /healthz: a full disk makes a node unready, and a restart does not help."] + alive
     }
 
-    /// Returns a probe's command in which a shell fills in the node's name.
+    /// Returns a probe's command in which a shell fills in the node's name and host.
     ///
     /// In a probe, Kubernetes replaces a variable that comes from a field of the pod by nothing.
-    private static func fillingInName(_ command: [String]) -> [String] {
+    private func fillingInName(_ command: [String], in set: NodeSet) -> [String] {
         guard command.contains(where: Variable.isIn) else { return command }
         let words = command.map { word in
             word.split(separator: Variable.name, omittingEmptySubsequences: false)
-                .map { $0.isEmpty && !word.isEmpty ? "" : ReadableText.forShell(String($0)) }
+                .map { part in
+                    part.split(separator: Variable.host, omittingEmptySubsequences: false)
+                        .map { $0.isEmpty && !word.isEmpty ? "" : ReadableText.forShell(String($0)) }
+                        .joined(separator: "\"\(set.name)-$POD_INDEX.\(name)\"")
+                }
                 .joined(separator: "\"node-$POD_INDEX\"")
         }
         return ["sh", "-c", "exec " + words.joined(separator: " ")]

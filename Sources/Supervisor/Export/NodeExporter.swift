@@ -3,7 +3,8 @@ import ClusterConfig
 
 /// Fills in the texts of nodes, with the host names and ports of another place.
 ///
-/// The placeholders are first replaced by marks: numbers that no other text contains, and that say whose port each one is.
+/// The placeholders are first replaced by marks that no other text contains, and that say whose port or host each one is:
+/// numbers for ports (``NodePort``), characters for hosts (``HostMark``).
 struct NodeExporter {
     private static let loopbacks = ["localhost", "127.0.0.1", "[::1]"]
     /// Parts of the names of variables that hold secrets.
@@ -22,7 +23,7 @@ struct NodeExporter {
         self.plan = plan
         self.template = template
         self.place = place
-        nodes = (1...plan.nodes).map { plan.node($0).marked(isOwn: false) }
+        nodes = (1...plan.nodes).map { plan.marked($0, isOwn: false) }
     }
 
     mutating func node(_ number: Int) throws(TemplateError) -> ExportedNode {
@@ -40,6 +41,7 @@ struct NodeExporter {
                 note("\(name): the output contains its value; keep the file to yourself if that is a secret")
             }
         }
+        variables.merge(clientVariables(of: settings, command, variables)) { own, _ in own }
         var readiness = settings.program.isBuiltIn ? nil : plan.readiness
         if let command = readiness { readiness = try self.command(command, of: number, isInside: true) }
         let ports = zip([nil] + settings.namedPorts.map(\.name), 0...).dropFirst(settings.isPublic ? 0 : 1)
@@ -57,7 +59,7 @@ struct NodeExporter {
                 ExportedPort(
                     name: name,
                     number: place.port(index, of: number, plan),
-                    local: settings.port + index * NamedPort.distance
+                    local: plan.basePort + number + index * NamedPort.distance
                 )
             }
         )
@@ -76,7 +78,7 @@ struct NodeExporter {
     }
 
     private func ownSettings(_ number: Int) -> NodeSettings {
-        var own = plan.node(number).marked(isOwn: true)
+        var own = plan.marked(number, isOwn: true)
         if let shared = place.shared { own.name = shared.name }
         return own
     }
@@ -98,9 +100,25 @@ struct NodeExporter {
         var variables = [
             "KNOWN_PEERS": known.map { address(of: plan.node($0), place.host?($0)) }.joined(separator: ",")
         ]
-        guard let host = place.host, node.isPublic else { return variables }
-        variables["ADVERTISE"] = address(of: node, place.shared?.host ?? host(node.number))
+        guard place.host != nil else { return variables }
+        if plan.hosts == .separate { variables["HOST"] = ownHost(node.number) }
+        if node.isPublic { variables["ADVERTISE"] = address(of: node, ownHost(node.number)) }
         return variables
+    }
+
+    /// Returns the variables that open a known server to clients. On a separate host it needs none, because the wire
+    /// takes its `localhost` for the node's address.
+    private mutating func clientVariables(
+        of node: NodeSettings,
+        _ command: [String],
+        _ own: [String: String]
+    ) -> [String: String] {
+        guard plan.hosts == .separate, let server = KnownServer(command) else { return [:] }
+        let added = server.clientVariables(for: command, own, host: ownHost(node.number))
+        if !added.isEmpty {
+            note("\(ReadableText.list(added.keys.sorted())): added, so that clients on other hosts can connect")
+        }
+        return added
     }
 
     /// Returns the variables that cluster.yaml cannot set, and the paths of the secrets.
@@ -139,6 +157,11 @@ struct NodeExporter {
 
     // MARK: Hosts and ports
 
+    /// Returns the host name of a node in its own texts.
+    private func ownHost(_ number: Int) -> String {
+        place.shared?.host ?? place.host?(number) ?? NodeSettings.sharedHost
+    }
+
     private static func namesListener(_ text: String) -> Bool {
         ["bind", "listen"].contains(where: text.lowercased().contains)
     }
@@ -164,7 +187,11 @@ struct NodeExporter {
     private mutating func placed(_ text: String, label: String, listens: Bool, of node: NodeSettings) -> String {
         let (result, lacksHost) = replacingPorts(in: text, of: node.number, keepsOwnHost: listens)
         if lacksHost, place.host != nil {
-            note("\(label) has ports of other nodes without their hosts; write 127.0.0.1:{{port}} to get both")
+            let host = plan.hosts == .separate ? "{{host}}" : "127.0.0.1"
+            note("\(label) has ports of other nodes without their hosts; write \(host):{{port}} to get both")
+        }
+        if listens, place.host != nil, text.contains(HostMark.own.text) {
+            note("\(label): {{host}} became a name; write 0.0.0.0 if the program needs an IP address to listen on")
         }
         guard place.host != nil, let loopback = Self.loopbacks.first(where: result.contains) else { return result }
         if listens {
@@ -179,35 +206,60 @@ struct NodeExporter {
         if !notes.contains(text) { notes.append(text) }
     }
 
-    /// Replaces the ports of nodes, and the loopback address before them, by the ports and host names of the place.
+    /// Replaces the ports and hosts of nodes by those of the place.
+    ///
+    /// With shared hosts, a port says which node a loopback address before it means. With separate hosts it does not:
+    /// the loopback is the node's own, and a literal port stays as it is.
     ///
     /// - Returns: the text, and whether it names another node only by its port.
     private func replacingPorts(in text: String, of own: Int, keepsOwnHost: Bool) -> (text: String, lacksHost: Bool) {
         var result = ""
         var lacksHost = false
+        let isShared = plan.hosts == .shared
         var rest = text[...]
         while let start = rest.firstIndex(where: \.isNumber) {
             let digits = rest[start...].prefix(while: \.isNumber)
             result += rest[..<start]
             rest = rest[digits.endIndex...]
-            let loopback = Self.loopbacks.first { result.hasSuffix($0 + ":") }
-            guard let port = NodePort(digits, plan, followsLoopback: loopback != nil) else {
+            let loopback = isShared ? Self.loopbacks.first { result.hasSuffix($0 + ":") } : nil
+            let mark = result.last == ":" ? result.unicodeScalars.dropLast().last.flatMap(HostMark.init) : nil
+            let owner = mark.map { $0.number ?? own }
+            guard let port = NodePort(digits, plan, followsLoopback: loopback != nil || isShared && mark != nil) else {
                 result += digits
                 continue
             }
             // `{{port + 500}}` would be the port of a node far behind this one. Without such a node, it is one more port
             // of this node.
-            let number = (1...plan.nodes).contains(port.number) ? port.number : own
+            let namesNode = (1...plan.nodes).contains(port.number) && (isShared || owner == nil && !port.isOwn)
+            let number = namesNode ? port.number : owner ?? own
             // In `host:4001@5001` both ports belong to the host.
-            if loopback == nil, number != own, result.last != ":", result.last != "@" { lacksHost = true }
+            if loopback == nil, number != own, result.last != ":", result.last != "@" {
+                lacksHost = lacksHost || !text.contains(HostMark(number: number).text)
+            }
+            if let owner, owner != number {
+                result.removeLast(2)
+                result += HostMark(number: number).text + ":"
+            }
             if let loopback, let host = place.host, !(number == own && keepsOwnHost) {
                 result.removeLast(loopback.count + 1)
                 result += (port.isOwn && number == own ? place.shared?.host : nil) ?? host(number)
                 result += ":"
             }
-            result += String(place.port(port.index, of: number, plan) + port.number - number)
+            result += String(place.derivedPort(port.index, of: number, plan) + port.number - number)
         }
-        return (result + rest, lacksHost)
+        return (replacingHosts(in: result + rest, of: own), lacksHost)
+    }
+
+    private func replacingHosts(in text: String, of own: Int) -> String {
+        var result = ""
+        for scalar in text.unicodeScalars {
+            if let mark = HostMark(scalar), mark.number ?? own <= plan.nodes {
+                result += mark.number.flatMap { place.host?($0) } ?? ownHost(own)
+            } else {
+                result.unicodeScalars.append(scalar)
+            }
+        }
+        return result
     }
 }
 
@@ -265,12 +317,33 @@ private struct NodePort {
     }
 }
 
-extension NodeSettings {
-    /// Returns the settings with marks in place of the ports.
-    fileprivate func marked(isOwn: Bool) -> NodeSettings {
-        var settings = self
-        settings.port = NodePort.marked(number, isOwn: isOwn)
-        settings.address = "\(usesWebSocket ? "ws" : "http")://localhost:\(settings.port)"
+/// The character that stands for `{{host}}` in a text. It is one of Unicode's last plane, which is for private use.
+private struct HostMark {
+    static let own = HostMark(number: nil)
+    private static let first: UInt32 = 0x10_0000
+
+    /// The number of the node; nil for the node whose text it is.
+    let number: Int?
+
+    var text: String { Unicode.Scalar(Self.first + UInt32(number ?? 0)).map { String($0) } ?? "" }
+}
+
+extension HostMark {
+    /// Returns nil for any other character.
+    init?(_ scalar: Unicode.Scalar) {
+        guard scalar.value >= Self.first else { return nil }
+        number = scalar.value == Self.first ? nil : Int(scalar.value - Self.first)
+    }
+}
+
+extension ClusterPlan {
+    /// Returns a node's settings with marks in place of its host, and of the ports that follow from `base_port`.
+    fileprivate func marked(_ number: Int, isOwn: Bool) -> NodeSettings {
+        var settings = node(number)
+        settings.host = HostMark(number: isOwn ? nil : number).text
+        if worker.port == nil { settings.port = NodePort.marked(number, isOwn: isOwn) }
+        let host = hosts == .separate ? settings.host : NodeSettings.sharedHost
+        settings.address = "\(settings.usesWebSocket ? "ws" : "http")://\(host):\(settings.port)"
         return settings
     }
 }

@@ -5,7 +5,7 @@ import Supervision
 extension NodeExporter {
     /// Returns a sentence for everything in cluster.yaml and the template that the export leaves to the user.
     func omissions() throws(TemplateError) -> [String] {
-        try programs() + files() + hooks() + keys()
+        try programs() + privilegedPorts() + files() + hooks() + keys()
     }
 
     private func programs() -> [String] {
@@ -25,6 +25,16 @@ extension NodeExporter {
         var seen: Set<String> = []
         return programs.flatMap { KnownServer($0.command)?.notes(on: $0.command, at: place) ?? [] }
             .filter { seen.insert($0).inserted }
+    }
+
+    /// Names the ports that the wire lets a node have on a separate host, and that the kernel keeps for root.
+    private func privilegedPorts() -> [String] {
+        let ports = ([plan.worker.port].compactMap(\.self) + plan.worker.portNumbers.values).filter { $0 < 1024 }
+        guard let lowest = ports.min() else { return [] }
+        return [
+            "port \(lowest): the nodes do not run as root; choose ports from 1024 on, "
+                + "or see that the sysctl net.ipv4.ip_unprivileged_port_start is at most \(lowest) where they run"
+        ]
     }
 
     private func files() -> [String] {

@@ -34,7 +34,7 @@ struct PodNames {
         let earlier = NodeSet.all(of: earlierNodes, main: earlierMain).flatMap(\.pods)
         let canKeep = NodeSet.all(of: exported, main: earlierMain).flatMap(\.pods) == earlier
         let upgrade = Self.note(from: earlier, to: all, keptBy: canKeep ? earlierMain : nil)
-        notes = [Self.note(on: sets), chosenMain == nil ? upgrade : nil].compactMap(\.self)
+        notes = [Self.note(on: sets), chosenMain == nil && plan.hosts == .shared ? upgrade : nil].compactMap(\.self)
     }
 
     private static func note(on sets: [NodeSet]) -> String? {

@@ -16,6 +16,14 @@ struct SystemdUnits {
 
     /// - Parameter hosts: a host for each node, or nil.
     init(_ plan: ClusterPlan, _ template: NodeTemplate, hosts: [String]?) throws(Failure) {
+        if plan.hosts == .separate, Set(hosts ?? []).count < plan.nodes {
+            let reason = hosts == nil ? "systemd would run them all on this machine" : "--hosts repeats a host"
+            throw Failure(
+                .usage,
+                "`hosts: separate` gives each node an address of its own, but \(reason)",
+                advice: "Name another host for each node with --hosts, or use containers: supervisor export compose"
+            )
+        }
         var place = Place(
             name: "systemd",
             supportedKeys: ["restart.policy", "restart.limit", "stop.signal"],
@@ -27,11 +35,25 @@ struct SystemdUnits {
         self.hosts = hosts
     }
 
-    var notes: [String] {
+    var notes: [String] { deployment.notes + notesOnHosts + notesOnVariables }
+
+    private var notesOnHosts: [String] {
+        guard deployment.hasProgramsOnSeparateHosts else { return [] }
+        let ports = "open the nodes' ports between the hosts, for UDP too if the program uses it"
+        let unknown = deployment.nodes.filter { hosts?[$0.number - 1] != $0.name }.map(\.name)
+        if unknown.isEmpty { return [ports] }
+        return [
+            "\(ReadableText.few(unknown)): the hosts do not know these names; if the program dials them, "
+                + "add them to /etc/hosts on each host, or write {{host}} in place of {{name}}",
+            ports,
+        ]
+    }
+
+    private var notesOnVariables: [String] {
         let names = Set(deployment.nodes.flatMap(\.variables.keys)).filter { !Self.isVariableName($0) }.sorted()
-        if names.isEmpty { return deployment.notes }
+        if names.isEmpty { return [] }
         let rule = "systemd takes only names of letters, digits and '_' that do not begin with a digit"
-        return deployment.notes + ["\(ReadableText.few(names)): not exported, because \(rule)"]
+        return ["\(ReadableText.few(names)): not exported, because \(rule)"]
     }
 
     /// Whether systemd accepts the name of a variable. A `.env` also allows `.` and `-`, which systemd does not.

@@ -16,7 +16,7 @@ from examples import require
 
 WRONG_USAGE, WRONG_CONFIGURATION = 2, 4
 
-#: Four clusters that have little in common.
+#: Five clusters that have little in common.
 CLUSTERS = {
     "default": "",
     "mixed": """
@@ -28,7 +28,22 @@ overrides:
   node-5: {public: false}
 """,
     "partial": "nodes: 20\nmesh: {topology: partial, degree: 4}\n",
-    "etcd": (REPOSITORY / "Examples/etcd/cluster.yaml").read_text(),
+    "etcd": """
+name: etcd
+template: none
+worker:
+  command: [etcd]
+  ports: [client]
+  env:
+    ETCD_LISTEN_CLIENT_URLS: http://127.0.0.1:{{port.client}}
+    ETCD_ADVERTISE_CLIENT_URLS: http://127.0.0.1:{{port.client}}
+    ETCD_INITIAL_CLUSTER: "{{list.members}}"
+lists:
+  members: {each: "{{name}}=http://127.0.0.1:{{port}}", join: ","}
+health:
+  ready: [etcdctl, "--endpoints=127.0.0.1:{{port.client}}", endpoint, health]
+""",
+    "separate": (REPOSITORY / "Examples/etcd/cluster.yaml").read_text(),
 }
 
 
@@ -63,7 +78,10 @@ class TestValidity:
     @pytest.mark.parametrize("hosts", ["one", "several"])
     def test_systemd(self, exported: Cluster, hosts: str) -> None:
         require("systemd-analyze")
-        count = yaml.safe_load(exported.do("config"))["nodes"]
+        config = yaml.safe_load(exported.do("config"))
+        if hosts == "one" and config.get("hosts") == "separate":
+            pytest.skip("one machine cannot run separate hosts")
+        count = config["nodes"]
         names = ",".join(f"host-{number}.example" for number in range(count))
         exported.do("export", "systemd", "--output", exported.directory / "units", *(["--hosts", names] * (hosts == "several")))
         units = sorted((exported.directory / "units").rglob("*.*"))
@@ -78,10 +96,12 @@ class TestValidity:
 
 @pytest.mark.parametrize("target", ["kubernetes", "compose", "systemd"])
 def test_the_output_is_stable_and_contains_no_placeholder(exported: Cluster, target: str) -> None:
-    options = [] if target == "systemd" else image(exported)
+    options = image(exported)
+    if target == "systemd":
+        options = ["--hosts", "node-1,node-2,node-3"] if "hosts: separate" in exported.do("config") else []
     first, second = (exported.run("export", target, *options) for _ in range(2))
     assert (first.stdout, first.stderr) == (second.stdout, second.stderr)
-    assert not re.search(r"\{\{|[\uE000-\uF8FF]|9000000", first.stdout + first.stderr)
+    assert not re.search(r"\{\{|[\uE000-\uF8FF\U00100000-\U0010FFFF]|9000000", first.stdout + first.stderr)
 
 
 def environments(cluster: Cluster) -> dict[str, dict[str, str]]:

@@ -24,10 +24,10 @@ struct ComposeManifest {
         let moved = deployment.nodes.lazy.map { ($0.name, $0.ports.filter { $0.local != $0.number }) }
         guard let (name, ports) = moved.first(where: { !$0.1.isEmpty }) else { return deployment.notes }
         let pairs = ReadableText.list(
-            ports.map { "\($0.number) at \($0.isPublishable ? "\($0.local)" : "a free one")" }
+            ports.map { "\($0.number) at \($0.isPublishable ? "\($0.local)" : "a free port")" }
         )
         return deployment.notes + [
-            "ports: the nodes cannot share a port of this machine, so its clients find \(name)'s \(pairs); "
+            "ports: the nodes cannot share a port of this machine, so \(name) publishes \(pairs); "
                 + "`docker compose ps` lists all"
         ]
     }

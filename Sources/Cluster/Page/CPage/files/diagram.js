@@ -284,7 +284,7 @@ class Diagram {
       const hue = mesh.transactions.get(message.transaction)?.hue ?? null;
       c.globalAlpha = !fits ? 0.1 : hue !== null ? 1 : this.lane < 20 ? 0.3 : 0.5;
       c.lineWidth = this.lane > 12 ? 1.75 : 1;
-      arrow(c, ends.a, ends.b, this.lane > 12 ? 8 : 0, hue === null ? palette.soft : palette.waves[hue], message.lost);
+      arrow(c, ends.a, ends.b, this.lane > 12 ? 8 : 0, hue === null ? palette.soft : palette.waves[hue], message.lost, message.datagram);
     }
     c.globalAlpha = 0.5;
     c.fillStyle = palette.soft;
@@ -312,7 +312,7 @@ class Diagram {
     for (const one of [pointed, message]) {
       const ends = one && this.#endsOf(one);
       c.lineWidth = 3;
-      if (ends) arrow(c, ends.a, ends.b, this.lane > 12 ? 11 : 0, palette.ink, one.lost);
+      if (ends) arrow(c, ends.a, ends.b, this.lane > 12 ? 11 : 0, palette.ink, one.lost, one.datagram);
     }
   }
 
@@ -377,8 +377,9 @@ class Diagram {
     this.upper.canvas.style.cursor = message ? 'pointer' : '';
     this.tip.hidden = !message;
     if (!message) return;
-    const fate = message.lost ? 'lost' : message.delayMs ? `${milliseconds(message.delayMs)} late` : '';
-    this.tip.replaceChildren(element('b', {}, message.type), ` ${message.from} → ${message.to} `, element('b', {}, fate));
+    const fate = [...fatesOf(message), !message.lost && message.delayMs && `${milliseconds(message.delayMs)} late`].filter(Boolean).join(', ');
+    const way = ` ${message.from} → ${message.to}${message.datagram ? ' by UDP' : ''} `;
+    this.tip.replaceChildren(element('b', {}, message.type), way, element('b', {}, fate));
     this.tip.style.left = `${within(spot.x - 40, 0, this.width - this.tip.offsetWidth - 8)}px`;
     this.tip.style.top = `${spot.y - this.tip.offsetHeight - 12}px`;
   }

@@ -14,7 +14,8 @@ const OLD_NEWS_MS = 50;                  // nodes report up to 20 ms late that t
 
 const linkKey = (a, b) => (nodeNumber(a) < nodeNumber(b) ? `${a} ${b}` : `${b} ${a}`);
 const nodeNumber = (name) => Number(name.slice(name.lastIndexOf('-') + 1));
-const isImpaired = ({ delayMs, loss, rate }) => delayMs > 0 || loss > 0 || rate > 0;
+const isImpaired = ({ delayMs, loss, rate, duplicate, reorder }) => delayMs > 0 || loss > 0 || rate > 0 || duplicate > 0 || reorder > 0;
+const fatesOf = (message) => ['lost', 'duplicated', 'reordered'].filter((fate) => message[fate]);
 
 class Mesh {
   constructor() {
@@ -31,6 +32,7 @@ class Mesh {
     this.changes = [];               // moments at which a node, a link or an arrangement changed
     this.revision = 0;               // raised with each of them
     this.slowest = null;             // the message that takes longest
+    this.hasDatagrams = false;
   }
 
   add(event) {
@@ -169,7 +171,7 @@ class Mesh {
 
   #addFacts(event) {
     const { facts } = this.nodes.get(event.node), last = facts.at(-1);
-    const known = ['pid', 'port', 'restarts', 'transactions', 'memoryBytes', 'reason'];
+    const known = ['pid', 'host', 'port', 'listens', 'restarts', 'transactions', 'memoryBytes', 'reason'];
     if (!last || known.some((name) => last[name] !== event[name])) insert(facts, event);
   }
 
@@ -182,6 +184,7 @@ class Mesh {
 
   #addMessage(message) {
     insert(this.messages, message);
+    if (message.datagram) this.hasDatagrams = true;
     this.meanLength += (message.text.length - this.meanLength) / 1000;
     if (message.latencyMs > this.longestFlightMs) this.slowest = message;
     if (message.transaction === null) return;

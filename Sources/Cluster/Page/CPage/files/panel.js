@@ -20,6 +20,7 @@ const ACTIONS = {
 };
 const DELAYS_MS = [0, 50, 500, 1000, 3000];
 const LOSSES = [0, 0.1, 0.3, 1];
+const SHARES = [0, 0.1, 0.3, 0.5];        // of datagrams that are duplicated, or reordered
 const RATES = [null, 1_000, 10_000, 100_000];
 
 class Panel {
@@ -50,7 +51,7 @@ class Panel {
     setText(this.title, title);
     setText(this.text, text);
     setText(this.heading, heading);
-    list(this.facts, facts, ([name]) => name, ([name]) => element('div', {}, element('dt', {}, name), element('dd')),
+    list(this.facts, facts, ([name]) => name, ([name]) => element('div', { 'data-fact': name }, element('dt', {}, name), element('dd')),
       (row, [, value]) => setText(row.lastChild, String(value ?? 'unknown')));
     list(this.actions, actions, ([label]) => label, ([label]) => element('button', { 'data-action': label }, label),
       (button, [, run]) => { button.onclick = run; button.disabled = !run; });
@@ -89,7 +90,7 @@ class Panel {
 
   #ofNode({ node: name, time }) {
     const { state } = this.mesh.nodeAt(name, time);
-    const { pid, port, memoryBytes, restarts, transactions, reason } = this.mesh.factsAt(name, time);
+    const { pid, host, port, listens, memoryBytes, restarts, transactions, reason } = this.mesh.factsAt(name, time);
     const links = [...this.mesh.links.values()].filter(({ ends }) => ends.includes(name));
     const possible = ACTIONS[state] ?? [], ask = (verb) => this.act(verb, { node: name });
     const run = (verb) => () => (verb === 'remove' ? confirmRemoval(name, () => ask(verb)) : ask(verb));
@@ -99,7 +100,8 @@ class Panel {
       title: name, about: [name], text: reason ?? '',
       facts: [['state', state], ['pid', pid ?? '–'], ['port', port],
         ['memory', memoryBytes ? `${(memoryBytes / 1e6).toFixed(1)} MB` : '–'],
-        ['transactions', transactions], ['restarts', restarts]],
+        ['transactions', transactions], ['restarts', restarts],
+        host && host !== 'localhost' && ['host', host], typeof listens === 'string' && ['listens on', listens || 'nothing']].filter(Boolean),
       actions: this.source.isLive ? actions : [],
       heading: links.length ? 'Links' : '',
       items: links.map(({ key, ends }) => ({
@@ -110,28 +112,33 @@ class Panel {
   }
 
   #ofLink({ link: key, time }) {
-    const { state, delayMs, loss, rate } = { state: 'closed', delayMs: 0, loss: 0, rate: null, ...this.mesh.linkAt(key, time) };
+    const { state = 'closed', delayMs = 0, loss = 0, rate = null, duplicate = 0, reorder = 0 } = this.mesh.linkAt(key, time) ?? {};
+    const ofDatagrams = this.mesh.hasDatagrams || duplicate > 0 || reorder > 0, share = (one) => (one ? percent(one) : 'none');
     const impair = (details) => this.act('impair', { link: key, ...details });
     const ends = key.split(' '), isCut = state === 'cut', { isLive } = this.source;
     const choice = (name, member, value, values, describe) => (
       { name, value, values, describe, choose: (chosen) => impair({ [member]: chosen }) });
     return {
       title: ends.join(' – '), about: ends,
-      facts: isLive ? [['state', state]] : [['state', state], ['delay', `${delayMs} ms`], ['loss', percent(loss)]],
+      facts: isLive ? [['state', state]] : [['state', state], ['delay', `${delayMs} ms`], ['loss', percent(loss)],
+        ...ofDatagrams ? [['duplicated', percent(duplicate)], ['reordered', percent(reorder)]] : []],
       actions: isLive ? [[isCut ? 'restore' : 'cut', () => impair({ cut: !isCut })]] : [],
       choices: isLive ? [
         choice('Delay', 'delayMs', delayMs, DELAYS_MS, (ms) => (ms ? milliseconds(ms) : 'none')),
-        choice('Loss', 'loss', loss, LOSSES, (share) => (share ? percent(share) : 'none')),
+        choice('Loss', 'loss', loss, LOSSES, share),
         choice('Rate', 'rate', rate, RATES, (bytes) => (bytes ? `${bytes / 1000} kB/s` : 'any')),
+        ...ofDatagrams ? [choice('Duplicate', 'duplicate', duplicate, SHARES, share), choice('Reorder', 'reorder', reorder, SHARES, share)] : [],
       ] : [],
       heading: 'Nodes', items: this.#nodes(ends, time),
     };
   }
 
-  #ofMessage({ message: { type, from, to, delayMs, bytes, lost, text, transaction }, time }) {
+  #ofMessage({ message, time }) {
+    const { type, from, to, delayMs, bytes, lost, text, transaction, datagram } = message, fate = fatesOf(message).join(', ');
     return {
       title: type, about: [from, to], text,
-      facts: [['size', `${bytes} bytes`], lost ? ['fate', 'lost'] : ['delay', delayMs ? milliseconds(delayMs) : 'none']],
+      facts: [['size', `${bytes} bytes`], datagram && ['sent as', 'UDP datagram'],
+        !lost && ['delay', delayMs ? milliseconds(delayMs) : 'none'], fate && ['fate', fate]].filter(Boolean),
       actions: transaction ? [['show how it spread', () => this.choose(transaction)]] : [],
       heading: 'From and to', items: this.#nodes([from, to], time),
     };
@@ -230,6 +237,7 @@ const percent = (share) => `${Math.round(100 * share)} %`;
 function describeLink(link) {
   if (link?.state !== 'open') return link?.state ?? 'closed';
   const faults = [link.delayMs && `${milliseconds(link.delayMs)} late`, link.loss && `loses ${percent(link.loss)}`,
-    link.rate && `${link.rate / 1000} kB/s`];
+    link.rate && `${link.rate / 1000} kB/s`, link.duplicate && `duplicates ${percent(link.duplicate)}`,
+    link.reorder && `reorders ${percent(link.reorder)}`];
   return faults.filter(Boolean).join(', ') || 'open';
 }

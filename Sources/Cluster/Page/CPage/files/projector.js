@@ -39,7 +39,7 @@ function legendOf(mesh, { time, chosen }, { names, ready, troubled, groups, cut,
     worn.has(null) && { sign: 'plain', text: waves.length ? 'not reached' : 'a node; a transaction colours it' },
     ...[...states].map((state) => ({ sign: `plain ${state}`, text: STATE_MEANINGS[state] ?? state, mark: MARKS[state] })),
     isTorn ? { sign: 'torn', text: 'cut', mark: 'm-3-10 6 5-6 5 6 5-6 5' } : cut > 0 && { sign: 'stroke cut', text: 'cut' },
-    impaired > 0 ? { sign: 'stroke impaired', text: 'slow or lossy link' } : { sign: 'stroke', text: link },
+    impaired > 0 ? { sign: 'stroke impaired', text: mesh.hasDatagrams ? 'link with faults' : 'slow or lossy link' } : { sign: 'stroke', text: link },
   ].filter(Boolean);
 }
 

@@ -11,6 +11,8 @@ class Recording {
     this.trouble = null;
     this.run = JSON.parse(element.textContent);
     this.steps = readSteps(this.run.steps ?? []);
+    const { unreached = [], caveats = [] } = this.run.status ?? {};
+    this.findings = [...unreached, ...caveats];
   }
 
   subscribe(listener) {

@@ -6,9 +6,10 @@
 // Events have `event` and `time`, in milliseconds since the epoch with fractions:
 //
 //   node      node, state, reason
-//   facts     node, pid, port, restarts, memoryBytes, transactions; null where unknown
-//   link      link ("node-1 node-2"), state (open, closed, cut), delayMs, loss, rate
-//   message   id, from, to, type, bytes, text, transaction, latencyMs, lost; told when it is sent
+//   facts     node, pid, host, port, listens, restarts, memoryBytes, transactions; null where unknown
+//   link      link ("node-1 node-2"), state (open, closed, cut), delayMs, loss, rate, duplicate, reorder
+//   message   id, from, to, type, bytes, text, transaction, latencyMs, lost, and if true: datagram, duplicated,
+//             reordered; told when it is sent. A message without a type has a name in its place
 //   faults    partition (groups of nodes), slowMotion (every link takes a second longer), any
 //   verdict   formed, converged, isLinkless (no links are required); what the daemon says about the mesh as a whole
 //   log       node, level, text, kind, isWarning; lines of one kind can be gathered
@@ -16,6 +17,9 @@
 
 const FLIGHT_MS = 0.1;            // how long a message takes on one machine; nobody measures it
 const SLOW_MOTION_MS = 1000;
+const NAME_CHARACTERS = 24;       // of a text without a type
+const NAME_BYTES = 3;
+const SHOWN_SOCKETS = 12;
 const WORKING = ['ready', 'unready', 'paused'];
 const LEVELS = { failed: 'error', backoff: 'error', created: 'debug', starting: 'debug' };
 
@@ -57,7 +61,10 @@ class Reports {
       if (!this.states.has(node.name)) continue;
       const { name, pid, port, restarts, transactions, memory_bytes: memoryBytes, last_exit: exit } = node;
       const reason = [node.reason, exit?.summary && `Last exit: ${exit.summary}`, exit?.advice].filter(Boolean).join('. ') || null;
-      this.tell({ event: 'facts', time: isOld(name) ? this.changed.get(name) : time, node: name, pid, port, restarts, transactions, memoryBytes, reason });
+      this.tell({
+        event: 'facts', time: isOld(name) ? this.changed.get(name) : time, node: name, pid, host: node.host, port,
+        listens: socketsOf(node), restarts, transactions, memoryBytes, reason,
+      });
     }
     this.#learnLinks({ mesh, nodes });
     this.#setFaults(mesh.faults, faultsSince);
@@ -98,12 +105,13 @@ class Reports {
       link.linked = true;
       this.#showLink(link, time);
     }
-    const type = entry.type ?? 'message';
+    const { type = null, hex, datagram, duplicated, reordered } = entry;
     const seconds = entry.latency_seconds ?? FLIGHT_MS / 1000 + delay;      // only a simulation knows how long it took
     const { id: transaction = null, missed = false } = type === 'TRANSACTION' ? this.#identify(text ?? '') : {};
     this.tell({
-      event: 'message', id: cursor, time, from, to, type, bytes, text: text ?? '', lost, transaction, missed,
-      latencyMs: 1000 * seconds, delayMs: 1000 * delay,
+      event: 'message', id: cursor, time, from, to, type: type ?? nameOf(entry), bytes, lost, transaction, missed,
+      text: text ?? (hex ? firstBytes(entry, Infinity) : ''), latencyMs: 1000 * seconds, delayMs: 1000 * delay,
+      datagram, duplicated, reordered,
     });
   }
 
@@ -164,6 +172,8 @@ class Reports {
       delayMs: Math.max(0, ...ways.map((way) => Math.round(1000 * way.delay_seconds))),
       loss: Math.max(0, ...ways.map((way) => way.loss)),
       rate: rates.length ? Math.min(...rates) : null,
+      duplicate: Math.max(0, ...ways.map((way) => way.duplicate ?? 0)),
+      reorder: Math.max(0, ...ways.map((way) => way.reorder ?? 0)),
     };
     if (Object.keys(next).every((name) => next[name] === link.shown[name])) return;
     link.shown = next;
@@ -188,6 +198,32 @@ class Reports {
     const isSlow = (way) => this.impaired.get(way)?.delay_seconds >= SLOW_MOTION_MS / 1000;
     return links.length > 0 && links.every(({ ends: [a, b] }) => isSlow(`${a} ${b}`) && isSlow(`${b} ${a}`));
   }
+}
+
+// Names a message without a type by the beginning of its text, or by its size and its first bytes.
+function nameOf({ text, hex, bytes }) {
+  const characters = [...(text ?? '').trim().replace(/[\s\p{Cc}]+/gu, ' ')];
+  if (characters.length > NAME_CHARACTERS) return `${characters.slice(0, NAME_CHARACTERS).join('')}…`;
+  return characters.join('') || (hex ? `${bytes} B: ${firstBytes({ hex, bytes }, NAME_BYTES)}` : count(bytes, 'byte'));
+}
+
+// Returns "0c 8a 01", with "…" if the message goes on.
+function firstBytes({ hex, bytes }, most) {
+  const pairs = hex.match(/../g).slice(0, most);
+  return pairs.join(' ') + (pairs.length < bytes ? ' …' : '');
+}
+
+// Returns "7946/tcp+udp 127.0.0.2:53/udp", with the node's own port first; null if its sockets are not known.
+function socketsOf({ host: own, port: main, listens }) {
+  if (!listens) return null;
+  const usual = [own, '0.0.0.0', '[::]', '127.0.0.1', '[::1]'], rank = ({ port }) => (port === main ? 0 : port);
+  const places = new Map();
+  for (const { protocol, host, port } of [...listens].sort((a, b) => rank(a) - rank(b))) {
+    const place = usual.includes(host) ? `${port}` : `${host}:${port}`;
+    places.set(place, new Set(places.get(place)).add(protocol));
+  }
+  const shown = [...places].slice(0, SHOWN_SOCKETS).map(([place, protocols]) => `${place}/${[...protocols].sort().join('+')}`);
+  return shown.join(' ') + (places.size > shown.length ? ` and ${places.size - shown.length} more` : '');
 }
 
 // Returns whether faults keep two nodes apart. A node in no group of a partition reaches all.

@@ -367,12 +367,14 @@ function anyPayment() {
   return JSON.stringify({ from: PEOPLE[from], to: PEOPLE[to], amount: 1 + any(99) });
 }
 
-// Faults with other conditions on one link, in both directions: cut, delayMs, loss, rate.
-function impaired(faults, [a, b], { cut, delayMs, loss, rate }) {
+// Faults with other conditions on one link, in both directions: cut, delayMs, loss, rate, duplicate, reorder.
+function impaired(faults, [a, b], { cut, delayMs, loss, rate, duplicate, reorder }) {
   const change = {};
   if (delayMs !== undefined) change.delay_seconds = delayMs / 1000;
   if (loss !== undefined) change.loss = loss;
   if (rate !== undefined) change.bytes_per_second = rate;
+  if (duplicate !== undefined) change.duplicate = duplicate;
+  if (reorder !== undefined) change.reorder = reorder;
   const isThis = ([one, other]) => linkKey(one, other) === linkKey(a, b);
   const others = (pairs) => pairs.filter((pair) => cut === undefined || !isThis(pair));
   return {

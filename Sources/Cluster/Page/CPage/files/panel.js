@@ -48,6 +48,7 @@ class Panel {
     const { title = '', facts = [], actions = [], choices = [], text = '', heading, items, about } = content;
     this.parent.classList.toggle('selected', title !== '');
     this.close.hidden = title === '';
+    if (title && title !== this.title.textContent) this.parent.scrollTop = 0;      // a story's steps scroll the panel
     setText(this.title, title);
     setText(this.text, text);
     setText(this.heading, heading);

@@ -96,7 +96,7 @@ class TestSeparateHosts:
         assert "7946 at 4001" in cluster.run("export", "compose", *IMAGE).stderr
 
     def test_the_names_resolve_on_kubernetes_whatever_the_pods_are_called(self, new_cluster):
-        cluster = new_cluster(example("swim") + "overrides: {node-3: {env: {A: b}}}\n")
+        cluster = new_cluster("name: swim\nhosts: separate\nworker: {command: [server]}\noverrides: {node-3: {env: {A: b}}}")
         assert list(objects(cluster, "StatefulSet")) == ["node", "node-b"]
         service = objects(cluster, "Service")["node-3"]
         assert (service["clusterIP"], service["publishNotReadyAddresses"]) == ("None", True)

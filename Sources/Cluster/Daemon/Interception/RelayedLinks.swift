@@ -90,7 +90,7 @@ final class RelayedLinks {
 
     /// What `status` says about datagrams that no fault has meant to lose.
     var overflows: [String] {
-        let limit = ReadableText.byteCount(DatagramQueue<Void>.maxBytes)
+        let limit = ReadableText.byteCount(DatagramQueue.maxBytes)
         return overflow.sorted { $0.value > $1.value }.prefix(Self.maxFindings).map { ends, count in
             "dropped \(ReadableText.count(count, "datagram")) from \(ends.from) to \(ends.to), because \(limit) waited already"
         }

@@ -5,11 +5,14 @@ import ControlAPI
 ///
 /// Unlike the messages of a connection, datagrams do not depend on each other. A lost one stays lost, and one that a trap
 /// holds is overtaken by the others.
-package struct DatagramQueue<Route> {
+package struct DatagramQueue {
+    /// Sends a datagram that has waited.
+    package typealias Delivery = (UnsafeRawBufferPointer) -> Void
+
     package enum Fate: Equatable {
         /// The caller sends the datagram now.
         case passes
-        /// ``takeDue(now:_:)`` returns it later; after the release of its traps, if it has sprung any.
+        /// ``deliverDue(now:)`` sends it later; after the release of its traps, if it has sprung any.
         case waits(TrappedMessage?)
         case isLost
         /// It is lost because too much waits already.
@@ -18,7 +21,7 @@ package struct DatagramQueue<Route> {
 
     private struct Waiting {
         let bytes: [UInt8]
-        let route: Route
+        let deliver: Delivery
         var arrival: Instant
         var copies = 1
         /// The ids of the traps that hold it.
@@ -28,9 +31,9 @@ package struct DatagramQueue<Route> {
     }
 
     /// The most memory for the datagrams that wait.
-    package static var maxBytes: Int { 8 << 20 }
+    package static let maxBytes = 8 << 20
     /// How long a reordered datagram waits for another one to overtake it.
-    package static var reorderTimeout: Duration { .seconds(1) }
+    package static let reorderTimeout = Duration.seconds(1)
 
     private static func cost(ofBytes count: Int) -> Int { count + 160 }
 
@@ -42,19 +45,21 @@ package struct DatagramQueue<Route> {
 
     package init() {}
 
-    /// When ``takeDue(now:_:)`` has something to return; nil if nothing waits for a time.
+    /// When ``deliverDue(now:)`` has something to send; nil if nothing waits for a time.
     package var nextArrival: Instant? {
         [onTheirWay.first?.arrival, reordered.map { $0.arrival + Self.reorderTimeout }].compactMap(\.self).min()
     }
 
     /// Decides about a datagram, and reports it.
     ///
-    /// - Parameter isCut: whether a fault has cut the link.
+    /// - Parameters:
+    ///   - isCut: whether a fault has cut the link.
+    ///   - delivery: evaluated only if the datagram has to wait.
     package mutating func sent(
         _ bytes: UnsafeRawBufferPointer,
-        _ route: Route,
         isCut: Bool,
-        _ context: StreamContext
+        _ context: StreamContext,
+        delivery: @autoclosure () -> Delivery
     ) -> Fate {
         let (link, type) = (context.link, bytes.messageType)
         var context = context
@@ -74,7 +79,7 @@ package struct DatagramQueue<Route> {
         context.report(datagram: bytes, type: type, isLost: false)
         let isUntouched = arrival <= context.now && caught == nil && !isDuplicated && !isReordered
         if isUntouched, onTheirWay.isEmpty, reordered == nil { return .passes }
-        var waiting = Waiting(bytes: Array(bytes), route: route, arrival: arrival, copies: isDuplicated ? 2 : 1)
+        var waiting = Waiting(bytes: Array(bytes), deliver: delivery(), arrival: arrival, copies: isDuplicated ? 2 : 1)
         usedBytes += waiting.cost
         if let caught {
             waiting.traps = caught.traps.map(\.id)
@@ -88,8 +93,8 @@ package struct DatagramQueue<Route> {
         return .waits(caught)
     }
 
-    /// Removes the datagrams whose time has come, and passes each to `send`; a duplicated one twice.
-    package mutating func takeDue(now: Instant, _ send: (UnsafeRawBufferPointer, Route) -> Void) {
+    /// Sends the datagrams whose time has come; a duplicated one twice.
+    package mutating func deliverDue(now: Instant) {
         if let late = reordered, late.arrival + Self.reorderTimeout <= now {
             reordered = nil
             onTheirWay.append(late)
@@ -97,7 +102,7 @@ package struct DatagramQueue<Route> {
         while let next = onTheirWay.first, next.arrival <= now {
             _ = onTheirWay.popFirst()
             usedBytes -= next.cost
-            for _ in 0..<next.copies { next.bytes.withUnsafeBytes { send($0, next.route) } }
+            for _ in 0..<next.copies { next.bytes.withUnsafeBytes(next.deliver) }
         }
     }
 

@@ -9,7 +9,7 @@ import WireModel
 final class DatagramLink {
     let link: LinkDirection
     private unowned let wire: WireProcess
-    private var queue = DatagramQueue<DatagramRoute>()
+    private var queue = DatagramQueue()
     private lazy var timer = DeadlineTimer(wire.loop) { [unowned self] in sendDue() }
     private var isCut: Bool
     /// What the daemon was told: nil until a datagram has had a receiver, then whether any had a type.
@@ -26,7 +26,12 @@ final class DatagramLink {
 
     /// Takes a datagram, and returns true if the caller is to send it at once.
     func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {
-        let fate = queue.sent(payload, route, isCut: isCut, wire.context(on: link))
+        let fate = queue.sent(
+            payload,
+            isCut: isCut,
+            wire.context(on: link),
+            delivery: { [unowned self] in send($0, route) }
+        )
         wire.recorded()
         switch fate {
         case .isLost: return false
@@ -72,7 +77,7 @@ final class DatagramLink {
     }
 
     private func sendDue() {
-        queue.takeDue(now: wire.loop.now, send)
+        queue.deliverDue(now: wire.loop.now)
         awaitNext()
     }
 

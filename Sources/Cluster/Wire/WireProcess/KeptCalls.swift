@@ -66,6 +66,8 @@ final class KeptCalls: EventSource {
             wire.report(.answering(pid: pid, call: call.id))
         }
         answer(call, mayForward: wire.hasDaemon)
+        // The kernel wakes the program on this processor, and its datagram leaves only when it runs.
+        if call.kind == .send { CurrentProcess.yieldProcessor() }
     }
 
     private func answer(_ call: InterceptedCall, mayForward: Bool) {

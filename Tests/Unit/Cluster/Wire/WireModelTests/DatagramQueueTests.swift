@@ -5,7 +5,12 @@ import Testing
 @testable import WireModel
 
 private struct Datagrams {
-    var queue = DatagramQueue<Int>()
+    final class Inbox {
+        var texts: [String] = []
+    }
+
+    let inbox = Inbox()
+    var queue = DatagramQueue()
     let link = LinkDirection(from: "node-1", to: "node-2")
     let recorder = MessageRecorder(maxBatchBytes: 1 << 20)
     let traps = ArmedTraps()
@@ -18,16 +23,16 @@ private struct Datagrams {
     }
 
     @discardableResult
-    mutating func send(_ text: String, isCut: Bool = false) -> DatagramQueue<Int>.Fate {
+    mutating func send(_ text: String, isCut: Bool = false) -> DatagramQueue.Fate {
         let context = StreamContext(on: link, now: now, microseconds: 7, recorder: recorder, traps: traps)
-        return Array(text.utf8).withUnsafeBytes { queue.sent($0, 0, isCut: isCut, context) }
+        let delivery: DatagramQueue.Delivery = { [inbox] in inbox.texts.append(String(decoding: $0, as: UTF8.self)) }
+        return Array(text.utf8).withUnsafeBytes { queue.sent($0, isCut: isCut, context, delivery: delivery) }
     }
 
     mutating func arrived(after time: Duration = .zero) -> [String] {
         now = now + time
-        var texts: [String] = []
-        queue.takeDue(now: now) { bytes, _ in texts.append(String(decoding: bytes, as: UTF8.self)) }
-        return texts
+        queue.deliverDue(now: now)
+        return exchange(&inbox.texts, with: [])
     }
 }
 
@@ -81,8 +86,8 @@ private struct Datagrams {
         var way = Datagrams { $0.reordering = 1 }
         for text in ["a", "b", "c"] { way.send(text) }
         #expect(way.arrived() == ["b", "a"])
-        #expect(way.queue.nextArrival == way.now + DatagramQueue<Int>.reorderTimeout)
-        #expect(way.arrived(after: DatagramQueue<Int>.reorderTimeout) == ["c"])
+        #expect(way.queue.nextArrival == way.now + DatagramQueue.reorderTimeout)
+        #expect(way.arrived(after: DatagramQueue.reorderTimeout) == ["c"])
     }
 
     @Test func aTrappedDatagramIsOvertaken() {

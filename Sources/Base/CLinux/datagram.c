@@ -65,6 +65,7 @@ int linux_read_datagram(const struct linux_call *call, int index, void *buffer, 
         message.msg_namelen = (socklen_t)arguments[5];
         break;
     case __NR_writev:
+        if (!place && arguments[2] > 0) return fail(EFAULT);
         message.msg_iov = place;
         message.msg_iovlen = arguments[2];
         break;

@@ -47,6 +47,12 @@ enum Exec {
         let error: SpawnError
         switch try reporting(view?.run(request)) {
         case .success(let code): CurrentProcess.exit(code)
+        case .failure(.system(let cause)) where cause.isBusy:
+            throw Failure(
+                .failed,
+                "cannot give the command the network of \(name): this process has that of a node already",
+                advice: "In a hook, or below another `exec`, dial the node by its name instead"
+            )
         case .failure(let failure): error = failure
         case nil: error = request.replaceCurrentProcess()
         }

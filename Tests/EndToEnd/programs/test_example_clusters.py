@@ -10,13 +10,14 @@ import re
 import shlex
 import socket
 import subprocess
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 import pytest
 
 from cluster import REPOSITORY, SUPERVISOR, Cluster
 from eventually import eventually
 from examples import ENVIRONMENT, require
+from hosts import only_loopback
 from processes import free_base_port
 
 #: The base port that the examples have by default, and that the commands in their comments count on.
@@ -94,7 +95,14 @@ def take(new_cluster: Callable[..., Cluster], monkeypatch: pytest.MonkeyPatch) -
     return lambda name: Shelf(name, new_cluster(base_port=free_base_port(named=2)))
 
 
-def test_etcd(take: Callable[[str], Shelf]) -> None:
+@pytest.fixture
+def network() -> Iterator[None]:
+    """Keeps the questions for names on this machine."""
+    with only_loopback():
+        yield
+
+
+def test_etcd(network: None, take: Callable[[str], Shelf]) -> None:
     shelf = take("etcd")
     cluster = shelf.cluster
 

@@ -11,6 +11,8 @@ package struct ProcessStat: Equatable, Sendable {
     /// `R`, `S`, `D`, `T`, `Z` … as in proc_pid_stat(5).
     package let state: Character
 
+    package let parent: Int32
+
     package let group: Int32
 
     package let session: Int32
@@ -51,12 +53,13 @@ package struct ProcessStat: Equatable, Sendable {
         guard
             fields.count >= 20,
             let pid = Int32(String(decoding: line[..<opening], as: UTF8.self).prefix { $0 != " " }),
-            let state = fields[0].first,
+            let state = fields[0].first, let parent = Int32(fields[1]),
             let group = Int32(fields[2]), let session = Int32(fields[3]), let startTicks = UInt64(fields[19])
         else { return nil }
         self.pid = pid
         self.command = String(decoding: line[(opening + 1)..<closing], as: UTF8.self)
         self.state = state
+        self.parent = parent
         self.group = group
         self.session = session
         self.startTicks = startTicks

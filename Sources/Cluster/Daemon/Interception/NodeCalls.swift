@@ -103,6 +103,8 @@ final class NodeCalls: EventSource {
     private func leaveToWire() {
         guard !isWithWire else { return }
         isWithWire = true
+        // If the daemon is killed, the wire process would not know of calls that still wait for the slow disk.
+        cluster.node(node)?.disk.releaseAll()
         // Even without an interest, epoll reports the exit of the last process. This cannot fail for a registered one.
         try? cluster.loop.modify(self, interest: [])
         cluster.wire.process.send(.receiveCalls(pid: Int(pid)))

@@ -5,7 +5,7 @@ import WireCalls
 /// Tells which sockets of the address book are still open. Closing is not intercepted, so this asks the kernel.
 struct OpenSockets {
     private let book: AddressBook
-    /// Read once, and only if a node has a UDP socket. A kernel that cannot tell leaves the book to be believed.
+    /// The inodes of the open UDP sockets; nil if the kernel cannot tell, and then all count as open.
     private lazy var datagramInodes = (try? TCPSocket.serving(.udp)).map { Set($0.map(\.inode)) }
 
     init(_ book: AddressBook) {

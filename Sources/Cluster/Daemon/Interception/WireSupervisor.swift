@@ -153,6 +153,8 @@ final class WireSupervisor {
         // A new wire process reports at once, when the first nodes are just starting and have nothing to repair.
         guard exchange(&hasTakenOver, with: false), isActive else { return }
         shareBook()
+        // The wire process does not know of exits that no daemon has seen.
+        for node in cluster.nodes where node.process == nil { cluster.interception.exited(node) }
         recovery.enterUnknownListeners()
         recovery.closeUnobservedConnections()
     }

@@ -39,7 +39,7 @@ package struct DatagramQueue {
 
     private var onTheirWay = FIFOQueue<Waiting>()
     private var trapped: [Waiting] = []
-    /// The datagram that follows the next one.
+    /// A reordered datagram, held until the next one has overtaken it.
     private var reordered: Waiting?
     private var usedBytes = 0
 

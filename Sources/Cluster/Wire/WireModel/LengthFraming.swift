@@ -30,7 +30,8 @@ struct LengthFraming {
             }
             // Text such as `a={"b"` must not pass for a length.
             if case .binary = prefix, start.prefix(count).allSatisfy({ $0 >= 0x20 }) { return nil }
-            // Neither must the number in a line such as `7 {"a":1}`.
+            // Neither must the number in a line such as `200 {"a":1}`. Padding has more than one space.
+            if case .decimal = prefix, start.prefix(count).count(where: { $0 == 0x20 }) == 1 { return nil }
             let end = start.dropFirst(count + length - 1).first
             return end.map("}]\n".utf8.contains) ?? true ? (prefix, length) : nil
         }
@@ -41,7 +42,8 @@ struct LengthFraming {
 
     /// Whether the bytes could be a length whose text has not arrived yet.
     static func mayBegin(with start: [UInt8]) -> Bool {
-        start.count <= 8 && start.contains(0) || start.count <= maxPrefixBytes && start.allSatisfy(isDecimal)
+        start.count == 1 || start.count <= 8 && start.contains(0)
+            || start.count <= maxPrefixBytes && start.allSatisfy(isDecimal)
     }
 
     /// Whether the stream is between two messages.

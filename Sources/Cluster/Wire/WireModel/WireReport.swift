@@ -15,8 +15,7 @@ package enum WireReport: Equatable, Sendable {
     case cannotReceive(pid: Int)
     /// A change in the address book.
     case book(JSONValue)
-    /// A datagram has found a receiver for the first time since the link was cut or a node has exited; or the first one
-    /// with a type has.
+    /// Reports a link's first datagram with a receiver, and again its first with a type. A cut or an exit resets both.
     case sendsDatagrams(from: String, to: String, areTyped: Bool)
     /// So many more datagrams were dropped because too many waited.
     case overflowed(from: String, to: String, count: Int)

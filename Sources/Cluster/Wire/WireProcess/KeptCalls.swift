@@ -11,7 +11,7 @@ import WireModel
 final class KeptCalls: EventSource {
     /// The calls that a program makes for each datagram, or for each socket from which it sends.
     private static let ownKinds: [InterceptedCall.Kind] = [.send, .socket, .duplicate, .ownAddress]
-    /// With so many calls that the daemon was given, those that it has answered are forgotten.
+    /// How often the answered calls are removed from those that the daemon was given.
     private static let maxForwarded = 64
 
     let node: String
@@ -72,6 +72,11 @@ final class KeptCalls: EventSource {
 
     private func answer(_ call: InterceptedCall, mayForward: Bool) {
         if mayForward, !Self.ownKinds.contains(call.kind) { return forward(call) }
+        if mayForward, !forwarded.isEmpty {
+            // The answer may depend on a socket that the daemon has just bound, and entered in its book.
+            forwarded.removeAll { !sockets.calls.isWaiting($0) }
+            wire.readOrders()
+        }
         do {
             try sockets.answer(call)
         } catch {

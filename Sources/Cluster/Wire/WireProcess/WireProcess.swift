@@ -68,6 +68,9 @@ package final class WireProcess: EventSource {
 
     var hasDaemon: Bool { daemon != nil }
 
+    /// Follows the orders that have arrived, ahead of their turn.
+    func readOrders() { daemon?.readRest() }
+
     /// Accepts a daemon.
     package override func ready(_ readiness: Readiness) {
         do throws(SystemCallError) {

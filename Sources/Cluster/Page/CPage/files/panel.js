@@ -20,7 +20,7 @@ const ACTIONS = {
 };
 const DELAYS_MS = [0, 50, 500, 1000, 3000];
 const LOSSES = [0, 0.1, 0.3, 1];
-const SHARES = [0, 0.1, 0.3, 0.5];        // of datagrams that are duplicated, or reordered
+const SHARES = [0, 0.1, 0.3, 0.5];
 const RATES = [null, 1_000, 10_000, 100_000];
 
 class Panel {

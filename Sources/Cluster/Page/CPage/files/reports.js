@@ -17,7 +17,7 @@
 
 const FLIGHT_MS = 0.1;            // how long a message takes on one machine; nobody measures it
 const SLOW_MOTION_MS = 1000;
-const NAME_CHARACTERS = 24;       // of a text without a type
+const NAME_CHARACTERS = 24;
 const NAME_BYTES = 3;
 const SHOWN_SOCKETS = 12;
 const WORKING = ['ready', 'unready', 'paused'];
@@ -207,13 +207,12 @@ function nameOf({ text, hex, bytes }) {
   return characters.join('') || (hex ? `${bytes} B: ${firstBytes({ hex, bytes }, NAME_BYTES)}` : count(bytes, 'byte'));
 }
 
-// Returns "0c 8a 01", with "…" if the message goes on.
 function firstBytes({ hex, bytes }, most) {
   const pairs = hex.match(/../g).slice(0, most);
   return pairs.join(' ') + (pairs.length < bytes ? ' …' : '');
 }
 
-// Returns "7946/tcp+udp 127.0.0.2:53/udp", with the node's own port first; null if its sockets are not known.
+// Returns "7946/tcp+udp 127.0.0.2:53/udp"; null if unknown.
 function socketsOf({ host: own, port: main, listens }) {
   if (!listens) return null;
   const usual = [own, '0.0.0.0', '[::]', '127.0.0.1', '[::1]'], rank = ({ port }) => (port === main ? 0 : port);

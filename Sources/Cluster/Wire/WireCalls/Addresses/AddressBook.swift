@@ -135,7 +135,8 @@ package final class AddressBook {
 
     /// Records a remark, unless it is known.
     func remark(_ text: String, on nodes: [Int], limitsFaults: Bool = true) {
-        guard remarks.count < Self.maxRemarks, !remarks.contains(where: { $0.text == text }) else { return }
+        let alike = remarks.filter { $0.limitsFaults == limitsFaults }
+        guard alike.count < Self.maxRemarks, !alike.contains(where: { $0.text == text }) else { return }
         record(.remark(Remark(text: text, nodes: nodes, limitsFaults: limitsFaults)))
     }
 
@@ -190,10 +191,22 @@ package final class AddressBook {
         if members[binding.node]?.order.count ?? 0 > Self.maxSockets { forgetOldSockets(of: binding.node) }
         if binding.origin == .reserved, index[actual]?.origin == .program { return }
         index[actual] = binding
+        if binding.actual.isAny { forgetClosedSockets(behind: binding) }
         // Of a node's two sockets for IPv4 and IPv6, the first gets what is sent to its host.
         let first = index[published].flatMap { $0.node == binding.node && $0.asked != binding.asked ? $0 : nil }
         let isSecond = first?.actual == loopback.actual(published.address) && binding.actual != first?.actual
         if !isSecond, !binding.asked.isGroup { index[published] = binding }
+    }
+
+    /// A wildcard gets a port only if it is free. So a client socket that had it on `localhost` is closed, and must not
+    /// hide the wildcard.
+    private func forgetClosedSockets(behind wildcard: Binding) {
+        for family in [SocketAddress.IPFamily.ipv4, .ipv6] {
+            let key = Key(transport: wildcard.transport, address: family.loopback.with(port: wildcard.actual.port ?? 0))
+            if let closed = index[key], closed.origin == .sending || closed.origin == .kernel {
+                removeFromIndex(closed)
+            }
+        }
     }
 
     /// Forgets a quarter of a node's sockets; first those that have only sent.

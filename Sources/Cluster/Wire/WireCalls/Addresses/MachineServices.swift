@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ClusterFiles
 import Posix
 
@@ -11,7 +12,7 @@ struct MachineServices {
     }
 
     private static let maxKnown = 1_024
-    private static let namePort: UInt16 = 53
+    private static let maxAncestors = 16
 
     /// By the inode of the socket. Finding its process means reading the descriptors of all processes.
     private var known: [UInt64: Access] = [:]
@@ -33,6 +34,21 @@ struct MachineServices {
         return access
     }
 
+    /// Returns the directory of the cluster that a process belongs to. A server that sets its process title overwrites
+    /// its marker, so its folder and its ancestors count, too.
+    private static func cluster(of pid: Int32) -> String? {
+        var pid = pid
+        for _ in 0..<maxAncestors where pid > 1 {
+            if let marked = ProcessMarker.cluster(of: pid) { return marked }
+            let folder = (try? Directory.linkTarget("/proc/\(pid)/cwd")) ?? "/"
+            let (parent, name) = File.split(folder)
+            if Layout(directory: folder).runningDaemon == pid { return folder }
+            if NodeName.number(ofName: name) != nil, Layout(directory: parent).hasRecord { return parent }
+            pid = (try? ProcessStat.read(pid: pid))?.parent ?? 0
+        }
+        return nil
+    }
+
     /// - Parameter holder: nil for a process of another user.
     private static func judge(
         _ holder: PortHolder?,
@@ -40,8 +56,8 @@ struct MachineServices {
         _ transport: IPProtocol,
         from copy: Loopback.Copy
     ) -> Access {
-        let cluster = holder.flatMap { ProcessMarker.cluster(of: $0.pid) }
-        if cluster == copy.directory || address.port == namePort { return Access(isAllowed: true) }
+        let cluster = holder.flatMap { Self.cluster(of: $0.pid) }
+        if cluster == copy.directory || address.port == NameService.port { return Access(isAllowed: true) }
         let port = "\(transport.rawValue.uppercased()) port \(address.port ?? 0)"
         guard let cluster else {
             let name = holder.map { ReadableText.harmless($0.command) } ?? "a process of another user"

@@ -60,11 +60,12 @@ struct NameService {
         let responder = try Datagram.socket(for: local)
         try responder.bind(to: local.with(port: 0))
         _ = try socket.connect(to: try responder.localAddress())
+        // The socket was connected there a moment ago, so this fails only if the route has just gone.
+        defer { _ = try? socket.connect(to: server) }
         try answer.span.withUnsafeBytes { bytes throws(SystemCallError) in
             try Datagram(bytes, to: local).send(from: responder)
         }
         _ = try Readable.wait(for: [socket.rawValue], until: MonotonicClock.now() + Self.deliveryTimeout)
-        _ = try socket.connect(to: server)
         return true
     }
 

@@ -29,6 +29,11 @@ extension SocketCalls {
             traffic?.opened(asked, transport, error: nil)
             remarkIfUnwatched(call.descriptor)
         } catch {
+            // Before Linux 5.19, a signal makes the kernel repeat a call that was carried out already.
+            let inode = try? TCPSocket.inode(of: socket)
+            if let node, book.sockets(of: node).contains(where: { $0.inode == inode && $0.asked == asked }) {
+                return calls.end(call.id, .success)
+            }
             traffic?.opened(asked, transport, error: error)
             calls.end(call.id, .failure(code: error.code))
         }
@@ -65,7 +70,7 @@ extension SocketCalls {
         // The kernel refuses an address of another machine.
         guard asked.isMulticast || asked.isOfThisMachine else { return asked }
         let first = loopback.actual(host.map { loopback.published(asked, by: $0) } ?? asked)
-        // Nobody sends to such a socket by its host, so it leaves that place to others.
+        // The wire delivers datagrams for a group itself, so this socket leaves the named port to one for unicasts.
         if asked.isGroup { return first.with(port: 0) }
         guard first != asked || loopback.node(at: asked) != nil, let other = book.socket(transport, at: first),
             other.actual == first
@@ -80,7 +85,7 @@ extension SocketCalls {
         return open.contains(other.inode) && (sharesDatagrams || !isRepeated) ? first.with(port: 0) : first
     }
 
-    /// Binds a socket. A UDP port may be taken only for the moment in which ``Datagram/send(as:)`` borrows it.
+    /// Binds a socket, and retries once: ``Datagram/send(as:)`` may have borrowed the UDP port for a moment.
     private func bindPatiently(
         _ socket: borrowing FileDescriptor,
         to address: SocketAddress,

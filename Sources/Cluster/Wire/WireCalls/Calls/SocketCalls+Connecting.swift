@@ -98,7 +98,11 @@ extension SocketCalls {
             let place = ReadableText.harmless(File.split(absolute).name)
             let text =
                 "\(name) talks to \(NodeName.name(of: other)) over the Unix socket \(place), which faults do not reach"
-            book.remark(text, on: [node, other])
+            let isShared = loopback.copy.map { !absolute.hasPrefix($0.directory + "/") } ?? false
+            book.remark(
+                text + (isShared ? ", and whose name the copy shares with your own cluster" : ""),
+                on: [node, other]
+            )
         }
         return nil
     }

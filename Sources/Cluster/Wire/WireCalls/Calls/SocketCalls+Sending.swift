@@ -4,7 +4,7 @@ import Posix
 extension SocketCalls {
     /// The largest payload of a datagram over IPv4. The kernel refuses more, unless it is told to split it.
     private static let maxPayloadBytes = 65_507
-    /// Up to this size, a socket is not asked again whether it has begun to split its payloads.
+    /// The largest payload for ``passOn(_:from:into:)``, which does not check whether the socket has set UDP_SEGMENT.
     private static let packetBytes = 1_200
     private static let maxPlainSenders = 256
 
@@ -41,7 +41,7 @@ extension SocketCalls {
         throws(SystemCallError)
         -> InterceptedCall.Result?
     {
-        // A write under a watched number is to a file or a connection of a program with many of them.
+        // A program with many descriptors can have a file or a TCP socket under a watched number.
         if InterceptedCall.watchedDescriptors.contains(call.descriptor) { return nil }
         let sent = try call.datagram(0, into: buffer)
         if case .unix(let path) = sent.address { return reach(unixPath: path, of: call) }
@@ -68,7 +68,7 @@ extension SocketCalls {
         return true
     }
 
-    /// Sends, keeps or drops a datagram. Returns false for one that needs nothing of that.
+    /// Sends, delays or drops a datagram. Returns false if the caller has to send it unchanged.
     private func carry(
         _ datagram: Datagram,
         from socket: borrowing FileDescriptor,
@@ -111,7 +111,7 @@ extension SocketCalls {
             )
             return false
         }
-        // The kernel refuses this call.
+        // Without SO_BROADCAST, the kernel returns EACCES.
         if !group.isMulticast, !socket.mayBroadcast { return false }
         for receiver in receivers where receiver.node != node || !group.isMulticast || socket.loopsMulticast {
             let address = receiver.actual.isAny ? .loopbackIPv4(port: port) : receiver.actual
@@ -141,7 +141,7 @@ extension SocketCalls {
             return try segment.send(from: socket)
         }
         let route = route(from: sender, to: destination, dialled: dialled.unmapped)
-        // A closed descriptor is not noticed, but only an intercepted call puts another socket under a watched one.
+        // The entry stays right: a new UDP socket gets a watched number through a call that clears all entries.
         if datagram.isAddressed, size == 0, destination.address == dialled.unmapped, route.source == route.actualSource,
             InterceptedCall.watchedDescriptors.contains(call.descriptor), plainSenders.count < Self.maxPlainSenders
         {

@@ -118,9 +118,11 @@ package final class SocketCalls {
         give(socket, for: call)
     }
 
-    /// Without room among the watched numbers, the kernel chooses one; ``remarkIfUnwatched(_:)`` tells the user later.
+    /// Without room among the watched numbers, the kernel chooses one.
     private func give(_ socket: borrowing FileDescriptor, for call: InterceptedCall) {
-        if (try? calls.end(call, giving: socket)) == nil { calls.proceed(call.id) }
+        guard (try? calls.end(call, giving: socket)) == nil else { return }
+        if calls.isWaiting(call) { remarkOnUnwatchedSocket() }
+        calls.proceed(call.id)
     }
 
     private func renumber(_ call: InterceptedCall) throws(SystemCallError) {
@@ -132,9 +134,13 @@ package final class SocketCalls {
         calls.proceed(call.id)
     }
 
-    /// Tells the user of a UDP socket on which only `sendto` is intercepted.
     func remarkIfUnwatched(_ descriptor: Int32) {
-        guard let node, !InterceptedCall.watchedDescriptors.contains(descriptor) else { return }
+        if !InterceptedCall.watchedDescriptors.contains(descriptor) { remarkOnUnwatchedSocket() }
+    }
+
+    /// Tells the user of a UDP socket on which only `sendto` is intercepted.
+    private func remarkOnUnwatchedSocket() {
+        guard let node else { return }
         book.remark(
             "\(name) has a UDP socket under a descriptor that is not watched; what it sends there with write, send or "
                 + "sendmsg is not seen, and faults do not reach it",

@@ -68,6 +68,13 @@ extension AddressBook {
         #expect(book.leads("127.0.0.1:7000") == "2 127.0.0.1:7000")
     }
 
+    @Test func aClosedClientSocketDoesNotHideALaterWildcard() {
+        let book = AddressBook.ofThree()
+        book.bind(1, "127.0.0.1:50000", .udp, origin: .sending)
+        book.bind(2, "0.0.0.0:50000", .udp, origin: .sending)
+        #expect(book.leads("127.0.0.1:50000", .udp, from: 3) == "2 127.0.0.1:50000")
+    }
+
     @Test func onSeparateHostsLocalhostIsTheNodeWhereItHasThePort() {
         let book = AddressBook.ofThree(Loopback(hosts: hosts))
         book.bind(2, "0.0.0.0:6379", at: "127.77.0.2:6379")

@@ -30,7 +30,7 @@ import Testing
         #expect(talk.heard[.accepter] == frames[0] + frames[2])
     }
 
-    @Test(arguments: [#"7 {"a":12345}"# + "\n", #"a={"b":"cdefgh"}"# + "\n", "12\n", "2026 was a year\n"])
+    @Test(arguments: [#"200 {"ok":true}"# + "\n", #"a={"b":"cdefgh"}"# + "\n", "12\n", "2026 was a year\n"])
     func aLineIsNoLength(line: String) {
         var talk = Talk()
         talk.say(line, .dialler)

@@ -4,7 +4,10 @@ import Testing
 
 @testable import WireCalls
 
-private func address(_ text: String) -> SocketAddress { SocketAddress(literalWithPort: text)! }
+private func address(_ text: String) -> SocketAddress {
+    guard let address = SocketAddress(literalWithPort: text) else { preconditionFailure("\(text) is no address") }
+    return address
+}
 
 extension AddressBook {
     /// Returns a book with three nodes, which are expected at the ports 4001 to 4003, or all at 2380.

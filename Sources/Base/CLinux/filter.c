@@ -21,6 +21,19 @@
 #define SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV (1UL << 5)
 #endif
 
+// Linux 7.4; likewise. Without it, a signal whose handler lacks SA_RESTART makes a call fail with EINTR until the call has
+// been received, even one that the kernel itself never interrupts.
+#ifndef SECCOMP_FILTER_FLAG_RESTART_BEFORE_RECV
+#define SECCOMP_FILTER_FLAG_RESTART_BEFORE_RECV (1UL << 6)
+#endif
+
+// What keeps signals from disturbing a suspended call, the best first.
+static const unsigned long signal_flags[] = {
+    SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV | SECCOMP_FILTER_FLAG_RESTART_BEFORE_RECV,
+    SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV,
+    0,
+};
+
 // The places in `conditions` below. A filter sees a call's arguments, but neither memory nor what a descriptor is.
 enum condition {
     IF_DATAGRAM_SOCKET = 0,
@@ -116,10 +129,10 @@ int linux_install_filter(unsigned kinds) {
     for (int place = 0; place <= NEVER; place++) code[FIRST_CONDITION + place] = conditions[place];
     struct sock_fprog program = {sizeof code / sizeof *code, code};
     unsigned long flags = SECCOMP_FILTER_FLAG_NEW_LISTENER | SECCOMP_FILTER_FLAG_SPEC_ALLOW;
-    int listener = (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER,
-                                flags | SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV, &program);
-    if (listener >= 0 || errno != EINVAL) return listener;
-    return (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags, &program);
+    for (const unsigned long *optional = signal_flags;; optional++) {
+        int listener = (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags | *optional, &program);
+        if (listener >= 0 || errno != EINVAL || *optional == 0) return listener;
+    }
 #else
     errno = ENOSYS;
     return -1;

@@ -137,3 +137,19 @@ def test_check_does_not_look_for_the_reason_of_code_0_in_the_log(cluster):
     (cluster.folder(1) / "main.py").write_text("print('settings read')\n")
     said = " ".join(cluster.run("check").stdout.split())
     assert "The program ends without an error." in said and "in the foreground" in said and "say why" not in said
+
+
+@pytest.mark.parametrize(
+    ("line", "config", "is_blamed"),
+    [
+        ("bind: Interrupted system call", "", True),
+        ("Error: connect EINTR", "", True),
+        ("cannot reintroduce the peer", "", False),
+        ("bind: Interrupted system call", "wire: off\n", False),
+    ],
+)
+def test_an_interrupted_call_is_explained_under_the_wire(own_program, line, config, is_blamed):
+    worker = "restart: {policy: never}\nworker: {command: [sh, run.sh]}"
+    cluster = own_program(config + worker, {"run.sh": f"echo '{line}'; exit 1"})
+    cluster.run("up", 1)
+    assert ("SA_RESTART" in cluster.node(1)["last_exit"].get("advice", "")) == is_blamed

@@ -6,6 +6,8 @@ enum Interference: Equatable {
     case refusedRing
     /// Under the wire, setuid programs gain no rights.
     case noNewPrivileges
+    /// Before Linux 7.4, a signal can interrupt a call that the wire has suspended.
+    case interruptedCall
     /// The health check has connected, and closed the connection without sending anything.
     case emptyConnection
 
@@ -28,6 +30,9 @@ enum Interference: Equatable {
         let has = { (signs: [String]) in lines.contains { line in signs.contains { line.contains($0) } } }
         if has(Self.privilegeSigns) {
             self = .noNewPrivileges
+        } else if has(["interrupted system call"]) || log.contains(where: { $0.contains("EINTR") }) {
+            // In small letters, EINTR is a part of ordinary words.
+            self = .interruptedCall
         } else if wasRefusedRing, isEarly || has(Self.ringSigns) {
             self = .refusedRing
         } else {
@@ -39,6 +44,8 @@ enum Interference: Equatable {
         switch self {
         case .refusedRing: "it had asked for io_uring, which the wire refuses"
         case .noNewPrivileges: "under the wire, sudo and other setuid programs gain no rights"
+        case .interruptedCall:
+            "under the wire, before Linux 7.4, a signal can interrupt calls such as bind, connect, sendto and fsync"
         case .emptyConnection: "the supervisor's health probe had just made an empty connection"
         }
     }
@@ -47,6 +54,9 @@ enum Interference: Equatable {
         switch self {
         case .refusedRing: "If the program needs io_uring, \(Self.wireOff)"
         case .noNewPrivileges: "If the program needs a setuid program, \(Self.wireOff)"
+        case .interruptedCall:
+            "If one of these has failed with EINTR, repeat the call or give the signal's handler SA_RESTART; "
+                + "or \(Self.wireOff)"
         case .emptyConnection:
             "Let the program survive a client that sends nothing, as the health probe does, or set `health: {check: none}` in cluster.yaml"
         }

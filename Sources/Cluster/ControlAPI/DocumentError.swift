@@ -182,6 +182,13 @@ extension JSONValue {
 
     package static func integer(_ value: some BinaryInteger) -> JSONValue { .number(JSONNumber(value)) }
 
+    /// Returns this object with one more member.
+    package func adding(_ name: String, _ value: JSONValue) -> JSONValue {
+        guard case .object(var members) = self else { preconditionFailure("only an object has members") }
+        members[name] = value
+        return .object(members)
+    }
+
     /// Returns a number of seconds, rounded to the millisecond.
     package static func seconds(_ value: Double) -> JSONValue {
         JSONNumber((value * 1000).rounded() / 1000).map(JSONValue.number) ?? .null

@@ -38,7 +38,8 @@ def test_a_message_is_held_until_its_release(wired: Cluster, release: str) -> No
     with arm(wired, "t?type=TRANSACTION&nth=2&from=1&half=true") as trap:
         for number in range(3):
             ask(wired, "POST", "/v1/transactions?node=1", {"n": number})
-        assert json.load(trap.getresponse()) == {"from": "node-1", "to": "node-2", "type": "TRANSACTION"}
+        held = json.load(trap.getresponse())
+        assert held == {"from": "node-1", "to": "node-2", "type": "TRANSACTION", "name": "TRANSACTION"}
     ask(wired, "POST", "/v1/transactions?node=2", {"n": 3})
     eventually(lambda: [len(wired.pool(1)), len(wired.pool(2))] == [4, 2], "the other direction flows")
     assert ask(wired, "DELETE", release)[0] == 200

@@ -42,7 +42,9 @@ package struct InterceptedCalls: ~Copyable {
     }
 
     /// Whether the call has not been answered, and its thread still lives.
-    package func isWaiting(_ call: InterceptedCall) -> Bool { linux_call_waits(descriptor.rawValue, call.id) != 0 }
+    package func isWaiting(_ call: InterceptedCall) -> Bool { isWaiting(id: call.id) }
+
+    package func isWaiting(id: UInt64) -> Bool { linux_call_waits(descriptor.rawValue, id) != 0 }
 
     /// Returns a duplicate of the descriptor that the call is about.
     ///

@@ -11,7 +11,8 @@ extension Faults {
 
     package init(_ fields: FieldReader) throws(DocumentError) {
         self.init()
-        try fields.expect(["partition", "partition_silent", "down", "down_silent", "links", "seed", "revision"])
+        // A client may send an answer back as its next request, so `met` is allowed, and ignored.
+        try fields.expect(["partition", "partition_silent", "down", "down_silent", "links", "seed", "revision", "met"])
         revision = try fields.optional("revision") { name throws(DocumentError) in
             try fields.integer(name, in: 0...Int.max)
         }
@@ -67,6 +68,13 @@ extension Faults {
             ),
             "seed": .integer(seed),
         ]
+    }
+
+    /// Returns the answer to a request that has set these faults.
+    ///
+    /// - Parameter contacts: what the replaced faults have met.
+    package func json(met contacts: Set<FaultContact>) -> JSONValue {
+        contacts.isEmpty ? json : json.adding("met", .array(contacts.sorted().map(\.json)))
     }
 
     private static func list(_ pairs: Set<NodePair>) -> JSONValue {

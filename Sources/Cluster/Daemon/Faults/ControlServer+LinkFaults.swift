@@ -28,7 +28,11 @@ extension ControlServer {
             throw APIError(.internalError, "the faults were not set, because they cannot be saved: \(error)")
         }
         let (present, sync) = (cluster.faults, cluster.syncNodes())
-        cluster.once({ [cluster] in cluster.hasSynced(sync) }) { reply(.success(present.json)) }
+        let revision = present.revision ?? 0
+        cluster.interception.contacts.keep(before: revision)
+        cluster.once({ [cluster] in cluster.hasSynced(sync) }) { [cluster] in
+            reply(.success(present.json(met: cluster.interception.contacts.take(before: revision))))
+        }
     }
 
     /// Programs of the user's own apply no faults, so the wire has to, and it can drop only what it can tell apart.

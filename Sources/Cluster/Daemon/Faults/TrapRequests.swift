@@ -1,3 +1,4 @@
+import Basics
 import ControlAPI
 import JSON
 import WireModel
@@ -38,10 +39,18 @@ final class TrapRequests {
         process.send(.trap(trap))
     }
 
-    func sprung(_ id: Int, from: String, to: String, type: String) {
+    func sprung(_ id: Int, from: String, to: String, type: String, summary: String) {
         guard let (name, request) = requests.first(where: { $0.value.id == id }) else { return }
         requests[name]?.waiting = nil
-        request.waiting?.reply(.success(["from": .string(from), "to": .string(to), "type": .string(type)]))
+        let shown = Self.name(ofType: type, summary: summary)
+        request.waiting?.reply(
+            .success(["from": .string(from), "to": .string(to), "type": .string(type), "name": .string(shown)])
+        )
+    }
+
+    /// Returns what to call a message in a sentence. An older wire process sends no summary.
+    static func name(ofType type: String, summary: String) -> String {
+        ReadableText.onOneLine([type, summary].first { !$0.allSatisfy(\.isWhitespace) } ?? "message")
     }
 
     /// Lets the held message go on, or disarms the trap. Returns whether there was such a trap.

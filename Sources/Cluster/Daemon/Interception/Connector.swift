@@ -34,7 +34,9 @@ final class Connector {
     ) throws(SystemCallError) {
         let (from, to) = dial.names
         links.dialled(from: from, to: to)
-        switch rules.connectCalled(from: from, to: to, cut: cluster.faults.cut(from, to), isStarting: isStarting) {
+        let cut = cluster.faults.cut(from, to)
+        if cut != nil { cluster.interception.contacts.cut(from: from, to: to) }
+        switch rules.connectCalled(from: from, to: to, cut: cut, isStarting: isStarting) {
         case .refuse: answer(.refused)
         case .hang:
             hanging.add(socket: try TCPSocket.inode(of: socket), from: from, to: to)

@@ -27,6 +27,7 @@ final class Interception {
     let links: RelayedLinks
     let traps: TrapRequests
     let transactionLoop: TransactionLoop
+    var contacts = FaultContacts()
 
     init(_ cluster: Cluster) {
         self.cluster = cluster
@@ -82,6 +83,7 @@ final class Interception {
     /// that the programs dial again.
     func applyFaults() {
         links.faultsChanged()
+        contacts.faultsChanged()
         cluster.wire.process.send(.faults(cluster.faults))
         let healed = connector.hanging.removeHealed(under: cluster.faults)
         for calls in nodes.all {

@@ -22,7 +22,8 @@ final class WireHandle {
     private(set) var isOfOtherVersion = false
     /// Lower than ``WireReport/revision`` if an upgrade has kept an older process.
     private(set) var revision = WireReport.revision
-    var isOutdated: Bool { revision < WireReport.revision }
+    var carriesDatagrams: Bool { revision >= 2 }
+    var knowsHeldSyncs: Bool { revision >= 3 }
 
     /// - Parameter exited: called when the process has exited, except through ``end()``.
     init(

@@ -37,7 +37,9 @@ final class WireReports {
             cluster.meshChanged()
         case .closed(let id): interception.links.closed(id)
         case .speaks(let id, let form): interception.links.speaks(id, form)
-        case .sprung(let id, let from, let to, let type): interception.traps.sprung(id, from: from, to: to, type: type)
+        case .sprung(let id, let from, let to, let type, let summary):
+            interception.traps.sprung(id, from: from, to: to, type: type, summary: summary)
+        case .met(let revision, let contacts): interception.contacts.reported(contacts, before: revision)
         case .loop(let senders): interception.transactionLoop.reported(senders: senders, isInherited: isInHandover)
         case .messages(let batch): record(batch)
         }

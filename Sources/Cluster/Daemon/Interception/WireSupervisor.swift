@@ -48,7 +48,7 @@ final class WireSupervisor {
 
     /// What an outdated wire process lets pass.
     var unreached: [String] {
-        guard isActive, process.isOutdated else { return [] }
+        guard isActive, !process.carriesDatagrams else { return [] }
         return [
             "the upgrade has kept an older wire process, which carries no datagrams; start again with: "
                 + "supervisor down --keep && supervisor up"
@@ -92,7 +92,7 @@ final class WireSupervisor {
     }
 
     private func shareBook() {
-        guard !sharesBook, !process.isOutdated else { return }
+        guard !sharesBook, process.carriesDatagrams else { return }
         sharesBook = true
         for change in cluster.interception.book.contents { share(change) }
     }

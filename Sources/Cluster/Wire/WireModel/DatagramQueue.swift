@@ -45,6 +45,9 @@ package struct DatagramQueue {
 
     package init() {}
 
+    /// Whether no datagram waits, be it for a time or in a trap.
+    package var isEmpty: Bool { usedBytes == 0 }
+
     /// When ``deliverDue(now:)`` has something to send; nil if nothing waits for a time.
     package var nextArrival: Instant? {
         [onTheirWay.first?.arrival, reordered.map { $0.arrival + Self.reorderTimeout }].compactMap(\.self).min()
@@ -64,16 +67,17 @@ package struct DatagramQueue {
         let (link, type) = (context.link, bytes.messageType)
         var context = context
         context.marks.insert(.datagram)
+        if isCut { link.note(.cut) }
         let isLost = isCut || link.losesDatagram(type: type)
         if isLost || usedBytes + Self.cost(ofBytes: bytes.count) > Self.maxBytes {
             context.report(datagram: bytes, type: type, isLost: true)
             return isLost ? .isLost : .overflows
         }
         let arrival = link.arrival(ofBytes: bytes.count, now: context.now)
-        let caught = context.springTraps(type: type)
+        let caught = context.springTraps(type: type, summary: bytes.summary(as: "datagram", isText: bytes.isText))
         context = context.arriving(at: arrival)
-        let isDuplicated = link.draw(\.duplication)
-        let isReordered = reordered == nil && caught == nil && link.draw(\.reordering)
+        let isDuplicated = link.draw(.duplicate, \.duplication)
+        let isReordered = reordered == nil && caught == nil && link.draw(.reorder, \.reordering)
         if isDuplicated { context.marks.insert(.duplicated) }
         if isReordered { context.marks.insert(.reordered) }
         context.report(datagram: bytes, type: type, isLost: false)

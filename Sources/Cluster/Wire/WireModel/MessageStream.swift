@@ -190,14 +190,13 @@ package struct MessageStream {
 
     /// Reports a piece of an unknown protocol. The first one includes the opening.
     private mutating func count(_ piece: UnsafeRawBufferPointer, _ context: StreamContext) -> Verdict {
-        if opening.isEmpty {
-            context.report(binary: piece, ofBytes: piece.count)
-        } else {
-            let byteCount = opening.count + piece.count
-            let start = exchange(&opening, with: []) + piece.prefix(MessageBatch.maxBinaryBytes)
-            start.withUnsafeBytes { context.report(binary: $0, ofBytes: byteCount) }
+        let byteCount = opening.count + piece.count
+        func pass(_ start: UnsafeRawBufferPointer) -> Verdict {
+            context.report(binary: start, ofBytes: byteCount)
+            return .passes(context.springTraps(type: .empty, summary: start.summary(ofBytes: byteCount, isText: false)))
         }
-        return .passes(context.springTraps(type: .empty))
+        if opening.isEmpty { return pass(piece) }
+        return (exchange(&opening, with: []) + piece.prefix(MessageBatch.maxBinaryBytes)).withUnsafeBytes(pass)
     }
 
     /// Settles the protocol if the opening and these bytes are enough to tell it.
@@ -284,7 +283,7 @@ package struct MessageStream {
         defer { text.removeAll() }
         return commands.type(of: text).withUnsafeBytes { type in
             text.bytes.withUnsafeBytes { context.report($0, type: type, ofBytes: text.byteCount) }
-            return .passes(context.springTraps(type: type))
+            return .passes(context.springTraps(type: type, summary: text.summary))
         }
     }
 
@@ -331,7 +330,9 @@ package struct MessageStream {
 
     /// Lets traps count a piece of a chunked body: programs such as etcd send all their messages in one that never ends.
     private func continueHTTP(_ context: StreamContext) -> Verdict {
-        .passes(isChunked && !title.isEmpty && text.byteCount > 0 ? context.springTraps(type: .empty) : nil)
+        guard isChunked, !title.isEmpty, text.byteCount > 0 else { return .passes(nil) }
+        let noun = side == .dialler ? "request" : "response"
+        return .passes(context.springTraps(type: .empty, summary: "piece of an HTTP \(noun) (\(title.prefix(40)))"))
     }
 
     /// Reports a request or response with the type of its body, or else with its method or status.
@@ -343,7 +344,7 @@ package struct MessageStream {
             type.withUnsafeBytes { context.report(whole, type: $0, ofBytes: text.byteCount) }
         }
         title = ""
-        return .passes(type.withUnsafeBytes { context.springTraps(type: $0) })
+        return .passes(type.withUnsafeBytes { context.springTraps(type: $0, summary: text.summary) })
     }
 
     private mutating func hideFields(in bytes: UnsafeMutableRawBufferPointer) {

@@ -41,10 +41,14 @@ package struct StreamContext {
     }
 
     func springTraps(_ message: MessageText) -> TrappedMessage? {
-        traps.isEmpty ? nil : message.bytes.withUnsafeBytes { springTraps(type: $0.messageType) }
+        traps.isEmpty
+            ? nil : message.bytes.withUnsafeBytes { springTraps(type: $0.messageType, summary: message.summary) }
     }
 
-    func springTraps(type: UnsafeRawBufferPointer) -> TrappedMessage? { traps.spring(type: type, on: link) }
+    /// - Parameter summary: evaluated only if a trap springs.
+    func springTraps(type: UnsafeRawBufferPointer, summary: @autoclosure () -> String) -> TrappedMessage? {
+        traps.isEmpty ? nil : traps.spring(type: type, summary: summary, on: link)
+    }
 
     func report(_ message: MessageText, isLost: Bool = false) {
         message.bytes.withUnsafeBytes { bytes in
@@ -88,7 +92,7 @@ extension UnsafeRawBufferPointer {
     package var hasType: Bool { !messageType.isEmpty }
 
     /// Whether the first bytes are UTF-8 without control characters, except those that end lines.
-    fileprivate var isText: Bool {
+    var isText: Bool {
         let start = prefix(64)
         guard start.allSatisfy({ $0 >= 0x20 || $0 == 0x0A || $0 == 0x0D || $0 == 0x09 }) else { return false }
         // The last character may be cut.

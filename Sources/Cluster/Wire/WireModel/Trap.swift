@@ -54,6 +54,9 @@ package struct Trap: Equatable, Sendable {
 package struct TrappedMessage: Equatable {
     package let traps: [Trap]
     package let type: String
+    /// Stands for the message in a sentence if it has no type: `message of 4 bytes (00 ff 01 fe)`. Control characters
+    /// are not escaped.
+    package let summary: String
 }
 
 /// The traps that still wait for their message. All connections share them.
@@ -70,14 +73,15 @@ package final class ArmedTraps {
     package func disarm(where isMeant: (_ id: Int) -> Bool) { traps.removeAll { isMeant($0.id) } }
 
     /// Counts a message, and removes and returns the traps that it springs.
-    func spring(type: UnsafeRawBufferPointer, on link: LinkDirection) -> TrappedMessage? {
+    func spring(type: UnsafeRawBufferPointer, summary: () -> String, on link: LinkDirection) -> TrappedMessage? {
         for index in traps.indices where traps[index].matches(type, on: link) { traps[index].nth -= 1 }
         let sprung = traps.filter { $0.nth == 0 }
         if sprung.isEmpty { return nil }
         traps.removeAll { $0.nth == 0 }
         return TrappedMessage(
             traps: sprung,
-            type: String(decoding: type.prefix(MessageBatch.maxNameLength), as: UTF8.self)
+            type: String(decoding: type.prefix(MessageBatch.maxNameLength), as: UTF8.self),
+            summary: summary()
         )
     }
 }

@@ -16,11 +16,13 @@ package enum WireOrder: Equatable, Sendable {
     /// The daemon answers this call now, and later the calls with the numbers behind it. If the daemon is killed, answer
     /// those that it has left open.
     case answering(pid: Int, call: UInt64)
+    /// The daemon delays this `fsync`. If the daemon is killed, let it proceed.
+    case holding(pid: Int, call: UInt64)
     /// Relay between two sockets: the dialler's, and the one that leads to the accepter.
     case relay(id: Int, from: String, to: String)
-    /// Replace the current faults.
+    /// Replace the current faults, and report ``WireReport/met(revision:_:)`` if they have met any traffic.
     case faults(Faults)
-    /// Hold a message, and report ``WireReport/sprung(trap:from:to:type:)``. A trap ends with the daemon that has set it.
+    /// Hold a message, and report ``WireReport/sprung(trap:from:to:type:summary:)``. A trap ends with the daemon that has set it.
     case trap(Trap)
     /// Let the trap's message go on, or stop waiting for one.
     case release(trap: Int)
@@ -52,6 +54,7 @@ package enum WireOrder: Equatable, Sendable {
         let fields = try FieldReader(parsing: bytes)
         switch try fields.string("type") {
         case "receive-calls": self = .receiveCalls(pid: try fields.integer("pid"))
+        case "holding": self = .holding(pid: try fields.integer("pid"), call: try fields.unsigned("call"))
         case "book": self = .book(fields.json("change") ?? .null)
         case "keep-calls":
             self = .keepCalls(
@@ -67,7 +70,7 @@ package enum WireOrder: Equatable, Sendable {
         case "release": self = .release(trap: try fields.id())
         case "sync": self = .sync(request: try fields.integer("request"))
         case "end": self = .end
-        default: throw fields.bad("type", "keep-calls, receive-calls, book, relay, faults, trap, release, sync or end")
+        default: throw fields.bad("type", "an order that this release knows")
         }
     }
 
@@ -85,6 +88,7 @@ package enum WireOrder: Equatable, Sendable {
                 "ports": .array(ports.map(JSONValue.integer)), "complete": .bool(isComplete),
             ]
         case .receiveCalls(let pid): document = ["type": "receive-calls", "pid": .integer(pid)]
+        case .holding(let pid, let call): document = ["type": "holding", "pid": .integer(pid), "call": .integer(call)]
         case .book(let change): document = ["type": "book", "change": change]
         case .relay(let id, let from, let to):
             document = ["type": "relay", "id": .integer(id), "from": .string(from), "to": .string(to)]

@@ -29,8 +29,10 @@ package enum WireReport: Equatable, Sendable {
     case closed(id: Int)
     /// The wire process has recognised the protocol of a connection.
     case speaks(id: Int, StreamProtocol)
-    /// A trap holds a message.
-    case sprung(trap: Int, from: String, to: String, type: String)
+    /// A trap holds a message. Before revision 3, its ``TrappedMessage/summary`` is empty.
+    case sprung(trap: Int, from: String, to: String, type: String, summary: String)
+    /// What the faults had met when those with this revision replaced them.
+    case met(revision: Int, [FaultContact])
     /// The nodes that send each other the same transactions without end; empty once their connections have closed.
     case loop(senders: [String])
     /// Messages between nodes: the bytes of a ``ControlAPI/MessageBatch``.
@@ -41,8 +43,9 @@ package enum WireReport: Equatable, Sendable {
     /// of report needs no new version: a daemon skips those that it does not know.
     package static let version = Version.first
     /// Counts the additions within a ``version``. Revision 1 has traps, retransmissions, and drops lines of JSON.
-    /// Revision 2 has datagrams and the address book.
-    package static let revision = 2
+    /// Revision 2 has datagrams and the address book. Revision 3 reports what faults have met, summarises held messages,
+    /// and knows of delayed syncs.
+    package static let revision = 3
 
     /// The first byte of a batch, which is binary. No JSON text begins with it.
     private static let messagesMark: UInt8 = 1
@@ -82,7 +85,10 @@ package enum WireReport: Equatable, Sendable {
         case "closed": self = .closed(id: try fields.id())
         case "sprung":
             let (from, to) = (try fields.string("from"), try fields.string("to"))
-            self = .sprung(trap: try fields.id(), from: from, to: to, type: try fields.string("message"))
+            let (type, summary) = (try fields.string("message"), try fields.optional("summary", fields.string))
+            self = .sprung(trap: try fields.id(), from: from, to: to, type: type, summary: summary ?? "")
+        case "met":
+            self = .met(revision: try fields.integer("revision", in: 0...Int.max), try FaultContact.list(in: fields))
         case "loop": self = .loop(senders: try fields.strings("senders"))
         case "speaks":
             guard let form = StreamProtocol(rawValue: try fields.string("form")) else {
@@ -118,11 +124,13 @@ package enum WireReport: Equatable, Sendable {
         case .complete: document = ["type": "complete"]
         case .synced(let request): document = ["type": "synced", "request": .integer(request)]
         case .closed(let id): document = ["type": "closed", "id": .integer(id)]
-        case .sprung(let id, let from, let to, let type):
+        case .sprung(let id, let from, let to, let type, let summary):
             document = [
                 "type": "sprung", "id": .integer(id), "from": .string(from), "to": .string(to),
-                "message": .string(type),
+                "message": .string(type), "summary": .string(summary),
             ]
+        case .met(let revision, let contacts):
+            document = ["type": "met", "revision": .integer(revision), "met": .array(contacts.map(\.json))]
         case .loop(let senders): document = ["type": "loop", "senders": .array(senders.map(JSONValue.string))]
         case .speaks(let id, let form):
             document = ["type": "speaks", "id": .integer(id), "form": .string(form.rawValue)]

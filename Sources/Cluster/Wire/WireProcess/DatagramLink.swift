@@ -66,6 +66,7 @@ final class DatagramLink {
     /// Drops what waits on a link that is cut now, or releases what waits because of earlier faults.
     func apply(_ faults: Faults) {
         isCut = faults.isCut(link.from, link.to)
+        if isCut, !queue.isEmpty { link.note(.cut) }
         if isCut { (queue, areTyped) = (DatagramQueue(), nil) }
         queue.hasten(link, now: wire.loop.now)
         sendDue()

@@ -11,7 +11,7 @@ import WireModel
 final class KeptCalls: EventSource {
     /// The calls that a program makes for each datagram, or for each socket from which it sends.
     private static let ownKinds: [InterceptedCall.Kind] = [.send, .socket, .duplicate, .ownAddress]
-    /// How often the answered calls are removed from those that the daemon was given.
+    /// How often the answered calls are removed from those that the daemon was given, or delays.
     private static let maxForwarded = 64
 
     let node: String
@@ -23,6 +23,8 @@ final class KeptCalls: EventSource {
     var latest: UInt64?
     private var announced: UInt64?
     private var forwarded: [InterceptedCall] = []
+    /// The syncs that the daemon delays, and some that it has let proceed since.
+    private var heldSyncs: [UInt64] = []
     private var isReceiving = false
     private unowned let wire: WireProcess
 
@@ -44,8 +46,17 @@ final class KeptCalls: EventSource {
         try? wire.loop.modify(self, interest: isReceiving ? .readable : [])
     }
 
+    /// Remembers a sync that the daemon delays. It may wait for longer than ``latest`` reaches back.
+    func noteHeldSync(_ id: UInt64) {
+        if heldSyncs.count % Self.maxForwarded == Self.maxForwarded - 1 {
+            heldSyncs.removeAll { !sockets.calls.isWaiting(id: $0) }
+        }
+        heldSyncs.append(id)
+    }
+
     /// Answers the calls that a daemon had received, or had been given, when it was killed.
     func answerLostCalls() {
+        for id in exchange(&heldSyncs, with: []) { sockets.calls.proceed(id) }
         for call in exchange(&forwarded, with: []) where sockets.calls.isWaiting(call) {
             answer(call, mayForward: false)
         }
@@ -98,7 +109,10 @@ final class KeptCalls: EventSource {
 extension KeptCalls: NodeTraffic {
     /// Without a daemon, connections are not relayed. The next daemon closes them, so that the programs dial again.
     func connect(_ socket: consuming FileDescriptor, _ dial: Dial, answer: (InterceptedCall.Result?) -> Void) {
-        answer(wire.isCut(node, NodeName.name(of: dial.to)) ? .refused : dial.connectDirectly(socket))
+        let to = NodeName.name(of: dial.to)
+        guard wire.isCut(node, to) else { return answer(dial.connectDirectly(socket)) }
+        wire.link(from: node, to: to).note(.cut)
+        answer(.refused)
     }
 
     func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {

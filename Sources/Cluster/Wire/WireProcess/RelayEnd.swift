@@ -140,7 +140,9 @@ final class RelayEnd: EventSource {
     // MARK: Writing
 
     /// Whether the program cannot be reached any more.
-    private var isGone: Bool { hasFinished && !isRegistered }
+    var isGone: Bool { hasFinished && !isRegistered }
+
+    var hasOutput: Bool { !output.isEmpty }
 
     /// Writes the bytes at an instant, or after those that were sent before.
     private func send(_ bytes: UnsafeRawBufferPointer, at due: Instant, heldBy traps: [Int] = []) {
@@ -175,8 +177,8 @@ final class RelayEnd: EventSource {
 
     /// Makes pieces due that wait because of faults that have changed. Their order stays.
     func hasten(_ link: LinkDirection) {
-        let latest = link.latestArrival(now: loop.now)
-        output.modifyAll { $0.arrival = min($0.arrival, latest) }
+        let now = loop.now
+        output.modifyAll { $0.arrival = link.hastened($0.arrival, now: now) }
         awaitOutput()
     }
 

@@ -72,6 +72,8 @@ final class RelayedConnection {
     private func cut() {
         guard !isCut else { return }
         isCut = true
+        // A connection that one program has left, and that has nothing more to deliver, loses nothing by the cut.
+        if !ends.contains(where: \.isGone) || ends.contains(where: \.hasOutput) { dialler.link.note(.cut) }
         for end in ends {
             end.discard()
             end.resume()

@@ -151,6 +151,7 @@ package final class WireProcess: EventSource {
                 let link = datagrams(on: route)
                 payload.withUnsafeBytes { if link.carry($0, route) { link.send($0, route) } }
             case .answering(let pid, let call): kept[pid]?.latest = call
+            case .holding(let pid, let call): kept[pid]?.noteHeldSync(call)
             case .relay(let id, let from, let to):
                 guard let dialler = descriptors.take(), let accepter = descriptors.take() else {
                     report(.closed(id: id))
@@ -215,7 +216,7 @@ package final class WireProcess: EventSource {
         connection.apply(faults)
     }
 
-    private func link(from: String, to: String) -> LinkDirection {
+    func link(from: String, to: String) -> LinkDirection {
         if let known = links[from]?[to] { return known }
         let link = LinkDirection(from: from, to: to)
         link.apply(faults.impairment(from: from, to: to), seed: faults.seed)
@@ -253,6 +254,8 @@ package final class WireProcess: EventSource {
     }
 
     private func apply(_ faults: Faults) {
+        // A new daemon repeats the faults that hold, which must not clear what they have met.
+        if faults != self.faults { reportContacts(before: faults.revision ?? 0) }
         self.faults = faults
         for link in links.values.flatMap(\.values) {
             link.apply(faults.impairment(from: link.from, to: link.to), seed: faults.seed)
@@ -279,7 +282,14 @@ package final class WireProcess: EventSource {
     }
 
     func report(_ caught: TrappedMessage, on link: LinkDirection) {
-        for trap in caught.traps { report(.sprung(trap: trap.id, from: link.from, to: link.to, type: caught.type)) }
+        for trap in caught.traps {
+            report(.sprung(trap: trap.id, from: link.from, to: link.to, type: caught.type, summary: caught.summary))
+        }
+    }
+
+    private func reportContacts(before revision: Int) {
+        let contacts = links.values.flatMap(\.values).flatMap { $0.takeContacts() }
+        if !contacts.isEmpty { report(.met(revision: revision, contacts)) }
     }
 
     /// Returns the context of what passes a link now.

@@ -90,9 +90,11 @@ package final class SocketCalls {
     ///
     /// Nobody knows any more what these calls were, so they proceed only if neither a fault nor a translation can apply.
     ///
-    /// - Parameter isCut: whether a fault has cut any link of the node.
-    package func endLostCalls(from first: UInt64, count: UInt64, isCut: Bool) {
-        for id in (0...count).map({ first &+ $0 }) {
+    /// - Parameters:
+    ///   - held: calls that the caller has received itself, and answers later.
+    ///   - isCut: whether a fault has cut any link of the node.
+    package func endLostCalls(from first: UInt64, count: UInt64, except held: Set<UInt64> = [], isCut: Bool) {
+        for id in (0...count).map({ first &+ $0 }) where !held.contains(id) {
             if isCut || !loopback.isPlain { calls.end(id, isCut ? .refused : .interrupted) } else { calls.proceed(id) }
         }
     }

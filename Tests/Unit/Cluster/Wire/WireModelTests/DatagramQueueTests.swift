@@ -93,12 +93,26 @@ private struct Datagrams {
     @Test func aTrappedDatagramIsOvertaken() {
         var way = Datagrams()
         way.traps.arm(Trap(id: 4))
-        #expect(way.send("a") == .waits(TrappedMessage(traps: [Trap(id: 4, nth: 0)], type: "")))
+        let held = TrappedMessage(traps: [Trap(id: 4, nth: 0)], type: "", summary: #"datagram of 1 byte ("a")"#)
+        #expect(way.send("a") == .waits(held))
         #expect(way.send("b") == .passes)
         way.queue.releaseTraps { $0 == 5 }
         #expect(way.arrived() == [])
         way.queue.releaseTraps { $0 == 4 }
         #expect(way.arrived() == ["a"])
+    }
+
+    @Test func onlyWhatHasHitADatagramIsMet() {
+        func effects(isCut: Bool = false, _ change: (inout LinkImpairment) -> Void) -> [FaultContact.Effect] {
+            var way = Datagrams(change)
+            way.send("a", isCut: isCut)
+            return way.link.takeContacts().map(\.effect)
+        }
+        #expect(effects { ($0.loss, $0.duplication, $0.reordering) = (1e-9, 1e-9, 1e-9) } == [])
+        #expect(effects { ($0.loss, $0.delayMilliseconds) = (1, 5) } == [.loss])
+        #expect(effects(isCut: true) { $0.loss = 1 } == [.cut])
+        #expect(effects { ($0.delayMilliseconds, $0.duplication) = (5, 1) } == [.delay, .duplicate])
+        #expect(effects { $0.reordering = 1 } == [.reorder])
     }
 
     @Test func aFullQueueDropsAndHasRoomAgainLater() {

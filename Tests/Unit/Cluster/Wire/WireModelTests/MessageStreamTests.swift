@@ -21,6 +21,8 @@ struct Talk {
     let traps = ArmedTraps()
     /// How many bytes the receiver gets before each trap holds the rest.
     var heldAt: [Int: Int] = [:]
+    /// The summaries of the held messages.
+    var summaries: [String] = []
     var now = Instant.origin + .seconds(1)
 
     mutating func say(_ bytes: [UInt8], _ side: MessageStream.Side, pieceBytes: Int = .max) {
@@ -51,6 +53,7 @@ struct Talk {
         let other: MessageStream.Side = side == .dialler ? .accepter : .dialler
         for piece in sent {
             for trap in piece.caught?.traps ?? [] { heldAt[trap.id] = heard[other]?.count }
+            if let caught = piece.caught { summaries.append(caught.summary) }
             heard[other, default: []] += piece.bytes
             dues.append(piece.due)
         }
@@ -339,21 +342,26 @@ private func frame(
             .keepCalls(node: "node-1", pid: 77, ports: [4_001, 5_001]), .answering(pid: 70_000, call: .max - 1),
             .relay(id: 3, from: "node-1", to: "node-2"), .faults(faults), .sync(request: 3), .end,
             .trap(Trap(id: 1)), .trap(Trap(id: 2, type: "A", from: "a", to: "b", nth: 3, deliversHalf: true)),
-            .release(trap: 2), .receiveCalls(pid: 77), .book(["a": 1]), .datagram(route: ["to": 2], [0, 1, 0]),
+            .holding(pid: 77, call: .max), .release(trap: 2), .receiveCalls(pid: 77), .book(["a": 1]),
+            .datagram(route: ["to": 2], [0, 1, 0]),
         ]
         for order in orders { #expect(try WireOrder(parsing: order.bytes) == order) }
         let reports: [WireReport] = [
             .hello(version: "1", pid: 4), .calls(node: "node-1", pid: 77), .relaying(id: 1, from: "a", to: "b"),
             .complete, .synced(request: 9), .closed(id: 1), .speaks(id: 1, .lines), .messages([1, 2, 3]),
-            .sprung(trap: 1, from: "a", to: "b", type: ""), .call(pid: 70_000, [0, 1]), .answering(pid: 7, call: .max),
+            .sprung(trap: 1, from: "a", to: "b", type: "", summary: "message"), .call(pid: 70_000, [0, 1]),
+            .answering(pid: 7, call: .max),
             .cannotReceive(pid: 7), .book(["a": 1]), .sendsDatagrams(from: "a", to: "b", areTyped: true),
             .overflowed(from: "a", to: "b", count: 3),
+            .met(revision: 2, [FaultContact(from: "a", to: "b", effect: .loss)]),
         ]
         for report in reports { #expect(try WireReport(parsing: report.bytes) == report) }
         let old = try WireReport(parsing: Array(#"{"type":"hello","version":"1","pid":4}"#.utf8))
         #expect(old == .hello(version: "1", pid: 4, revision: 0))
         let oldCalls = try WireReport(parsing: Array(#"{"type":"calls","node":"a","pid":4}"#.utf8))
         #expect(oldCalls == .calls(node: "a", pid: 4, isComplete: false))
+        let oldTrap = Array(#"{"type":"sprung","id":1,"from":"a","to":"b","message":""}"#.utf8)
+        #expect(try WireReport(parsing: oldTrap) == .sprung(trap: 1, from: "a", to: "b", type: "", summary: ""))
         #expect(throws: DocumentError.self) { try WireOrder(parsing: []) }
         #expect(throws: DocumentError.self) { try WireReport(parsing: Array(#"{"type":"x"}"#.utf8)) }
     }

@@ -60,6 +60,33 @@ import WireModel
         }
     }
 
+    @Test func whatFaultsHaveMetIsReportedOnceBeforeTheNextOnesAreConfirmed() throws {
+        try RelayBench.run { bench, dialler, _ in
+            var faults = Faults()
+            try faults.impair(from: "node-1", to: "node-2", LinkImpairment(loss: 1))
+            try faults.impair(from: "node-2", to: "node-1", LinkImpairment(loss: 1))
+            try bench.order(.faults(faults))
+            try dialler.say("ping\n")
+            try bench.wait { try bench.messages().count == 1 }
+            // A new daemon repeats the faults.
+            try bench.order(.faults(faults))
+            try faults.takeDown("node-1", "node-2")
+            for revision in 1...3 {
+                faults.revision = revision
+                try bench.order(.faults(faults))
+            }
+            let expected: [WireReport?] = [
+                .met(revision: 1, [FaultContact(from: "node-1", to: "node-2", effect: .loss)]),
+                .met(revision: 2, [FaultContact(from: "node-1", to: "node-2", effect: .cut)]),
+            ]
+            #expect(bench.reports.filter { if case .met = $0 { true } else { false } } == expected)
+        }
+    }
+
+    private static func sprung(_ summary: String) -> WireReport {
+        .sprung(trap: 7, from: "node-1", to: "node-2", type: "", summary: summary)
+    }
+
     enum TrapEnd: CaseIterable { case release, deathOfDaemon, cut }
 
     @Test(arguments: TrapEnd.allCases) func aTrapHoldsOneDirectionUntilItEnds(end: TrapEnd) throws {
@@ -67,7 +94,7 @@ import WireModel
             var faults = Faults()
             try bench.order(.trap(Trap(id: 7, nth: 2, deliversHalf: true)))
             try dialler.say("one\ntwo\nthree\n")
-            try bench.wait { bench.reports.contains(.sprung(trap: 7, from: "node-1", to: "node-2", type: "")) }
+            try bench.wait { bench.reports.contains(Self.sprung(#"message of 3 bytes ("two")"#)) }
             try bench.order(.faults(faults))
             try bench.order(.release(trap: 8))
             try accepter.say("back\n")
@@ -90,7 +117,7 @@ import WireModel
             try bench.order(.trap(Trap(id: 7)))
             try dialler.say("ping")
             try dialler.stopSending()
-            try bench.wait { bench.reports.contains(.sprung(trap: 7, from: "node-1", to: "node-2", type: "")) }
+            try bench.wait { bench.reports.contains(Self.sprung(#"message of 4 bytes ("ping")"#)) }
             #expect(accepter.read().read().state == .open)
             try bench.order(.release(trap: 7))
             try bench.wait { accepter.read().state == .ended }

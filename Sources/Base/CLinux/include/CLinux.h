@@ -194,6 +194,13 @@ int linux_give_watched_descriptor(int intercepted, const struct linux_call *call
 ssize_t linux_read_memory(pid_t process, uint64_t address, void *bytes, size_t count);
 ssize_t linux_write_memory(pid_t process, uint64_t address, const void *bytes, size_t count);
 
+/// Writes to the memory of a stopped thread, also to its code: 0, or -1 and errno. `is_child` tells that the thread leads a
+/// child process of the caller, who then reaps it.
+int linux_write_as_tracer(pid_t thread, int is_child, uint64_t address, const void *bytes, size_t count);
+
+/// Sends SIGSTOP to one thread, which then stops its whole process: 0, or -1 and errno.
+int linux_stop_thread(pid_t process, pid_t thread);
+
 /// pidfd_getfd(2): a duplicate of another process's descriptor, or -1 and errno.
 int linux_take_descriptor(int process, int number);
 

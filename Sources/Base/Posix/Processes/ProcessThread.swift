@@ -1,0 +1,28 @@
+import CLinux
+import Glibc
+
+/// A thread of another process.
+package struct ProcessThread {
+    package let process: Int32
+    package let id: Int32
+
+    /// Returns the threads of a process.
+    package static func all(of process: Int32) throws(SystemCallError) -> [ProcessThread] {
+        try Directory.list("/proc/\(process)/task").compactMap { Int32($0) }.map {
+            ProcessThread(process: process, id: $0)
+        }
+    }
+
+    /// Stops the process by way of this thread. Does nothing if the thread has exited.
+    package func stopProcess() { _ = linux_stop_thread(process, id) }
+
+    /// Writes to the process's memory as a debugger does, also where it is read-only. The thread has to be stopped.
+    ///
+    /// - Throws: EPERM if this process may not trace the thread, or if another one does.
+    package func writeAsTracer(_ bytes: [UInt8], at address: Int64) throws(SystemCallError) {
+        let isChild = try ProcessStat.read(pid: id)?.parent == CurrentProcess.pid && id == process
+        _ = try systemCall("ptrace", "thread \(id)") {
+            linux_write_as_tracer(id, isChild ? 1 : 0, UInt64(address), bytes, bytes.count)
+        }
+    }
+}

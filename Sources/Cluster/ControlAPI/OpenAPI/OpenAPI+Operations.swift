@@ -40,7 +40,11 @@ extension Route.Operation {
             let summary = "For how many seconds to wait until every node has reported its present pool."
             return [OpenAPI.parameter("sync", in: "query", summary, seconds)]
         case .reset:
-            return [OpenAPI.parameter("formed", in: "query", "For how many seconds to wait for the mesh.", seconds)]
+            let summary = "Whether disks can be slowed down until the next reset. If not, syncs are not intercepted."
+            return [
+                OpenAPI.parameter("formed", in: "query", "For how many seconds to wait for the mesh.", seconds),
+                OpenAPI.parameter("disks", in: "query", summary, ["type": "boolean", "default": true]),
+            ]
         case .clock:
             let summary = "The offset from the machine's clock; 0 restores it."
             return [OpenAPI.parameter("seconds", in: "query", summary, ["type": "integer", "default": 0])]
@@ -114,7 +118,8 @@ extension Route.Operation {
         case .node: .json("Node", "The node.")
         case .nodes: .json("Nodes", "The nodes, ordered by number.")
         case .environment: .json("NodeSurroundings", "What the node's next process would start with.")
-        case .start, .stop, .restart, .kill, .pause, .resume, .clock, .disk: .json("Node", "The node, once it is so.")
+        case .start, .stop, .restart, .kill, .pause, .resume, .clock: .json("Node", "The node, once it is so.")
+        case .disk: .json("NodeWithDisk", "The node, and how many syncs were delayed since the last such request.")
         case .reset: .json("ResetResult", "The new nodes are ready.")
         case .addNodes: .json("NodeNames", "The nodes that are being started.")
         case .removeNode: .json("NodeNames", "The node that is gone.")
@@ -127,7 +132,8 @@ extension Route.Operation {
         case .logs: .text("application/x-ndjson", "A LogLine a line.")
         case .submit: .json("Submitted", "The transaction is stored.")
         case .submitBatch: .json("SubmittedBatch", "Each transaction is stored or refused.")
-        case .faults, .setFaults, .heal: .json("Faults", "The faults that hold now.")
+        case .faults: .json("Faults", "The faults that hold now.")
+        case .setFaults, .heal: .json("Faults", "The faults that hold now, and what the replaced ones have met.")
         case .setTrap: .json("HeldMessage", "The message is held.")
         case .releaseTrap: .json("ReleasedTrap", "Whether the trap was set.")
         case .down: .json("DownResult", "All is stopped.")

@@ -8,8 +8,13 @@ extension OpenAPI {
             "Status": status, "Supervisor": supervisor, "Mesh": object(mesh.adding(["faults": reference("Faults")])),
             "Faults": faults,
             "FaultyLink": faultyLink,
-            "HeldMessage": object(["from": text, "to": text, "type": text]), "ReleasedTrap": object(["released": flag]),
-            "Node": node, "LastExit": lastExit, "NodeState": words(NodeState.allCases.map(\.rawValue)),
+            "FaultContact": object([
+                "from": text, "to": text, "effect": words(FaultContact.Effect.allCases.map(\.rawValue)),
+            ]),
+            "HeldMessage": object(["from": text, "to": text, "type": text, "name": text]),
+            "ReleasedTrap": object(["released": flag]),
+            "Node": object(node), "NodeWithDisk": object(node.adding(["delayed": count])),
+            "LastExit": lastExit, "NodeState": words(NodeState.allCases.map(\.rawValue)),
             "Nodes": object(["nodes": list(reference("Node"))]),
             "NodeSurroundings": object([
                 "directory": text, "variables": ["type": "object", "additionalProperties": text],
@@ -29,7 +34,7 @@ extension OpenAPI {
             "Transaction": ["type": "object", "description": "A transaction's data, or a whole TRANSACTION message."],
             "Submitted": object(["id": text, "node": text, "duplicate": flag], optional: ["duplicate"]),
             "SubmittedBatch": object(["results": list(["anyOf": [reference("Submitted"), reference("Error")]])]),
-            "ResetResult": object(["formed": flag, "message_cursor": count]),
+            "ResetResult": object(["formed": flag, "message_cursor": count, "event_cursor": count]),
             "LogLine": object(["node": text, "time": time, "line": text]),
             "Message": message, "SkippedMessages": object(["cursor": count, "skipped": count]),
             "UnwatchedTime": object(["cursor": count, "unwatched_since": time, "until": time]),
@@ -60,8 +65,9 @@ extension OpenAPI {
             [
                 "revision": optional("integer"), "partition": list(list(text)), "partition_silent": flag,
                 "down": list(pair), "down_silent": list(pair), "links": list(reference("FaultyLink")), "seed": count,
+                "met": list(reference("FaultContact")),
             ],
-            optional: ["revision", "partition", "partition_silent", "down", "down_silent", "links", "seed"]
+            optional: ["revision", "partition", "partition_silent", "down", "down_silent", "links", "seed", "met"]
         )
     }
 
@@ -87,8 +93,8 @@ extension OpenAPI {
         )
     }
 
-    private static var node: JSONValue {
-        object([
+    private static var node: JSONObject {
+        [
             "name": text, "number": count, "state": reference("NodeState"), "pid": optional("integer"),
             "port": ["type": "integer", "minimum": 1, "maximum": 65_535], "public": flag, "host": text,
             "listens": ["type": ["array", "null"], "items": socket],
@@ -99,7 +105,7 @@ extension OpenAPI {
             "next_restart_seconds": optional("number"), "stored_nothing": flag,
             "uptime_seconds": optional("number"), "cpu_seconds": optional("number"),
             "memory_bytes": optional("integer"), "directory": text,
-        ])
+        ]
     }
 
     private static var lastExit: JSONValue {
@@ -125,9 +131,9 @@ extension OpenAPI {
             [
                 "cursor": count, "time": time, "event": words(ClusterEvent.Kind.allCases.map(\.rawValue)),
                 "message": text, "node": text, "state": reference("NodeState"), "mesh": reference("MeshProgress"),
-                "partition": list(list(text)),
+                "partition": list(list(text)), "crash": text,
             ],
-            optional: ["node", "state", "mesh", "partition"]
+            optional: ["node", "state", "mesh", "partition", "crash"]
         )
     }
 

@@ -34,6 +34,9 @@ package struct ClusterEvent: Equatable, Sendable {
     package var mesh: MeshProgress?
     /// The groups of the partition that now holds, empty without one. Only with ``Kind/faults``.
     package var partition: [[String]]?
+    /// Why the node's process has exited although nobody asked it to: the program's own reason, or else its exit status.
+    /// Exactly one event has it for each such exit.
+    package var crash: String?
 
     package init(
         cursor: Int,
@@ -43,7 +46,8 @@ package struct ClusterEvent: Equatable, Sendable {
         message: String,
         state: NodeState? = nil,
         mesh: MeshProgress? = nil,
-        partition: [[String]]? = nil
+        partition: [[String]]? = nil,
+        crash: String? = nil
     ) {
         self.cursor = cursor
         self.time = time
@@ -53,6 +57,7 @@ package struct ClusterEvent: Equatable, Sendable {
         self.state = state
         self.mesh = mesh
         self.partition = partition
+        self.crash = crash
     }
 
     package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
@@ -66,6 +71,7 @@ package struct ClusterEvent: Equatable, Sendable {
         state = try fields.optional("state", fields.string).flatMap(NodeState.init)
         mesh = fields.has("mesh") ? try MeshProgress(try fields.object("mesh")) : nil
         partition = try fields.optional("partition", fields.lists)
+        crash = try fields.optional("crash", fields.string)
     }
 
     package var json: JSONValue {
@@ -77,6 +83,7 @@ package struct ClusterEvent: Equatable, Sendable {
         if let state { members["state"] = .string(state.rawValue) }
         if let mesh { members["mesh"] = mesh.json }
         if let partition { members["partition"] = .array(partition.map { .array($0.map(JSONValue.string)) }) }
+        if let crash { members["crash"] = .string(crash) }
         return .object(members)
     }
 

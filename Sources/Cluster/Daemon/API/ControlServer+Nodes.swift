@@ -129,7 +129,8 @@ extension ControlServer {
 
     func reset(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
         let timeToForm = try request.seconds("formed") ?? .zero
-        try Reset(cluster: cluster, timeToForm: timeToForm) { reply($0.map(\.json)) }.begin()
+        let disks = try request.flag("disks", default: true)
+        try Reset(cluster: cluster, timeToForm: timeToForm, allowsSlowDisks: disks) { reply($0.map(\.json)) }.begin()
     }
 
     /// - Parameter answer: called when everything is stopped, before open streams end.

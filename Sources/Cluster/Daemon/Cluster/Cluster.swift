@@ -47,6 +47,8 @@ final class Cluster {
     let loopback: Loopback
     var isResetting = false
     var options = SupervisionOptions.standard
+    /// Whether the latest reset has allowed slow disks; nil before the first.
+    var allowsSlowDisks: Bool?
     /// Whether this daemon has started or adopted a node.
     var hasRunNodes = false
     /// The nodes that ``LowDescriptorStop`` has stopped before this daemon took over the cluster.
@@ -184,7 +186,8 @@ final class Cluster {
     func report(_ report: LifecycleReport, of node: Node) {
         var message = report.message(about: node.name, at: loop.now, after: node.missedDeadline)
         if case .killing = report, let hung = node.hung { message += "; \(hung)" }
-        events.record(.nodeState, node: node.name, message: message, state: node.lifecycle.state)
+        let crash = node.crash(in: report)
+        events.record(.nodeState, node: node.name, message: message, state: node.lifecycle.state, crash: crash)
     }
 
     /// Runs an action once a condition holds, which is checked at the end of each turn with changes.

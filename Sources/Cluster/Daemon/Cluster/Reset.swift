@@ -18,6 +18,8 @@ struct Reset {
     let cluster: Cluster
     /// How long to wait for the mesh once the nodes are ready.
     let timeToForm: Duration
+    /// Whether the new processes can be given a slow disk, for which their syncs have to be intercepted.
+    let allowsSlowDisks: Bool
     let done: (Result<ResetResult, APIError>) -> Void
 
     /// - Throws: if the reset is refused. Nothing has changed then, and ``done`` is not called.
@@ -28,8 +30,11 @@ struct Reset {
         let template = try cluster.currentTemplate()
         cluster.isResetting = true
         cluster.options = .afterReset(isTemporaryCopy: cluster.copy != nil)
+        cluster.allowsSlowDisks = allowsSlowDisks
         cluster.hooks.cancel(because: "the cluster is being reset")
         for node in cluster.nodes {
+            // A node that gets its stop signal must not wait for the disk until it is killed.
+            node.disk.reset()
             node.handle { $0.stopRequested(at: cluster.loop.now) }
             // In a copy, TemporaryCopy turns the stop signal into a kill unless the node needs it.
             if cluster.copy == nil { node.handle { $0.killRequested(at: cluster.loop.now) } }
@@ -79,7 +84,8 @@ struct Reset {
     }
 
     private func start() {
-        let (cursor, since) = (cluster.messages.lastCursor, cluster.loop.now)
+        let cursors = (message: cluster.messages.lastCursor, event: cluster.events.count)
+        let since = cluster.loop.now
         cluster.hooks.retry()
         for node in cluster.nodes { node.handle { $0.startRequested(at: cluster.loop.now) } }
         cluster.syncFoldersToDisk(of: cluster.nodes)
@@ -89,15 +95,17 @@ struct Reset {
             let limit = cluster.setup.plan.hooks.timeout + Self.timeout
             wait(limit, for: { areReady && haveJoined || problem(since: since) != nil }) { () throws(APIError) in
                 try requireReady(since: since)
-                awaitMesh(cursor: cursor, since: since)
+                awaitMesh(cursors: cursors, since: since)
             }
         }
     }
 
-    private func awaitMesh(cursor: Int, since: Instant) {
+    private func awaitMesh(cursors: (message: Int, event: Int), since: Instant) {
         wait(timeToForm, for: { isFormed || problem(since: since) != nil }) { () throws(APIError) in
             if let problem = problem(since: since) { throw APIError(.conflict, problem) }
-            finish(.success(ResetResult(isFormed: isFormed, messageCursor: cursor)))
+            finish(
+                .success(ResetResult(isFormed: isFormed, messageCursor: cursors.message, eventCursor: cursors.event))
+            )
         }
     }
 

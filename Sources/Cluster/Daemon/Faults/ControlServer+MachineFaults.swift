@@ -1,6 +1,7 @@
 import ClusterConfig
 import ControlAPI
 import HTTP1
+import JSON
 import Supervision
 
 /// Requests about the faults of a node's machine: its clock and its disk.
@@ -26,8 +27,14 @@ extension ControlServer {
                 throw APIError(.conflict, "a slow disk needs `wire: all` in cluster.yaml")
             }
             try cluster.wire.require(for: "slow disks")
+            guard cluster.interception.nodes.interceptsSyncs else {
+                throw APIError(
+                    .conflict,
+                    "the syncs of the nodes are not intercepted; a slow disk needs a reset with disks=true"
+                )
+            }
         }
-        node.disk.delay = delay
-        reply(.success(node.status(now: node.loop.now).json))
+        let delayed = node.disk.setDelay(delay)
+        reply(.success(node.status(now: node.loop.now).json.adding("delayed", .integer(delayed))))
     }
 }

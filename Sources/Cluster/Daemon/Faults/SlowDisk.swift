@@ -1,22 +1,50 @@
 import Basics
 import EventLoop
+import Posix
 
 /// Delays a node's calls of `fsync` and `fdatasync`.
 final class SlowDisk {
     private let loop: EventLoop
     /// The oldest first. Each call suspends its thread, so a thread adds only one.
-    private var waiting: [(since: Instant, proceed: () -> Void)] = []
+    private var waiting: [(thread: Int32, since: Instant, proceed: () -> Void)] = []
     private lazy var timer = DeadlineTimer(loop) { [weak self] in self?.releaseDue() }
-    /// A change also applies to the calls that are waiting.
-    var delay = Duration.zero { didSet { releaseDue() } }
+    private var delay = Duration.zero
+    /// How many calls have begun to wait since the delay was last set.
+    private var delayedCount = 0
 
     init(_ loop: EventLoop) {
         self.loop = loop
     }
 
-    func hold(_ proceed: @escaping () -> Void) {
-        waiting.append((loop.now, proceed))
+    var isSlow: Bool { delay > .zero }
+
+    var waitingThreads: [Int32] { waiting.map(\.thread) }
+
+    /// Changes the delay, also for the calls that are waiting. Returns how many calls were delayed since the last change.
+    func setDelay(_ delay: Duration) -> Int {
+        self.delay = delay
         releaseDue()
+        return exchange(&delayedCount, with: 0)
+    }
+
+    /// Ends the delay, and forgets the delayed calls.
+    func reset() { _ = setDelay(.zero) }
+
+    /// Lets a thread's call proceed after the delay.
+    func hold(_ thread: Int32, _ proceed: @escaping () -> Void) {
+        delayedCount += 1
+        waiting.append((thread, loop.now, proceed))
+        releaseDue()
+    }
+
+    /// Completes a SIGSTOP that was just sent to these processes.
+    ///
+    /// The kernel leaves the signal to a process's main thread. While that waits here, the others would run on.
+    func completeStop(where isMeant: (_ pid: Int32) -> Bool) {
+        for pid in waitingThreads where isMeant(pid) {
+            // If the waiting thread is not a main thread, the kernel finds no process with its id.
+            for thread in (try? ProcessThread.all(of: pid)) ?? [] { thread.stopProcess() }
+        }
     }
 
     func releaseAll() {

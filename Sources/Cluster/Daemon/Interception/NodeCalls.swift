@@ -22,6 +22,8 @@ final class NodeCalls: EventSource {
     var latest: UInt64?
     private var announced: UInt64?
     private var isWithWire = false
+    /// The calls that wait for the slow disk.
+    private var heldSyncs: Set<UInt64> = []
 
     init(
         of node: String,
@@ -65,9 +67,7 @@ final class NodeCalls: EventSource {
     }
 
     func answer(_ call: InterceptedCall) {
-        if call.kind == .sync, let disk = cluster.node(node)?.disk {
-            return disk.hold { [weak self] in self?.sockets.calls.proceed(call.id) }
-        }
+        if call.kind == .sync, let disk = cluster.node(node)?.disk, disk.isSlow { return hold(call, on: disk) }
         if call.kind == .ringSetup { noteRingSetup(call) }
         do {
             try sockets.answer(call)
@@ -87,6 +87,29 @@ final class NodeCalls: EventSource {
         if !isNodeJS { cluster.node(node)?.wasRefusedRing = true }
     }
 
+    // MARK: The slow disk
+
+    private func hold(_ sync: InterceptedCall, on disk: SlowDisk) {
+        let id = sync.id
+        heldSyncs.insert(id)
+        announce(heldSync: id)
+        disk.hold(sync.thread) { [weak self] in
+            self?.heldSyncs.remove(id)
+            self?.sockets.calls.proceed(id)
+        }
+    }
+
+    /// Names a waiting sync to the wire process, which lets it proceed if the daemon is killed.
+    private func announce(heldSync id: UInt64) {
+        if cluster.wire.process.knowsHeldSyncs { cluster.wire.process.send(.holding(pid: Int(pid), call: id)) }
+    }
+
+    /// An older wire process answers no call before the last announced one, so a sync that still waited would hang for
+    /// ever if the daemon were killed.
+    private func releaseSyncsUnknownToWire() {
+        if !cluster.wire.process.knowsHeldSyncs { cluster.node(node)?.disk.releaseAll() }
+    }
+
     // MARK: Sharing the calls with the wire process
 
     /// Gives the wire process a duplicate of the descriptor, so that it can answer the calls while no daemon runs.
@@ -96,6 +119,7 @@ final class NodeCalls: EventSource {
             let ports = cluster.node(node)?.settings.listeningPorts ?? []
             let order = WireOrder.keepCalls(node: node, pid: Int(pid), ports: ports, isComplete: isComplete)
             cluster.wire.process.send(order, owning: [copy.take()])
+            for id in heldSyncs { announce(heldSync: id) }
             announceLatest()
         }
     }
@@ -103,8 +127,7 @@ final class NodeCalls: EventSource {
     private func leaveToWire() {
         guard !isWithWire else { return }
         isWithWire = true
-        // If the daemon is killed, the wire process would not know of calls that still wait for the slow disk.
-        cluster.node(node)?.disk.releaseAll()
+        releaseSyncsUnknownToWire()
         // Even without an interest, epoll reports the exit of the last process. This cannot fail for a registered one.
         try? cluster.loop.modify(self, interest: [])
         cluster.wire.process.send(.receiveCalls(pid: Int(pid)))
@@ -116,7 +139,8 @@ final class NodeCalls: EventSource {
         isWithWire = false
         try? cluster.loop.modify(self, interest: .readable)
         let isCut = cluster.nodes.contains { cluster.faults.isCut(node, $0.name) }
-        if let latest { sockets.endLostCalls(from: latest, count: Self.unannouncedCalls, isCut: isCut) }
+        guard let latest else { return }
+        sockets.endLostCalls(from: latest, count: Self.unannouncedCalls, except: heldSyncs, isCut: isCut)
     }
 
     /// Announces a call to the wire process before answering it, so that the calling program does not hang if the daemon
@@ -129,8 +153,7 @@ final class NodeCalls: EventSource {
 
     private func announceLatest() {
         guard let latest else { return }
-        // The wire process answers no call before the announced one, so none may still wait for the slow disk.
-        cluster.node(node)?.disk.releaseAll()
+        releaseSyncsUnknownToWire()
         announced = latest
         cluster.wire.process.send(.answering(pid: Int(pid), call: latest))
     }
@@ -147,7 +170,12 @@ extension NodeCalls: NodeTraffic {
     }
 
     func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {
-        guard cluster.wire.sharesBook else { return !cluster.faults.isCut(node, NodeName.name(of: route.to)) }
+        guard cluster.wire.sharesBook else {
+            let to = NodeName.name(of: route.to)
+            guard cluster.faults.isCut(node, to) else { return true }
+            cluster.interception.contacts.cut(from: node, to: to)
+            return false
+        }
         cluster.wire.process.send(.datagram(route: route.json, Array(payload)))
         leaveToWire()
         return false

@@ -41,7 +41,8 @@ final class EventLog: FollowedLog {
         message: String,
         state: NodeState? = nil,
         mesh: MeshProgress? = nil,
-        partition: [[String]]? = nil
+        partition: [[String]]? = nil,
+        crash: String? = nil
     ) {
         unwritten.append(
             ClusterEvent(
@@ -52,7 +53,8 @@ final class EventLog: FollowedLog {
                 message: message,
                 state: state,
                 mesh: mesh,
-                partition: partition
+                partition: partition,
+                crash: crash
             )
         )
     }

@@ -155,6 +155,7 @@ extension Node {
         guard let process, process.spawn == id else { return }
         let substitute = process.isReaped ? nil : cluster.copy?.substitute(for: signal, to: process.pid)
         process.signalGroup(substitute ?? signal)
+        if signal == .pause { disk.completeStop { getpgid($0) == process.pid } }
     }
 
     func killGroup(_ id: SpawnID) {

@@ -37,6 +37,8 @@ final class Node {
     /// The deadline that the latest process missed, for which the supervisor has killed it.
     private(set) var missedDeadline: String?
     var lastHung: String?
+    /// Whether a client has asked to kill the latest process.
+    private var isKilledByRequest = false
     /// Where in the program or kernel the process was when it was killed.
     var place: ProcessActivity?
     /// Why the latest process has ended, if its driver has found out.
@@ -107,7 +109,7 @@ final class Node {
         lifecycle = NodeLifecycle(policy: policy, record: LifecycleRecord(lastSpawn: lifecycle.record.lastSpawn))
         (exitedAt, hung, lastHung, missedDeadline, explanation) = (nil, nil, nil, nil, nil)
         (updated, outdated, membership) = ([], [], .new)
-        disk.delay = .zero
+        disk.reset()
     }
 
     /// Passes on a heartbeat of the process. This is the most frequent event and causes no actions.
@@ -152,11 +154,20 @@ final class Node {
             (hung, missedDeadline) = (driver.complaint ?? placeText, reason.missedDeadline)
             if let complaint = driver.complaint { missedDeadline?.append("; \(complaint)") }
             driver.hung(reason)
-        case .started, .adopted: (hung, missedDeadline) = (nil, nil)
+        case .killing(_, .requested): isKilledByRequest = true
+        case .started, .adopted: (hung, missedDeadline, isKilledByRequest) = (nil, nil, false)
         case .ready, .unready, .paused, .resumed, .stopping, .killing, .exited, .spawnFailed, .groupLingers, .stopped,
             .gaveUp:
             break
         }
+    }
+
+    /// Returns why the process has exited, if the report is of an exit that no client has asked for.
+    func crash(in report: LifecycleReport) -> String? {
+        guard case .exited(let status, _) = report else { return nil }
+        // With another status, the process had already exited by itself when the kill came.
+        if isKilledByRequest, [.signal(.kill), .unknown].contains(status) { return nil }
+        return explanation?.summary ?? "\(status)"
     }
 
     /// Records an event that commands print while they wait.

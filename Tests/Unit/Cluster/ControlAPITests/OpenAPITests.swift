@@ -49,11 +49,15 @@ import Testing
             message: "",
             state: .ready,
             mesh: progress,
-            partition: []
+            partition: [],
+            crash: "exit code 3"
         )
+        let contact = FaultContact(from: "node-1", to: "node-2", effect: .cut)
         let documents: [(String, JSONValue)] = [
             ("Status", status.json), ("Supervisor", daemon.json), ("Mesh", mesh.json), ("Node", node.json),
-            ("Faults", Faults().json), ("Event", event.json), ("MeshProgress", progress.json),
+            ("Faults", Faults().json(met: [contact])), ("FaultContact", contact.json),
+            ("ResetResult", ResetResult(isFormed: true, messageCursor: 1, eventCursor: 2).json),
+            ("Event", event.json), ("MeshProgress", progress.json),
             ("NodeNames", NodeNames([], takenBack: ["node-1"]).json), ("DownRequest", DownRequest(keep: true).json),
             ("NodeSurroundings", NodeSurroundings(directory: "/x", variables: [:]).json),
             ("DownResult", DownResult(stopped: [], left: []).json), ("Error", APIError(.conflict, "").json),

@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
+import os
 import platform
+import signal
 import socket
+import subprocess
+import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
-from cluster import Cluster, MakeCluster
+from cluster import SUPPORT, Cluster, MakeCluster
 from control import Control
 from eventually import eventually
+from hosts import LINKLESS, Hosts
+from processes import kill_and_wait
 
 #: Answers each connection with its wall clock, read in three ways, and its monotonic clock, after an fsync.
 SERVER = """
@@ -128,6 +134,108 @@ def test_a_slow_disk_holds_fsync_until_it_is_restored(own_program: MakeCluster) 
     post(cluster, "nodes/1/disk?delay=1000")
     post(cluster, "reset")
     assert days_ahead(cluster)
+
+
+#: Begins an fsync in a thread of host.py, which adds the result to `synced`.
+SYNC = "synced = []; in_background(lambda: synced.append(ctypes.CDLL(None).fsync(os.open('data', os.O_CREAT)))); None"
+
+
+def await_delayed_sync(cluster: Cluster) -> None:
+    eventually(lambda: post(cluster, "nodes/1/disk?delay=1000")["delayed"] == 1, "the sync waits")
+
+
+@pytest.mark.parametrize("end", ["request", "killed daemon"])
+@pytest.mark.parametrize("traffic", ["tcp", "udp", "udp and a killed wire"])
+def test_a_sync_waits_through_any_number_of_other_calls(cluster: Cluster, traffic: str, end: str) -> None:
+    hosts = Hosts(cluster, 2, LINKLESS + "wire: all\n")
+    one, two = hosts
+    # With a cut link, the calls of which nobody knows any more are refused.
+    hosts.do("partition 1 2")
+    assert post(cluster, "nodes/1/disk?delay=1000")["delayed"] == 0
+    one(SYNC)
+    await_delayed_sync(cluster)
+    if "killed" in traffic:
+        one.send(two, "a")
+        hosts.synced_status()
+        kill_and_wait(cluster.wire_process())
+    call = f"ask(*{two.address})" if traffic == "tcp" else f"inbox.sendto(b'a', {two.address})"
+    one(f"for _ in range(600): {call}")
+    hosts.synced_status()
+    assert one("synced") == []
+    if end == "request":
+        assert post(cluster, "nodes/1/disk?delay=0")["delayed"] == 0
+    else:
+        hosts.kill_daemon()
+    eventually(lambda: one("synced") == [0], "the sync succeeds")
+
+
+def test_after_a_reset_without_disks_syncs_need_no_daemon(cluster: Cluster) -> None:
+    hosts = Hosts(cluster, 1, LINKLESS + "wire: all\n")
+    [one] = hosts
+    post(cluster, "reset?disks=false")
+    assert "disks=true" in refusal(cluster, "nodes/1/disk?delay=1")
+    assert post(cluster, "nodes/1/disk?delay=0")["delayed"] == 0
+    hosts.do("restart 1")
+    daemon = cluster.status()["supervisor"]["pid"]
+    os.kill(daemon, signal.SIGSTOP)
+    try:
+        one(SYNC)
+        eventually(lambda: one("synced") == [0], "the sync succeeds")
+    finally:
+        os.kill(daemon, signal.SIGCONT)
+    post(cluster, "reset")
+    post(cluster, "nodes/1/disk?delay=1000")
+    one(SYNC)
+    await_delayed_sync(cluster)
+
+
+#: The main thread syncs all the time, and another one sleeps.
+SYNCING = """
+import os, threading, time
+threading.Thread(target=time.sleep, args=[600]).start()
+while True: os.fsync(os.open("data", os.O_CREAT)); time.sleep(0.01)
+"""
+
+
+def test_a_main_thread_that_waits_for_the_disk_holds_up_neither_a_pause_nor_a_clock(own_program: MakeCluster) -> None:
+    cluster = own_program(OWN + "wire: all\nhealth: {check: none}", {"server.py": SYNCING})
+    cluster.do("up", 1)
+    await_delayed_sync(cluster)
+    if platform.machine() == "x86_64":
+        post(cluster, "nodes/1/clock?seconds=1")
+    shell = post(cluster, "nodes/1/pause")["pid"]
+    program = Path(f"/proc/{shell}/task/{shell}/children").read_text().strip()
+    [other] = [thread for thread in Path(f"/proc/{program}/task").iterdir() if thread.name != program]
+    eventually(lambda: "T (stopped)" in (other / "status").read_text(), "the other thread stops")
+    post(cluster, "nodes/1/resume")
+    eventually(lambda: "S (sleeping)" in (other / "status").read_text(), "the other thread goes on")
+    post(cluster, "nodes/1/disk?delay=0")
+
+
+def up_without(calls: list[str], cluster: Cluster) -> None:
+    launcher = [word for call in calls for word in [sys.executable, SUPPORT / "programs/refuse.py", call]]
+    subprocess.run([*launcher, *cluster.command("up", 1)], check=True, capture_output=True)
+
+
+@pytest.mark.skipif(platform.machine() != "x86_64", reason="clocks move only on x86-64")
+def test_the_clock_moves_where_only_a_tracer_may_change_code(own_program: MakeCluster) -> None:
+    cluster = own_program(OWN, {"server.py": SERVER})
+    up_without(["pwrite_far=EIO"], cluster)
+    for days in [-30, 0, 2]:
+        post(cluster, f"nodes/1/clock?seconds={days * DAY}")
+        assert days_ahead(cluster) == [days, days, days, 0]
+    pid = post(cluster, "nodes/1/pause")["pid"]
+    post(cluster, "nodes/1/clock?seconds=1")
+    eventually(lambda: "T (stopped)" in Path(f"/proc/{pid}/status").read_text(), "the node is still paused")
+    assert cluster.restarts() == 0
+
+
+@pytest.mark.skipif(platform.machine() != "x86_64", reason="clocks move only on x86-64")
+def test_without_ptrace_too_the_refusal_names_the_setting(own_program: MakeCluster) -> None:
+    cluster = own_program(OWN, {"server.py": SERVER})
+    up_without(["pwrite_far=EIO", "ptrace=EPERM"], cluster)
+    assert "proc_mem.force_override=always" in refusal(cluster, "nodes/1/clock?seconds=1")
+    assert days_ahead(cluster) == [0] * 4
 
 
 def test_a_reset_disarms_traps(new_cluster: Callable[..., Cluster]) -> None:

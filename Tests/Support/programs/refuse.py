@@ -1,6 +1,7 @@
 """Runs a command in which one system call fails, as under a container's seccomp profile or on an old kernel.
 
-python3 refuse.py CALL[=ERROR] COMMAND…; the default error is EPERM.
+python3 refuse.py CALL[=ERROR] COMMAND…; the default error is EPERM. `pwrite_far` is pwrite at an offset beyond 4 GiB,
+such as an address in /proc/PID/mem.
 """
 
 import ctypes
@@ -14,6 +15,9 @@ NUMBERS = {"pidfd_open": 434, "close_range": 436, "pidfd_getfd": 438, "landlock_
     "x86_64": {"seccomp": 317, "unshare": 272, "fallocate": 285, "inotify_init1": 294, "inotify_add_watch": 254},
     "aarch64": {"seccomp": 277, "unshare": 97, "fallocate": 47, "inotify_init1": 26, "inotify_add_watch": 27},
 }[platform.machine()]
+NUMBERS |= {"x86_64": {"ptrace": 101, "pwrite_far": 18}, "aarch64": {"ptrace": 117, "pwrite_far": 68}}[platform.machine()]
+#: Loads the upper half of the fourth argument, and skips the next instruction if that is 0.
+IF_FAR = [(0x20, 0, 0, 44), (0x15, 1, 0, 0)]
 PR_SET_SECCOMP, PR_SET_NO_NEW_PRIVS, SECCOMP_MODE_FILTER = 22, 38, 2
 
 
@@ -23,13 +27,14 @@ class Program(ctypes.Structure):
     _fields_ = [("length", ctypes.c_ushort), ("instructions", ctypes.c_char_p)]
 
 
-def refuse(number: int, code: int) -> None:
+def refuse(number: int, code: int, condition: list[tuple[int, ...]]) -> None:
     """Installs a filter with prctl, because seccomp(2) itself may be what comes to be refused."""
     instructions = b"".join(
         struct.pack("=HBBI", *instruction)
         for instruction in [
             (0x20, 0, 0, 0),  # load the number of the system call
-            (0x15, 0, 1, number),  # skip the next instruction unless it is this one
+            (0x15, 0, len(condition) + 1, number),  # skip to the last instruction unless it is this one
+            *condition,
             (0x06, 0, 0, 0x00050000 | code),  # SECCOMP_RET_ERRNO
             (0x06, 0, 0, 0x7FFF0000),  # SECCOMP_RET_ALLOW
         ]
@@ -45,5 +50,5 @@ def refuse(number: int, code: int) -> None:
 
 
 call, _, error = sys.argv[1].partition("=")
-refuse(NUMBERS[call], getattr(errno, error or "EPERM"))
+refuse(NUMBERS[call], getattr(errno, error or "EPERM"), IF_FAR if call == "pwrite_far" else [])
 os.execvp(sys.argv[2], sys.argv[2:])

@@ -20,6 +20,8 @@ final class ClockChange {
     private let deadline: Instant
     private let done: (APIError?) -> Void
     private var waiting: [ProcessIdentity]
+    /// Whether the kernel has refused to change code through `/proc/PID/mem`, as `proc_mem.force_override` may demand.
+    private var needsTracer = false
 
     init(of node: Node, to seconds: Int32, done: @escaping (APIError?) -> Void) throws(APIError) {
         guard node.lifecycle.process != nil, let process = node.process?.identity else {
@@ -56,7 +58,7 @@ final class ClockChange {
             } catch {
                 // A process that is exiting needs no clock.
                 guard error.code == ESRCH || (try? process.isAlive()) == false else {
-                    return done(Self.refusal(node, "\(error)"))
+                    return done(Self.refusal(node, explain(error)))
                 }
             }
             waiting.removeFirst()
@@ -67,10 +69,13 @@ final class ClockChange {
     /// Returns whether the process is dealt with. One that is still stopping is not resumed before the last attempt.
     private func attempt(_ identity: ProcessIdentity, isLast: Bool) throws(SystemCallError) -> Bool {
         guard let handle = try ProcessHandle.adopt(identity), try handle.send(.pause) else { return true }
+        node.disk.completeStop { $0 == identity.pid }
         let process = InspectedProcess(pid: identity.pid)
         let outcome: Result<Bool, SystemCallError>
         do throws(SystemCallError) {
-            let isStopped = try process.isStopped()
+            // Waiting for the slow disk would keep the other threads stopped, but a tracer needs one that has stopped.
+            let canWrite = needsTracer ? try process.stoppedThread() != nil : true
+            let isStopped = try process.isStopped(apartFrom: node.disk.waitingThreads) && canWrite
             guard isStopped || isLast else { return false }
             outcome = .success(isStopped ? try change(process) : false)
         } catch {
@@ -90,11 +95,39 @@ final class ClockChange {
         }
         if try process.mayContinue(in: vdso, where: { patch.splitsJump(at: Int($0 - start)) }) { return false }
         let children = try process.children()
-        for (place, bytes) in patch.writes(forOffset: seconds) { try memory.writeAll(bytes, at: start + Int64(place)) }
+        for (place, bytes) in patch.writes(forOffset: seconds) {
+            guard try write(bytes, at: start + Int64(place), of: process, memory) else { return false }
+        }
         for child in children {
             if let identity = try ProcessIdentity.of(pid: child) { waiting.append(identity) }
         }
         return true
+    }
+
+    /// Overwrites code. Returns false if that needs a tracer, and no thread has stopped yet.
+    private func write(
+        _ bytes: [UInt8],
+        at address: Int64,
+        of process: InspectedProcess,
+        _ memory: borrowing FileDescriptor
+    ) throws(SystemCallError) -> Bool {
+        if !needsTracer {
+            do {
+                try memory.writeAll(bytes, at: address)
+                return true
+            } catch let error where error.code == EIO {
+                needsTracer = true
+            }
+        }
+        guard let thread = try process.stoppedThread() else { return false }
+        try thread.writeAsTracer(bytes, at: address)
+        return true
+    }
+
+    private func explain(_ error: SystemCallError) -> String {
+        guard error.call == "ptrace" else { return "\(error)" }
+        return "the kernel lets only a tracer change the code of a process, and tracing has failed (\(error)); "
+            + "allow ptrace, or boot with proc_mem.force_override=always"
     }
 
     private static func refusal(_ node: Node, _ reason: String) -> APIError {

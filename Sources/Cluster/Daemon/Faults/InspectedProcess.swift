@@ -29,12 +29,24 @@ struct InspectedProcess {
     }
 
     /// Whether every thread has stopped.
-    func isStopped() throws(SystemCallError) -> Bool {
+    ///
+    /// - Parameter suspended: threads that wait in an intercepted call. They stop before they run any code again.
+    func isStopped(apartFrom suspended: [Int32]) throws(SystemCallError) -> Bool {
         let threads = try Directory.list("/proc/\(pid)/task")
         for thread in threads.compactMap({ Int32($0) }) {
-            guard let stat = try ProcessStat.read(pid: thread), stat.state == "T" || stat.hasEnded else { return false }
+            guard let stat = try ProcessStat.read(pid: thread),
+                stat.state == "T" || stat.hasEnded || stat.state == "D" && suspended.contains(thread)
+            else { return false }
         }
         return try Directory.list("/proc/\(pid)/task") == threads
+    }
+
+    /// Returns any thread that has stopped.
+    func stoppedThread() throws(SystemCallError) -> ProcessThread? {
+        for thread in try ProcessThread.all(of: pid) where try ProcessStat.read(pid: thread.id)?.state == "T" {
+            return thread
+        }
+        return nil
     }
 
     /// Whether a stopped thread may continue at such an address: at once, or when its signal handler returns.

@@ -8,6 +8,8 @@ struct PerlNotation {
     private(set) var extended = ""
     /// The number of the first group that is not written `(?:…)`.
     private(set) var firstCapture: Int?
+    /// Whether a carriage return or a line feed stands in the expression, other than in a set of what not to match.
+    private(set) var namesLineEnd = false
     private var groups = 0
     private var rest: Substring
 
@@ -17,6 +19,7 @@ struct PerlNotation {
             if "*+?}".contains(character), rest.first == "?" {
                 throw InvalidExpression(reason: "\(character)? is not supported; name what may repeat, as in [^,]*")
             }
+            let (start, isExclusion) = (extended.utf8.count, character == "[" && rest.first == "^")
             switch character {
             case "\\": try readEscape()
             case "[": try readSet()
@@ -24,6 +27,7 @@ struct PerlNotation {
             case "{" where rest.first?.isNumber != true: extended += "\\{"
             default: extended.append(character)
             }
+            if !isExclusion, extended.utf8.dropFirst(start).contains(where: "\r\n".utf8.contains) { namesLineEnd = true }
         }
     }
 

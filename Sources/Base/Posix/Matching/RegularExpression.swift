@@ -5,6 +5,8 @@ package final class RegularExpression {
     private var compiled = regex_t()
     /// The group that ``captures(in:)`` returns; 0 is the whole match.
     private let group: Int
+    /// Whether the expression asks for a carriage return or a line feed. Only ``init(perlStyle:)`` finds that out.
+    package private(set) var namesLineEnd = false
 
     /// - Throws: the reason why the text is no expression.
     package convenience init(_ text: String) throws(InvalidExpression) {
@@ -15,6 +17,7 @@ package final class RegularExpression {
     package convenience init(perlStyle text: String) throws(InvalidExpression) {
         let notation = try PerlNotation(text)
         try self.init(notation.extended, flags: REG_NEWLINE, group: notation.firstCapture ?? 0)
+        namesLineEnd = notation.namesLineEnd
     }
 
     private init(_ text: String, flags: Int32, group: Int) throws(InvalidExpression) {

@@ -121,7 +121,7 @@ extension NodeOverride {
 }
 
 extension JSONValue {
-    fileprivate static func strings(_ texts: [String]) -> JSONValue { .array(texts.map(JSONValue.string)) }
+    package static func strings(_ texts: [String]) -> JSONValue { .array(texts.map(JSONValue.string)) }
 
     fileprivate static func duration(_ duration: Duration) -> JSONValue { .string(DurationFormat.text(duration)) }
 

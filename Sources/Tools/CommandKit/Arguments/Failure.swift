@@ -11,6 +11,7 @@ package enum ExitCode: Int32, CaseIterable, Sendable {
     case configuration = 4
     case timedOut = 5
     case someOnly = 6
+    case unknown = 7
     /// What a shell reports for a program that SIGINT has ended.
     case interrupted = 130
 
@@ -24,6 +25,7 @@ package enum ExitCode: Int32, CaseIterable, Sendable {
         case .configuration: "cluster.yaml or a template is wrong"
         case .timedOut: "timed out"
         case .someOnly: "done for some nodes only"
+        case .unknown: "the hunt cannot tell whether a promise holds"
         case .interrupted: "interrupted"
         }
     }

@@ -39,7 +39,7 @@ package struct TemporaryMesh {
     /// How the programs of the copy see the loopback.
     package let loopback: Loopback
     /// Why the copy has no loopback of its own, and so has moved to free ports; nil if it has one.
-    let obstacle: String?
+    package let obstacle: String?
     /// The user's files that the directory has.
     private(set) var contents: CopyContents
     package private(set) var original: Original

@@ -51,7 +51,7 @@ package struct OutputFile {
     }
 
     /// Whether the bytes go to whatever is there, instead of replacing it.
-    private var isStream: Bool { existing?.kind == .special || descriptor != nil }
+    package var isStream: Bool { existing?.kind == .special || descriptor != nil }
 
     /// The descriptor of this process that the path stands for, as /dev/stdout does. Replacing its file would cut off
     /// whatever else is written there.

@@ -1,61 +1,78 @@
 /// Gives the verdict on a life.
 ///
 /// After the story the life looks at its cluster again and again, and tells the judge of each look. The checkers say what is
-/// wrong in an observation; ``Waits`` says whether it has been wrong for long enough.
+/// wrong in an observation; ``Waits`` says whether it has been wrong for long enough. Once the promise holds, the cluster
+/// has to take a write. That comes last, because a new write can repair or hide what the faults have done.
 package struct Judge: Sendable {
     package enum Ruling: Equatable, Sendable {
-        case lookAgain, decided
+        case look, write, decided
     }
 
     private let checkers: [any Checker]
-    private let waits: Waits
+    private let nodes: Int
+    package var waits: Waits
     /// What the nodes held at the previous look, and how long after healing that was first seen.
-    private var holdings: [[String]?] = []
+    private var holdings: [String: [String]] = [:]
     private var changedAt = Duration.zero
-    /// What was wrong at the latest look.
+    private var wasSilent = true
+    private var writes = 0
+    /// What was wrong at the latest look or write.
     private var breach: Breach?
     /// The longest time in which nothing changed although something still had to.
     package private(set) var longestLull = Duration.zero
+    /// What the life has to do next, unless the judge has decided.
+    package private(set) var next = Ruling.look
 
     /// - Parameter checkers: if several find a breach, the last one counts.
-    package init(_ checkers: [any Checker], _ waits: Waits) {
-        self.checkers = checkers
-        self.waits = waits
+    package init(_ checkers: [any Checker], nodes: Int, _ waits: Waits) {
+        (self.checkers, self.nodes, self.waits) = (checkers, nodes, waits)
     }
 
     /// Rules on a look at the cluster.
     ///
     /// - Parameter time: from the end of the story to when the reads were sent or the command was started.
     package mutating func looked(_ observation: Observation, at time: Duration) -> Ruling {
+        let reads = FinalReads(observation.history)
+        let seen = Dictionary(uniqueKeysWithValues: reads.holders.map { ($0.node, $0.values.sorted()) })
         if observation.commandResult != nil {
             // Nobody sees what changes for a command, so the whole wait counts as a lull.
             longestLull = time
-        } else if observation.finalReads.holdings != holdings {
+        } else if seen != holdings {
             // A node that starts to answer again ends no lull: it was down, not slow.
-            if !holdings.contains(nil) { longestLull = max(longestLull, time - changedAt) }
-            (holdings, changedAt) = (observation.finalReads.holdings, time)
+            if !wasSilent { longestLull = max(longestLull, time - changedAt) }
+            (holdings, changedAt, wasSilent) = (seen, time, reads.silence != nil)
         }
-        breach = Self.breach(in: observation, by: checkers)
-        guard let breach else { return .decided }
-        let isDue = waits.suffice(for: breach.property, sinceChange: time - changedAt, sinceHealing: time)
-        return isDue ? .decided : .lookAgain
+        breach = checkers.filter { !$0.needs.messages }.compactMap { $0.verdict(on: observation).breach }.last
+        if breach != nil { return ruling(at: time) }
+        (next, changedAt) = (.write, time)
+        return next
     }
 
-    /// Returns the verdict, once a look has decided and the observation has got its messages.
+    /// Rules on a write after healing.
     ///
-    /// - Parameter crash: returns why a node has last crashed; nil if it has not.
-    package func verdict<Problem>(on observation: Observation, crash: (Int) throws(Problem) -> String?)
-        throws(Problem) -> Breach?
-    {
-        let ofMessages = Self.breach(in: observation, by: checkers.filter(\.needs.messages))
-        guard var breach = ofMessages ?? breach else { return nil }
-        if case .availability(let node) = breach.property, let reason = try crash(node) {
-            breach.text += "; it has crashed: \(reason)"
-        }
-        return breach
+    /// - Parameter time: from the end of the story to when the write was sent.
+    package mutating func wrote(_ observation: Observation, at time: Duration) -> Ruling {
+        writes += 1
+        breach = WritesChecker().verdict(on: observation).breach
+        // Each attempt begins at another node, and only one of them may lead.
+        return breach != nil && writes < nodes ? next : ruling(at: time)
     }
 
-    private static func breach(in observation: Observation, by checkers: [any Checker]) -> Breach? {
-        checkers.compactMap { $0.breach(in: observation) }.last
+    private func ruling(at time: Duration) -> Ruling {
+        guard let breach else { return .decided }
+        return waits.suffice(for: breach.property, sinceChange: time - changedAt, sinceHealing: time) ? .decided : next
+    }
+
+    /// Returns the verdict of each checker and the breach, once the judge has decided and the observation has got its
+    /// messages and crashes.
+    package func verdicts(on observation: Observation) -> (all: [Verdict], breach: Breach?) {
+        let all = checkers.map { $0.verdict(on: observation) }
+        guard var breach = all.compactMap(\.breach).last ?? breach else { return (all, nil) }
+        if case .availability(let node) = breach.property,
+            let crash = observation.history.crashes.last(where: { $0.node == node ?? $0.node })
+        {
+            breach.text += "; \(node == nil ? crash.node : "it") has crashed: \(crash.reason)"
+        }
+        return (all, breach)
     }
 }

@@ -1,3 +1,5 @@
+import Basics
+
 /// The rules for how long a life waits, and for when a wait has been long enough to accuse a program.
 package struct Waits: Equatable, Sendable {
     /// The least time that a program gets to start, or to recover from its faults.
@@ -6,11 +8,19 @@ package struct Waits: Equatable, Sendable {
     private static let minFirstWriteTime: Duration = .milliseconds(500)
     /// Nodes whose answers keep changing get so many times their usual wait.
     private static let maxSettlings = 3
+    /// How much longer a cluster is watched after a breach, in case it is only slow.
+    package static let secondChance: Duration = .seconds(60)
+    /// How long followers have to refuse reads before that counts as their habit.
+    package static let refusalTime: Duration = .seconds(3)
+    /// How long the survey waits for its writes to show.
+    package static let surveyTime: Duration = .seconds(1)
 
     /// The `settle` of hunt.yaml.
-    private let settle: Duration
+    package let settle: Duration
     /// How long wrong answers have to stay unchanged.
     private var quiet: Duration
+    /// The time after healing at which any breach stands; nil if the other rules decide.
+    private var end: Duration?
 
     package init(settle: Duration) {
         self.settle = settle
@@ -28,6 +38,18 @@ package struct Waits: Equatable, Sendable {
         waits.quiet = min(settle, max(.milliseconds(300 + tempo), longestLull * 1.5))
         return waits
     }
+
+    /// Returns the waits for a cluster that gets its second chance.
+    ///
+    /// - Parameter time: how long after healing it was accused.
+    package func extended(from time: Duration) -> Waits {
+        var waits = self
+        waits.end = time + Self.secondChance
+        return waits
+    }
+
+    /// Returns the `settle` for a program that has once agreed so long after healing, in whole seconds.
+    package static func settle(afterAgreeingAt time: Duration) -> Duration { .seconds(Int(time.seconds * 1.5) + 1) }
 
     private var recovery: Duration { max(Self.minRecovery, settle) }
 
@@ -60,6 +82,7 @@ package struct Waits: Equatable, Sendable {
         case .convergence: needed = quiet
         case .availability: needed = recovery
         }
+        if let end { return sinceHealing > end }
         return sinceChange > needed || sinceHealing > max(needed, settle) * Self.maxSettlings
     }
 }

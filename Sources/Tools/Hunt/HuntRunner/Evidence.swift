@@ -3,12 +3,14 @@ import CommandKit
 import ControlAPI
 import HuntModel
 import Inspect
+import JSON
 import Posix
 
 /// What is kept of a life that has broken a promise.
 struct Evidence {
     let breach: Breach
-    let history: History
+    /// The document of the history, with the witnesses marked.
+    let history: JSONValue
     /// The steps in words; the last one is the breach.
     let sentences: [String]
     /// The document of the page.
@@ -16,21 +18,32 @@ struct Evidence {
 
     /// Call this before the life's cluster is reset.
     init(of breach: Breach, in life: Life, _ setup: HuntSetup) throws(Failure) {
+        let (plan, layout) = (setup.plan, life.cluster.mesh.layout)
         self.breach = breach
-        history = life.history
-        let steps = history.sentences(namingKeys: Set(life.story.requests.map(\.key)).count > 1)
-        let wait = "\(ReadableText.trimmed(setup.plan.settle.seconds)) s after all is healed, "
-        let ending = ReadableText.onOneLine((breach.property == .convergence ? wait : "") + breach.text)
+        history = life.history.json(keep: plan.keep.name, breach: breach)
+        let steps = life.history.sentences(witnesses: breach.witnesses, writes: plan.keep.needs.writes)
+        let ending = ReadableText.onOneLine(Self.time(of: breach, in: life) + breach.text)
         sentences = steps.map { ReadableText.onOneLine($0.text) } + [ending]
-        let now = Timestamp.now()
-        var (run, status) = try Record.recorded(since: life.storyStart, life.cluster.mesh.layout, setup.invocation)
-        for (time, text) in steps {
-            run.add(
-                step: text,
-                at: Timestamp(milliseconds: life.storyStart.milliseconds + time.nanoseconds / 1_000_000)
-            )
-        }
-        run.add(step: ending, at: now, isBreach: true)
+        let start = Timestamp(milliseconds: life.storyStart / 1_000)
+        var (run, status) = try Record.recorded(since: start, layout, setup.invocation)
+        for (time, text) in steps { run.add(step: text, atMicroseconds: life.storyStart + time.nanoseconds / 1_000) }
+        run.add(step: ending, atMicroseconds: Timestamp.microsecondsNow(), isBreach: true)
+        let promise = (plan.checkers + [WritesChecker()]).first { $0.name == breach.promise }?.promise
+        run.tell(finding: [
+            "start": .string(Timestamp.text(microseconds: life.storyStart)),
+            "promise": .string(promise ?? "every node answers reads again after healing"),
+            "story": .string(life.story.text(comments: [])), "history": history,
+        ])
         self.run = run.document(status, configuration: PublicConfiguration.text(in: setup.layout), savedAt: .now())
+    }
+
+    /// Returns how long the hunt has waited for the breach to go away, as the beginning of a sentence.
+    private static func time(of breach: Breach, in life: Life) -> String {
+        guard breach.property != .safety else { return "" }
+        let wait =
+            breach.property == .convergence
+            ? life.judge.waits.settle : .seconds(life.timeSinceHealing.components.seconds)
+        return
+            "\(ReadableText.trimmed(wait.seconds)) s \(life.history.faults.isEmpty ? "later" : "after all is healed"), "
     }
 }

@@ -1,47 +1,83 @@
 import Basics
+import ClusterConfig
 import CommandKit
 import HuntModel
 import JSON
 import Posix
+
+/// The three answers of a hunt, as `--json` spells them.
+enum Conclusion: String {
+    case broken
+    case notBroken = "not_broken"
+    case unknown
+}
 
 /// What a hunt has tried and found.
 struct HuntReport {
     /// Nil for `hunt again`.
     var seed: UInt64?
     var duration = Duration.zero
-    /// The lives that have broken no promise, with their faults and acknowledged writes.
-    private(set) var lives = 0
-    private var faults: [Fault.Kind: Int] = [:]
-    private var writes = 0
+    /// The lives of the search that have broken no promise.
+    var coverage = Coverage()
     /// What was not tried or checked, and why.
     var notes: [String] = []
-    /// Notes that the user has read before the search began.
+    /// Notes that the user has read already.
     var printedNotes: [String] = []
     /// Why the hunt has ended early.
     var interruption: String?
+    /// Whether the cluster of a finding is still being watched, in case it is only slow.
+    var isUnconfirmed = false
     var stories: [(file: StoryFile, trial: Trial)] = []
-
-    init(seed: UInt64? = nil) {
-        self.seed = seed
-    }
+    /// For each checker, in how many lives it had no verdict, and why.
+    private var unchecked: [Int: (name: String, lives: Int, reason: String)] = [:]
+    private var judgedLives = 0
 
     var isBroken: Bool { stories.contains { $0.trial.breaches > 0 } }
 
-    mutating func count(_ history: History) {
-        lives += 1
-        writes += history.calls.count { $0.request.value != nil && $0.outcome == .acknowledged }
-        for fault in history.faults { faults[fault.active.fault.kind, default: 0] += 1 }
+    /// Notes which promises a life has put to the test.
+    mutating func count(_ verdicts: [Verdict], of checkers: [any Checker]) {
+        judgedLives += 1
+        for case (let index, .unknown(let reason)) in verdicts.enumerated() {
+            unchecked[index] = (checkers[index].name, (unchecked[index]?.lives ?? 0) + 1, reason)
+        }
+    }
+
+    /// Why "not broken" would say too much.
+    var doubts: [Coverage.Doubt] {
+        let never = unchecked.sorted { $0.key < $1.key }.map(\.value).filter { $0.lives == judgedLives }
+        return never.map { Coverage.Doubt("\($0.name) was not checked: \($0.reason)") }
+            + (seed == nil ? [] : coverage.doubts)
+    }
+
+    var conclusion: Conclusion {
+        if isBroken { return .broken }
+        return interruption != nil || !doubts.isEmpty || stories.contains { $0.trial.gap != nil }
+            ? .unknown : .notBroken
+    }
+
+    /// The notes that the user has not read yet.
+    var closingNotes: [String] {
+        let partly = unchecked.sorted { $0.key < $1.key }.map(\.value).filter { $0.lives < judgedLives || isBroken }
+        let unconfirmed = "the nodes were not watched for the whole further minute, so they may only be slow"
+        return notes + coverage.notesOnCrashes + (isUnconfirmed ? [unconfirmed] : [])
+            + partly.map { "\($0.name) was not checked in \($0.lives) of \(Self.lives(judgedLives)): \($0.reason)" }
     }
 
     // MARK: Text
 
-    var progress: String {
-        "no promise broken in \(lives) \(lives == 1 ? "life" : "lives") (\(ReadableText.duration(seconds: duration.seconds)))"
-    }
+    static func lives(_ count: Int) -> String { "\(count) \(count == 1 ? "life" : "lives")" }
 
-    var summary: String {
-        let tried = Fault.Kind.allCases.compactMap { kind in faults[kind].map { ReadableText.count($0, kind.noun) } }
-        return "\(progress), with \(ReadableText.list([ReadableText.count(writes, "acknowledged write")] + tried))"
+    private var extent: String { "\(Self.lives(coverage.lives)) (\(ReadableText.duration(seconds: duration.seconds)))" }
+
+    var progress: String { "no promise broken in \(extent)" }
+
+    /// The line about the lives before a breach.
+    var prelude: String { "\(progress), with \(coverage.tried)" }
+
+    func summary(_ style: Style) -> String {
+        let head =
+            doubts.isEmpty ? prelude : style(.caution, "? ") + "no verdict after \(extent), with \(coverage.tried)"
+        return ([head] + coverage.lines.map { "  " + ReadableText.onOneLine($0) }).joined(separator: "\n")
     }
 
     static func steps(of evidence: Evidence, _ style: Style) -> String {
@@ -60,14 +96,18 @@ struct HuntReport {
     // MARK: For programs
 
     var json: JSONValue {
-        var counts = JSONObject()
-        for kind in Fault.Kind.allCases { counts[kind.rawValue] = faults[kind].map(JSONValue.integer) }
-        return [
-            "broken": .bool(isBroken), "seed": .optional(seed, JSONValue.integer), "lives": .integer(lives),
-            "seconds": .seconds(duration.seconds), "writes": .integer(writes), "faults": .object(counts),
-            "interruption": .optional(interruption, JSONValue.string),
-            "notes": .array((printedNotes + notes).map(JSONValue.string)), "stories": .array(stories.map(Self.json)),
+        let gaps = stories.compactMap { file, trial in trial.gap.map { "\(file.path): \($0)" } }
+        let reasons = [interruption].compactMap(\.self) + doubts.map(\.reason) + gaps
+        var members: JSONObject = [
+            "broken": .bool(isBroken), "verdict": .string(conclusion.rawValue),
+            "reasons": .strings(conclusion == .unknown ? reasons : []), "seed": .optional(seed, JSONValue.integer),
+            "seconds": .seconds(duration.seconds),
         ]
+        for (name, value) in coverage.members.members.map({ ($0.key, $0.value) }) { members[name] = value }
+        members["interruption"] = .optional(interruption, JSONValue.string)
+        members["notes"] = .strings(printedNotes + closingNotes)
+        members["stories"] = .array(stories.map(Self.json))
+        return .object(members)
     }
 
     private static func json(_ file: StoryFile, _ trial: Trial) -> JSONValue {
@@ -76,51 +116,23 @@ struct HuntReport {
             "file": .string(file.path), "lives": .integer(trial.lives), "breaches": .integer(trial.breaches),
             "faults": .integer(trial.story.faults.count), "writes": .integer(trial.story.writeCount),
             "promise": .optional(evidence?.breach.promise, JSONValue.string),
-            "steps": .array(evidence?.sentences.map(JSONValue.string) ?? []),
+            "steps": .strings(evidence?.sentences ?? []),
             "page": evidence == nil ? .null : .string(file.pagePath),
             "history": evidence == nil ? .null : .string(file.historyPath),
         ]
     }
 
     /// A test case for each story, or one for a hunt that has found none.
-    var junit: String {
-        let results = stories.isEmpty ? [("hunt", nil)] : stories.map { ($0.file.path, $0.trial.evidence) }
-        let cases = results.map { name, evidence in
-            let failure = evidence.map {
-                "<failure message=\"\(Self.xml($0.breach.text))\">\($0.sentences.map(Self.xml).joined(separator: "\n"))</failure>"
-            }
-            let error = interruption.map { "<error message=\"\(Self.xml($0))\"/>" }
-            return "  <testcase classname=\"hunt\" name=\"\(Self.xml(name))\">\(failure ?? error ?? "")</testcase>\n"
-        }
-        return """
-            <?xml version="1.0" encoding="UTF-8"?>
-            <testsuite name="supervisor hunt" tests="\(cases.count)" failures="\(results.count { $0.1 != nil })">
-            \(cases.joined())</testsuite>
-
-            """
-    }
-
-    private static func xml(_ text: String) -> String {
-        ReadableText.onOneLine(text).unicodeScalars.map {
-            "<>&\"".unicodeScalars.contains($0) ? "&#\($0.value);" : "\($0)"
-        }.joined()
-    }
-}
-
-extension Fault.Kind {
-    fileprivate var noun: String {
-        switch self {
-        case .kill, .pause, .cut, .delay: rawValue
-        case .silence: "silent cut"
-        case .oneway: "one-way cut"
-        case .tear: "torn message"
-        case .hold: "late message"
-        case .loss: "lossy link"
-        case .drop: "dropping link"
-        case .duplicate: "duplicating link"
-        case .reorder: "reordering link"
-        case .disk: "slow disk"
-        case .clock: "wrong clock"
+    var cases: [JUnitFile.Case] {
+        let doubts = doubts.map(\.reason).joined(separator: "; ")
+        let error = (interruption ?? (doubts.isEmpty ? nil : doubts)).map(JUnitFile.Case.Result.error)
+        guard !stories.isEmpty else { return [JUnitFile.Case(name: "hunt", result: error ?? .passed)] }
+        return stories.map { file, trial in
+            let failure = trial.evidence.map { JUnitFile.Case.Result.failure($0.breach.text, lines: $0.sentences) }
+            return JUnitFile.Case(
+                name: file.path,
+                result: failure ?? error ?? trial.gap.map { .skipped($0) } ?? .passed
+            )
         }
     }
 }

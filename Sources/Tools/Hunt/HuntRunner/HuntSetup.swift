@@ -15,9 +15,9 @@ struct HuntSetup {
     let invocation: Invocation
     let layout: Layout
     var cluster: ClusterPlan
-    let plan: HuntPlan
+    var plan: HuntPlan
     let seed: UInt64
-    let kinds: [Fault.Kind]
+    var kinds: [Fault.Kind]
     var clusterCount: Int
 
     init(_ invocation: Invocation) throws(Failure) {

@@ -12,6 +12,10 @@ import Workload
 
 /// A temporary copy of the user's cluster, which lives one life after the other.
 final class HuntedCluster {
+    /// How many crashes of one life are kept, and how many lines of a log are searched for an error.
+    private static let maxCrashes = 100
+    private static let searchedLogLines = 50
+
     let mesh: TemporaryMesh
     let plan: HuntPlan
     let loop: EventLoop
@@ -21,6 +25,9 @@ final class HuntedCluster {
     private let daemon: DaemonStart
     /// Whether the nodes are known to send datagrams to each other.
     var sendsDatagrams = false
+    private(set) var habits: Set<Habit> = []
+    /// The last event before the latest reset.
+    private var eventCursor = 0
     var nodes: ClosedRange<Int> { 1...mesh.plan.nodes }
 
     /// Creates the files; nothing runs yet.
@@ -58,6 +65,30 @@ final class HuntedCluster {
         _ = try daemon.start().addNodes(AddNodes(.upTo(nodes.count)))
     }
 
+    func adapt(to survey: Survey) {
+        habits = survey.habits
+        // A register holds one value, however often an answer shows it.
+        client.countsRepeats = !habits.contains(.repeatsValues) && plan.keep.needs.writes != .replace
+        client.missingKeyAnswer = survey.missingKeyAnswer
+    }
+
+    /// Starts the nodes anew, with empty folders.
+    ///
+    /// - Parameters:
+    ///   - formation: how long to wait for the links.
+    ///   - withDisks: whether a disk may become slow. To allow that, every `fsync` is intercepted, and a signal can then
+    ///     interrupt it.
+    func reset(formation: Duration, withDisks: Bool, done: @escaping (Result<ResetResult, Failure>) -> Void) {
+        control.send(APICall(.reset, ["formed": formation.seconds, "disks": withDisks])) { [unowned self] answer in
+            let result = Result { () throws(Failure) in
+                let bytes = try answer.get()
+                return try ControlClient.read(ResetResult(parsing: bytes))
+            }
+            if case .success(let reset) = result { eventCursor = reset.eventCursor }
+            done(result)
+        }
+    }
+
     /// Stops the cluster and deletes it.
     func end() throws(Failure) {
         cancel()
@@ -80,11 +111,51 @@ final class HuntedCluster {
         return messages
     }
 
-    /// Returns why a node has last crashed, in the words of its program.
-    func crash(of node: Int) throws(Failure) -> String? {
-        let nodes = try ControlClient(mesh.layout, waiter).status().nodes
-        let summary = nodes.first { $0.number == node }?.lastExit?.explanation?.summary
-        return summary?.replacing(mesh.layout.directory, with: ".")
+    /// Returns the crashes since the latest reset.
+    ///
+    /// - Parameter origin: the time from which theirs count, in microseconds since 1970.
+    func crashes(origin: Int64) throws(Failure) -> [History.Crash] {
+        var crashes: [History.Crash] = []
+        var tap = Tap(try EventStream<ClusterEvent>(mesh.layout, waiter, after: eventCursor, follows: false))
+        try tap.readAll { event in
+            guard let reason = event.crash, let node = event.node, let time = Timestamp(event.time) else { return }
+            let at = Duration.microseconds(time.milliseconds * 1_000 - origin)
+            crashes.append(History.Crash(of: node, at: at, reason: relative(reason)))
+        }
+        return crashes.suffix(Self.maxCrashes)
+    }
+
+    /// Returns the failure of a program that does not do what hunt.yaml says, although it has met no fault.
+    func failure(_ problem: String, shownBy call: Call, advice: String? = nil) -> Failure {
+        let place = plan.places[call.operation.name].map { "\($0): " } ?? ""
+        let lines = [
+            "\(place)even without faults, \(problem)", "request: \(client.text(of: call))",
+            "\(call.node): \(call.answer.text)", lastError(of: call.node),
+        ]
+        let usual =
+            plan.isGossip
+            ? "If the program speaks HANDSHAKE and TRANSACTION, begin with: supervisor check\n"
+                + "Otherwise say in hunt.yaml how to write and read; see: supervisor hunt --help"
+            : "Try the request by hand, after: supervisor up"
+        return Failure(.configuration, lines.compactMap(\.self).joined(separator: "\n"), advice: advice ?? usual)
+    }
+
+    /// Returns the latest crash of this node or of another, or else the latest error in the node's log.
+    private func lastError(of node: String) -> String? {
+        // If the daemon does not answer, the log is still there.
+        let crashes = (try? crashes(origin: 0)) ?? []
+        if let crash = crashes.last(where: { $0.node == node }) ?? crashes.last {
+            return "\(crash.node) has crashed: \(crash.reason)"
+        }
+        let log = LogFile(of: node, at: mesh.layout.logPath(of: node), timeout: .zero)
+        let line = log.tail(lines: Self.searchedLogLines).map(\.text).last { line in
+            ["error", "exception", "panic", "fatal"].contains(where: line.lowercased().contains)
+        }
+        return line.map { "the last error in its log: \(relative(String($0.prefix(NodeAnswer.maxTextLength))))" }
+    }
+
+    private func relative(_ text: String) -> String {
+        ReadableText.onOneLine(text.replacing(mesh.layout.directory, with: "."))
     }
 
     /// Returns the traffic that faults have not reached, and what the programs have met outside the copy.
@@ -97,12 +168,11 @@ final class HuntedCluster {
     func obstacle(to kind: Fault.Kind) throws(Failure) -> String? {
         if kind.needsWire, mesh.plan.wire == .off { return "`wire: off` in cluster.yaml forbids it" }
         if kind.needsWire, kind != .disk, nodes.count == 1 { return "one node has no links" }
+        if kind == .disk { return mesh.obstacle }
         do {
             let client = try ControlClient(mesh.layout, waiter)
             if kind == .clock {
-                try client.request(APICall(.clock, on: "node-1", ["seconds": 1]))
-            } else if kind == .disk {
-                try client.request(APICall(.disk, on: "node-1", ["delay": 0.001]))
+                try client.request(APICall(.clock, on: "node-1", ["seconds": 0]))
             } else if kind.needsWire {
                 _ = try client.setFaults(ActiveFault.network(under: [.slightDelay], nodes: nodes.count))
             }

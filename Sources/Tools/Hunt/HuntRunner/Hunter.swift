@@ -26,10 +26,15 @@ final class Hunter {
     /// Why kinds of fault are not possible.
     private(set) var obstacles: [Fault.Kind: String] = [:]
     private(set) var sendsDatagrams = false
-    /// Everything that ``newRemarks()`` has returned.
+    /// How long the ready nodes have taken to acknowledge their first write.
+    private(set) var firstWriteDelay = Duration.zero
+    /// What the survey has noted, and everything that ``newRemarks()`` has returned.
     private(set) var remarks: [String] = []
-    /// Why no life so far could have broken a promise, by the place of its checker in the plan.
-    private var unchecked: [Int: String] = [:]
+    /// The time that the nodes get to agree. It grows if they turn out to be slow, unless the user has chosen it.
+    private(set) var settle: Duration
+    /// The life that has been accused, and whose cluster runs on in case it is only slow.
+    private var suspect: Life?
+    private var survey: Survey?
     private let transport: Transport
     private let signals: SignalWatch
     private let interruption = Interruption()
@@ -47,6 +52,8 @@ final class Hunter {
             try hunter.calibrate()
             return try body(hunter)
         }
+        hunter.suspect?.end()
+        hunter.survey = nil
         let endings = hunter.clusters.map { Result(catching: $0.end) }
         for ending in endings { try ending.get() }
         return try result.get()
@@ -56,47 +63,53 @@ final class Hunter {
         self.setup = setup
         generator = StoryGenerator(seed: setup.seed, nodes: setup.cluster.nodes)
         (generator.keys, generator.reads) = (setup.plan.keys, setup.plan.keep.needs.readsDuringFaults)
-        generator.canTrigger = false
+        (settle, generator.compares, generator.canTrigger) = (setup.plan.settle, setup.plan.canCompare, false)
         generator.maxClockLead = setup.plan.settle / 2
         transport = Transport(loop: try reporting(EventLoop()))
         signals = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
         try reporting(transport.loop.register(signals.rawValue, source: interruption, interest: .readable))
     }
 
-    /// Finds out in one cluster, without faults, which faults are possible, how fast the program is, and whether a node leads.
+    /// Finds out in one cluster, without faults, how the program behaves, how fast it is, and which faults are possible.
     private func calibrate() throws(Failure) {
-        try addCluster()
-        let nodes = generator.nodes
-        let writes = (1...nodes).map { ClientRequest(at: 0, value: "v\($0)", node: .node($0)) }
-        // The next life notices if this write survives the reset.
-        try run([Story(nodes: nodes, requests: [writes[0]])], waiting: fullWaits) { life, breach throws(Failure) in
+        let (cluster, plan) = (try addCluster(), setup.plan)
+        let surveyed = Result { () throws(Failure) in try Survey(of: cluster, formation: formation, by: self) }
+        if case .failure(let failure) = surveyed { try checkForRefusedWrite(in: cluster, after: failure.message) }
+        let survey = try surveyed.get()
+        self.survey = survey
+        cluster.adapt(to: survey)
+        if !survey.wasFormed { formation = .zero }
+        for kind in Set(setup.kinds + [.hold]) { obstacles[kind] = try cluster.obstacle(to: kind) }
+        (generator.canTrigger, generator.hasLeader) = (obstacles[.hold] == nil, survey.hasLeader)
+        generator.hasKeyForEachWrite = survey.habits.contains(.replacesValues) && plan.writesKeys
+        // This life notices if the survey's writes have survived the reset.
+        let story = Story(nodes: generator.nodes, requests: [ClientRequest(at: 0, value: "v1", node: .node(1))])
+        try run([story], waiting: plan.keep.needs.command == nil ? shortWaits : fullWaits) {
+            life,
+            breach throws(Failure) in
             if let breach, breach.isUsersVerdict {
-                throw Failure(.configuration, "\(setup.plan.keepPlace ?? "keep"): even without faults, \(breach.text)")
+                throw Failure(.configuration, "\(plan.places["keep"] ?? "keep"): even without faults, \(breach.text)")
             }
-            if !life.wasFormed { formation = .zero }
-            for kind in Fault.Kind.allCases { obstacles[kind] = try life.cluster.obstacle(to: kind) }
+            if let breach, breach.promise == WritesChecker().name, let write = breach.witnesses.first {
+                throw cluster.failure("the nodes stop taking writes", shownBy: write)
+            }
             try lookForDatagrams(in: life)
-            return true
-        }
-        generator.canTrigger = obstacles[.hold] == nil
-        try run([Story(nodes: nodes, requests: writes)], waiting: shortWaits) { life, _ throws(Failure) in
-            try lookForDatagrams(in: life)
-            generator.hasLeader =
-                nodes > 1 && Set(life.history.calls.filter { $0.outcome == .acknowledged }.map(\.node)).count == 1
+            (firstWriteDelay, generator.isTempoFixed) = (life.firstWriteDelay, plan.life != nil)
             generator.tempo =
-                setup.plan.life.map { Int($0 / .milliseconds(1)) }
+                plan.life.map { Int($0 / .milliseconds(1)) }
                 ?? StoryGenerator.tempo(startingIn: life.startDuration ?? .zero)
             return true
         }
         generator.kinds = setup.kinds.filter { obstacles[$0] == nil && (sendsDatagrams || !$0.needsDatagrams) }
+        cluster.sendsDatagrams = sendsDatagrams
         while clusters.count < setup.clusterCount { try addCluster() }
-        for cluster in clusters { cluster.sendsDatagrams = sendsDatagrams }
-        for remark in try newRemarks() { setup.invocation.console.note(remark) }
+        remarks = survey.notes
+        for remark in try survey.notes + newRemarks() { setup.invocation.console.note(remark) }
     }
 
     private func lookForDatagrams(in life: Life) throws(Failure) {
-        guard obstacles[.hold] == nil, !sendsDatagrams else { return }
-        sendsDatagrams = try life.messages().contains { $0.marks.contains(.datagram) }
+        guard obstacles[.hold] == nil else { return }
+        sendsDatagrams = try life.cluster.messages(after: 0).contains { $0.marks.contains(.datagram) }
     }
 
     /// Returns what the copies have noticed since the last call: traffic that faults do not reach, and services of the
@@ -109,25 +122,26 @@ final class Hunter {
         return Array(remarks[before...])
     }
 
-    private func addCluster() throws(Failure) {
+    @discardableResult
+    private func addCluster() throws(Failure) -> HuntedCluster {
         let cluster = try HuntedCluster(setup, like: clusters.first, transport, signals)
         for warning in cluster.mesh.warnings where clusters.isEmpty { setup.invocation.console.note(warning) }
         clusters.append(cluster)
+        if let survey { cluster.adapt(to: survey) }
+        cluster.sendsDatagrams = sendsDatagrams
         try cluster.start()
+        return cluster
     }
 
-    var fullWaits: Waits { Waits(settle: setup.plan.settle) }
+    var fullWaits: Waits { Waits(settle: settle) }
     var shortWaits: Waits { fullWaits.shortened(tempo: generator.tempo, longestLull: longestLull) }
 
-    /// A note for each promise that no life so far could have broken.
-    var notesOnUnchecked: [String] {
-        unchecked.sorted { $0.key < $1.key }.map { "\(setup.plan.checkers[$0].name) was not checked: \($1)" }
-    }
+    // MARK: Lives
 
     /// Gives each story a life.
     ///
     /// - Parameter judged: called while the life's cluster is still as the life has left it. Returns whether to go on;
-    ///   otherwise unfinished lives are given up.
+    ///   otherwise unfinished lives are given up. They are given up too once a suspect turns out to be only slow.
     func run(
         _ stories: some Sequence<Story>,
         waiting waits: Waits,
@@ -135,9 +149,11 @@ final class Hunter {
     ) throws(Failure) {
         var stories = stories.makeIterator()
         let begin = { [formation] in Life($0, in: $1, waits, formation: formation) }
-        var running = clusters.compactMap { cluster in stories.next().map { begin($0, cluster) } }
+        if clusters.allSatisfy({ $0 === suspect?.cluster }) { try addCluster() }
+        let free = clusters.filter { $0 !== suspect?.cluster }.prefix(setup.clusterCount)
+        var running = free.compactMap { cluster in stories.next().map { begin($0, cluster) } }
         defer { for life in running { life.end() } }
-        while !running.isEmpty {
+        while !running.isEmpty, !isSuspectCleared {
             guard let index = running.firstIndex(where: { $0.result != nil }) else {
                 try turn()
                 continue
@@ -146,14 +162,24 @@ final class Hunter {
             life.end()
             let isRepeated = deservesAnotherStart(life)
             if !isRepeated {
-                try checkForRefusedWrite(in: life)
+                try checkForRefusedWrite(in: life.cluster, after: life.problem)
                 let breach = try life.result?.get()
                 try learn(from: life, isBroken: breach != nil)
                 guard try judged(life, breach) else { return }
             }
             if let story = isRepeated ? life.story : stories.next() {
-                running.append(begin(story, life.cluster))
+                running.append(begin(story, life === suspect ? try addCluster() : life.cluster))
             }
+        }
+    }
+
+    /// Starts something that ends with a call of its argument, and runs the loop until then.
+    func wait<Value>(for start: (@escaping (Value) -> Void) -> Void) throws(Failure) -> Value {
+        var result: Value?
+        start { result = $0 }
+        while true {
+            if let result { return result }
+            try turn()
         }
     }
 
@@ -166,7 +192,7 @@ final class Hunter {
 
     private func deservesAnotherStart(_ life: Life) -> Bool {
         failedStarts = life.startDuration == nil ? failedStarts + 1 : 0
-        guard lives > 1, (1...Self.maxFailedStarts).contains(failedStarts), case .failure(let failure) = life.result
+        guard lives > 0, (1...Self.maxFailedStarts).contains(failedStarts), case .failure(let failure) = life.result
         else { return false }
         setup.invocation.console.note(
             "starting a life again: \(ReadableText.onOneLine(failure.message.replacing("\n", with: "; ")))"
@@ -174,12 +200,9 @@ final class Hunter {
         return true
     }
 
-    /// Notes how slowly the program may converge, which promises were put to the test, and the types of its messages.
+    /// Notes how slowly the program may converge, and the types of its messages.
     private func learn(from life: Life, isBroken: Bool) throws(Failure) {
         if !isBroken { longestLull = max(longestLull, life.judge.longestLull) }
-        for (index, checker) in setup.plan.checkers.enumerated() where lives == 0 || unchecked[index] != nil {
-            unchecked[index] = checker.reasonNotChecked(in: life.observation)
-        }
         lives += 1
         let isCensus =
             generator.canTrigger && (lives < Self.censusInterval || lives.isMultiple(of: Self.censusInterval))
@@ -189,14 +212,8 @@ final class Hunter {
 
     /// Looks for a refused write in the first life, and in each that has gone wrong. Otherwise a program that could not
     /// write its files would be accused of losing them.
-    private func checkForRefusedWrite(in life: Life) throws(Failure) {
-        let problem: String? =
-            switch life.result {
-            case .failure(let failure): failure.message
-            case .success(let breach): breach?.text
-            case nil: nil
-            }
-        let mesh = life.cluster.mesh
+    private func checkForRefusedWrite(in cluster: HuntedCluster, after problem: String?) throws(Failure) {
+        let mesh = cluster.mesh
         guard lives == 0 || problem != nil else { return }
         let refusal = mesh.refusedWrite(besidesLogs: problem ?? "")
         if problem != nil, let failure = refusal.flatMap(mesh.failure) { throw failure }
@@ -207,32 +224,64 @@ final class Hunter {
         setup.invocation.console.note(note)
     }
 
+    // MARK: Slow is not broken
+
+    /// Leaves the cluster of an accused life running, unless waiting cannot help, the user has said how long to wait, or
+    /// another is running already. Call this from `judged`, after the evidence is taken.
+    func giveSecondChance(to life: Life, accusedOf breach: Breach) {
+        guard breach.property != .safety, !setup.plan.isSettleFixed, suspect == nil else { return }
+        suspect = life
+        life.giveSecondChance()
+    }
+
+    var hasSuspect: Bool { suspect != nil }
+    var isSuspectPending: Bool { suspect.map { $0.result == nil } ?? false }
+    var isSuspectCleared: Bool { if case .success(nil) = suspect?.result { true } else { false } }
+
+    /// Waits for the end of the second chance; returns nil if there is none. If the suspect is cleared, later lives get
+    /// more time than it has needed.
+    func awaitSuspect() throws(Failure) -> (isCleared: Bool, timeSinceHealing: Duration)? {
+        guard let life = suspect else { return nil }
+        while life.result == nil { try turn() }
+        life.end()
+        suspect = nil
+        let isCleared = try life.result?.get() == nil
+        if isCleared {
+            settle = max(settle, Waits.settle(afterAgreeingAt: life.timeSinceHealing))
+            longestLull = max(longestLull, life.timeSinceHealing)
+        }
+        return (isCleared, life.timeSinceHealing)
+    }
+
+    // MARK: Trials
+
     /// Gives a story several lives, each with the whole time to settle.
     ///
     /// - Parameter goesOn: called with the result so far, after each life.
     @discardableResult
-    func trial(of story: Story, lives: Int, while goesOn: (Trial) -> Bool = { _ in true }) throws(Failure) -> Trial {
+    func trial(of story: Story, lives: Int, while goesOn: (Trial, Life) -> Bool = { _, _ in true }) throws(Failure)
+        -> Trial
+    {
         var trial = Trial(story: story, lives: 0)
         try run(repeatElement(story, count: lives), waiting: fullWaits) { life, breach throws(Failure) in
-            trial.lives += 1
-            if life.history.faults.count == story.faults.count { trial.wasComplete = true }
+            trial.count(life)
             if let breach {
                 trial.breaches += 1
                 if trial.evidence == nil { trial.evidence = try Evidence(of: breach, in: life, setup) }
             }
-            return goesOn(trial)
+            return goesOn(trial, life)
         }
         return trial
     }
 }
 
-/// How often a story breaks a promise.
-struct Trial {
-    let story: Story
-    var lives: Int
-    var breaches = 0
-    /// Of the first life that has broken it.
-    var evidence: Evidence?
-    /// Whether all faults have happened in any life. One that waits for a message may wait in vain.
-    var wasComplete = false
+extension Life {
+    /// What has gone wrong, if anything has.
+    fileprivate var problem: String? {
+        switch result {
+        case .failure(let failure): failure.message
+        case .success(let breach): breach?.text
+        case nil: nil
+        }
+    }
 }

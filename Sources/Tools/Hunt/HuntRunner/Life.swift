@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import CommandKit
 import ControlAPI
 import EventLoop
@@ -6,37 +7,45 @@ import HuntModel
 import Posix
 import Workload
 
-/// One run of a story. The cluster is reset, warms up and goes through the story; then the life looks at it until the judge
-/// has decided.
+/// One run of a story. The cluster is reset, warms up and goes through the story; then the life looks at it, and writes to
+/// it, until the judge has decided.
 final class Life {
+    /// The values of the writes after healing follow those of the warm-up.
+    private static let firstValueAfterHealing = 2 * (Story.maxValue + 1)
+
     let story: Story
     let cluster: HuntedCluster
-    private let waits: Waits
     private let began = MonotonicClock.now()
     private var warmUp: WarmUp?
     private var player: StoryPlayer?
-    private var healedAt = Instant.origin
-    private lazy var timer = DeadlineTimer(cluster.loop) { [unowned self] in look() }
     /// The last message of earlier lives.
     private var messageCursor = 0
+    private var origin = Instant.origin
+    private var writes = 0
+    private var leader = 1
+    private lazy var timer = DeadlineTimer(cluster.loop) { [unowned self] in takeNextStep() }
 
     /// Nil while the life goes on.
     private(set) var result: Result<Breach?, Failure>?
+    /// The verdict of each checker of the plan.
+    private(set) var verdicts: [Verdict] = []
     private(set) var observation = Observation()
     private(set) var judge: Judge
-    private(set) var wasFormed = false
     /// The time from the reset to the story; nil if the cluster has not come so far.
     private(set) var startDuration: Duration?
-    private(set) var storyStart = Timestamp.now()
+    private(set) var firstWriteDelay = Duration.zero
+    /// The beginning of the story, in microseconds since 1970.
+    private(set) var storyStart: Int64 = 0
+    /// The time from healing to the latest look or write.
+    private(set) var timeSinceHealing = Duration.zero
     var history: History { observation.history }
 
     /// - Parameter formation: how long to wait for the links of the new cluster.
     init(_ story: Story, in cluster: HuntedCluster, _ waits: Waits, formation: Duration) {
         self.story = story
         self.cluster = cluster
-        self.waits = waits
-        judge = Judge(cluster.plan.checkers, waits)
-        cluster.control.send(APICall(.reset, ["formed": formation.seconds])) { [unowned self] in
+        judge = Judge(cluster.plan.checkers, nodes: cluster.nodes.count, waits)
+        cluster.reset(formation: formation, withDisks: story.faults.contains { $0.kind == .disk }) { [unowned self] in
             proceed(after: $0, to: wasReset)
         }
     }
@@ -46,6 +55,13 @@ final class Life {
         timer.cancel()
         (warmUp, player) = (nil, nil)
         cluster.cancel()
+    }
+
+    /// Takes the verdict back, and goes on looking at the cluster in case it is only slow.
+    func giveSecondChance() {
+        judge.waits = judge.waits.extended(from: timeSinceHealing)
+        result = nil
+        timer.set(after: .zero)
     }
 
     /// Returns the messages between the nodes in this life. Call this before the cluster is reset.
@@ -62,58 +78,84 @@ final class Life {
         }
     }
 
-    private func wasReset(_ answer: [UInt8]) throws(Failure) {
-        let reset = try ControlClient.read(ResetResult(parsing: answer))
-        (wasFormed, messageCursor) = (reset.isFormed, reset.messageCursor)
-        warmUp = WarmUp(cluster, waits) { [unowned self] in proceed(after: $0, to: wasWarmedUp) }
+    private func wasReset(_ reset: ResetResult) {
+        messageCursor = reset.messageCursor
+        warmUp = WarmUp(cluster, judge.waits, habits: cluster.habits) { [unowned self] in
+            proceed(after: $0, to: wasWarmedUp)
+        }
     }
 
-    private func wasWarmedUp(_ start: (leader: Int, observation: Observation)) {
-        (observation, startDuration, storyStart) = (start.observation, cluster.loop.now - began, .now())
-        player = StoryPlayer(story, in: cluster, leader: start.leader) { [unowned self] in
+    private func wasWarmedUp(_ start: WarmUp.Start) {
+        (origin, storyStart) = (MonotonicClock.now(), Timestamp.microsecondsNow())
+        (startDuration, firstWriteDelay) = (origin - began, start.firstWriteDelay)
+        player = StoryPlayer(story, in: cluster, after: start, at: origin) { [unowned self] in
             proceed(after: $0, to: wasPlayed)
         }
     }
 
-    private func wasPlayed(_ played: History) {
-        (observation.history.calls, observation.history.faults) = (played.calls, played.faults)
-        healedAt = cluster.loop.now
-        look()
+    private func wasPlayed(_ played: (history: History, leader: Int)) {
+        (observation.history, leader) = played
+        observation.history.healed = MonotonicClock.now() - origin
+        takeNextStep()
     }
 
     // MARK: After the story
 
+    private func takeNextStep() {
+        timeSinceHealing = MonotonicClock.now() - origin - (history.healed ?? .zero)
+        if judge.next == .write { write() } else { look() }
+    }
+
     /// Reads every key at every node, or runs the checker's command.
     private func look() {
-        let asked = MonotonicClock.now()
-        if let command = cluster.plan.keep.needs.command {
-            return cluster.client.check(with: command, history: history.json.bytes()) { [unowned self] answer in
+        let keep = cluster.plan.keep
+        if let command = keep.needs.command {
+            return cluster.client.check(with: command, history: history.json(keep: keep.name).bytes()) {
+                [unowned self] answer in
                 guard answer.outcome != .unknown else {
-                    let place = cluster.plan.keepPlace ?? "keep"
-                    return result = .failure(Failure(.configuration, "\(place): \(answer.text)"))
+                    return result = .failure(
+                        Failure(.configuration, "\(cluster.plan.places["keep"] ?? "keep"): \(answer.text)")
+                    )
                 }
                 observation.commandResult = answer
-                looked(at: asked)
+                looked()
             }
         }
+        guard keep.needs.finalReads else { return looked() }
         let keys = Set(story.requests.map(\.key) + [ClientRequest.key(1)]).sorted()
-        cluster.client.readEverywhere(keys) { [unowned self] answers in
-            let start = player?.start ?? asked
-            let time = asked - start...MonotonicClock.now() - start
-            observation.finalReads = FinalReads(of: keys, answers, after: story, time: time)
-            looked(at: asked)
+        cluster.client.readEverywhere(keys, since: origin) { [unowned self] reads in
+            observation.history.after = reads
+            looked()
         }
     }
 
-    private func looked(at asked: Instant) {
-        switch judge.looked(observation, at: asked - healedAt) {
-        case .lookAgain: timer.set(after: Waits.pause(afterWaiting: cluster.loop.now - healedAt))
-        case .decided: result = Result(catching: verdict)
+    private func looked() {
+        let ruling = judge.looked(observation, at: timeSinceHealing)
+        if ruling == .write { write() } else { follow(ruling) }
+    }
+
+    private func write() {
+        let first = (leader - 1 + writes) % cluster.nodes.count + 1
+        let value = "v\(Self.firstValueAfterHealing + writes)"
+        writes += 1
+        cluster.client.call(.write(value), key: ClientRequest.key(1), trying: [first] + cluster.nodes, since: origin) {
+            [unowned self] write in
+            observation.history.after.removeAll { !$0.isRead && $0.node == write.node }
+            observation.history.after.append(write)
+            follow(judge.wrote(observation, at: timeSinceHealing))
         }
+    }
+
+    private func follow(_ ruling: Judge.Ruling) {
+        guard ruling == .decided else { return timer.set(after: Waits.pause(afterWaiting: timeSinceHealing)) }
+        result = Result(catching: verdict)
     }
 
     private func verdict() throws(Failure) -> Breach? {
         if cluster.plan.needsMessages { observation.messages = try messages() }
-        return try judge.verdict(on: observation, crash: cluster.crash)
+        observation.history.crashes = try cluster.crashes(origin: storyStart).filter { $0.at >= .zero }
+        let (all, breach) = judge.verdicts(on: observation)
+        verdicts = all
+        return breach
     }
 }

@@ -69,9 +69,14 @@ struct StoryFile {
         try save(evidence)
     }
 
+    /// Deletes the files of a finding that is withdrawn.
+    func delete() throws(Failure) {
+        for file in [path, pagePath, historyPath] { _ = try reporting(File.remove(file)) }
+    }
+
     func save(_ evidence: Evidence) throws(Failure) {
         try reporting(Directory.createParents(of: historyPath))
-        try reporting(File.replace(historyPath, with: evidence.history.json.bytes(.pretty)))
+        try reporting(File.replace(historyPath, with: evidence.history.bytes(.pretty)))
         try RunFile.replace(pagePath, with: evidence.run)
     }
 }

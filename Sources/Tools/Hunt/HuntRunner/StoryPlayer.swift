@@ -26,10 +26,12 @@ final class StoryPlayer {
         case end(Int)
     }
 
-    let start = MonotonicClock.now()
+    typealias Done = (Result<(history: History, leader: Int), Failure>) -> Void
+
+    private let start: Instant
     private let story: Story
     private let cluster: HuntedCluster
-    private var done: ((Result<History, Failure>) -> Void)?
+    private var done: Done?
     private lazy var timer = DeadlineTimer(cluster.loop) { [unowned self] in advance() }
     private var agenda: [(at: Milliseconds, step: Step)] = []
     /// The story's time at the latest step, and when that step was complete.
@@ -37,16 +39,23 @@ final class StoryPlayer {
     private var unconfirmed = 0
     private var unanswered = 0
     private var active: [Int: (fault: ActiveFault, since: Duration)] = [:]
+    private var past: [Int: (fault: ActiveFault, time: ClosedRange<Duration>)] = [:]
+    /// The faults that have met a message or a process.
+    private var met: Set<Int> = []
+    /// The faults of the links that the daemon was told of last.
+    private var ofLinks: [Int: ActiveFault] = [:]
     private var leader: Int
-    private var history = History()
+    /// The latest value of each key that a client has written or read.
+    private var latest: [String: String] = [:]
+    private var history: History
     private var elapsed: Duration { MonotonicClock.now() - start }
 
     /// - Parameter done: called when all faults are over and all requests are answered.
-    init(_ story: Story, in cluster: HuntedCluster, leader: Int, done: @escaping (Result<History, Failure>) -> Void) {
-        self.story = story
-        self.cluster = cluster
-        self.leader = leader
-        self.done = done
+    init(_ story: Story, in cluster: HuntedCluster, after warmUp: WarmUp.Start, at start: Instant, done: @escaping Done)
+    {
+        (self.story, self.cluster, self.start, self.done) = (story, cluster, start, done)
+        (leader, history) = (warmUp.leader, warmUp.history)
+        latest[ClientRequest.key(1)] = history.initial
         for (index, fault) in story.faults.enumerated() {
             plan(fault.trigger.map { .arm(index, $0) } ?? .begin(index, nil), at: fault.at)
         }
@@ -72,24 +81,31 @@ final class StoryPlayer {
             case .end(let index): end(index)
             }
         }
-        if unconfirmed == 0, unanswered == 0 { done.take()?(.success(history)) }
+        guard unconfirmed == 0, unanswered == 0 else { return }
+        history.faults = past.sorted { $0.value.time.upperBound < $1.value.time.upperBound }.map { index, fault in
+            History.PastFault(fault.fault, time: fault.time, hasMet: met.contains(index))
+        }
+        done.take()?(.success((history, leader)))
     }
 
     // MARK: Clients
 
     private func ask(_ request: ClientRequest) {
-        let (node, began) = (request.node.number(leader: leader), elapsed)
+        let (node, operation) = (request.node.number(leader: leader), request.operation(latest: latest[request.key]))
+        let order = operation == .read ? [node] : [node, leader] + cluster.nodes
         unanswered += 1
-        let answered = { [unowned self] (node: Int, answer: NodeAnswer) in
-            history.calls.append(History.Call(request, node: node, time: began...elapsed, answer))
-            if request.value != nil, answer.isAcknowledged { leader = node }
+        cluster.client.call(operation, key: request.key, trying: order, since: start) { [unowned self] call in
+            var call = call
+            call.step = request
+            history.calls.append(call)
+            if call.isAcknowledged {
+                if !call.isRead { leader = NodeName.number(in: call.node) ?? leader }
+                // Only values of the hunt may go into a request.
+                if let value = operation.value ?? call.found, ClientRequest.isValue(value) { latest[call.key] = value }
+            }
             unanswered -= 1
             advance()
         }
-        guard let value = request.value else {
-            return cluster.client.read(key: request.key, at: node) { answered(node, $0) }
-        }
-        cluster.client.write(value, key: request.key, trying: [node, leader] + cluster.nodes, done: answered)
     }
 
     // MARK: Messages
@@ -130,44 +146,94 @@ final class StoryPlayer {
     private func begin(_ index: Int, at message: HeldMessage?) {
         var fault = ActiveFault(story.faults[index], leader: leader, message: message)
         fault.meetsDatagrams = cluster.sendsDatagrams
+        let kind = fault.fault.kind
+        let others = faults(kind, on: fault.nodes)
         active[index] = (fault, elapsed)
         plan(.end(index), at: clock.time + fault.fault.length)
-        apply(fault, index, isOn: true)
-        if message != nil, fault.fault.kind != .hold { release(index) }
+        if kind.needsTrigger || kind.isOfNode && kind != .disk { met.insert(index) }
+        if kind.isOfNode {
+            // The daemon refuses if the node is dead. Then this fault has not happened.
+            set(kind, on: fault.nodes, from: others) { [unowned self] in active[index] = nil }
+        } else if kind != .hold {
+            setLinks()
+        }
+        if message != nil, kind != .hold { release(index) }
     }
 
     private func end(_ index: Int) {
-        guard let (fault, since) = active.removeValue(forKey: index) else { return }
-        history.faults.append((fault, since...elapsed))
-        apply(fault, index, isOn: false)
+        guard let fault = active[index]?.fault else { return }
+        let before = faults(fault.fault.kind, on: fault.nodes)
+        retire(index)
+        switch fault.fault.kind {
+        case .hold: release(index)
+        case let kind where kind.isOfNode: set(kind, on: fault.nodes, from: before) {}
+        default: setLinks()
+        }
     }
 
-    private func apply(_ fault: ActiveFault, _ index: Int, isOn: Bool) {
-        let amount = isOn ? fault.fault.amount : 0
-        func act(_ operation: Route.Operation, _ parameters: APICall.Parameters = [:]) {
-            // The daemon refuses if another fault has hit the node already. Then this one has not happened.
-            order(APICall(operation, on: NodeName.name(of: fault.nodes[0]), parameters)) { [unowned self] in
-                active[index] = nil
-            }
+    private func retire(_ index: Int) {
+        if let (fault, since) = active.removeValue(forKey: index) { past[index] = (fault, since...elapsed) }
+    }
+
+    /// Returns the active faults of a kind on a node, the latest last.
+    private func faults(_ kind: Fault.Kind, on nodes: [Int]) -> [Int] {
+        active.filter { $0.value.fault.fault.kind == kind && $0.value.fault.nodes == nodes }
+            .sorted { $0.value.since < $1.value.since }.map(\.key)
+    }
+
+    /// Brings a node into the state that its active faults of one kind ask for. Where they overlap, the end of one must
+    /// not end the other.
+    ///
+    /// - Parameter before: those that were active until now.
+    private func set(_ kind: Fault.Kind, on nodes: [Int], from before: [Int], refused: @escaping () -> Void) {
+        let now = faults(kind, on: nodes)
+        let amount = now.last.map { story.faults[$0].amount } ?? 0
+        func act(_ operation: Route.Operation, _ parameters: APICall.Parameters = [:], then: Answered? = nil) {
+            order(APICall(operation, on: NodeName.name(of: nodes[0]), parameters), refused: refused, then: then)
         }
-        switch fault.fault.kind {
-        case .kill: if isOn { act(.kill, ["for": Self.secondsDead]) } else { act(.start) }
-        case .pause: act(isOn ? .pause : .resume)
+        switch kind {
+        case .kill where before.isEmpty:
+            act(.kill, ["for": Self.secondsDead])
+            for pause in faults(.pause, on: nodes) { retire(pause) }
+        case .kill where now.isEmpty:
+            act(.start)
+            // A new process has the right time.
+            if !faults(.clock, on: nodes).isEmpty { set(.clock, on: nodes, from: []) {} }
+        case .pause where before.isEmpty: act(.pause)
+        case .pause where now.isEmpty: act(.resume)
         case .clock: act(.clock, ["seconds": amount])
-        case .disk: act(.disk, ["delay": Double(amount) / 1_000])
-        case .hold: if !isOn { release(index) }
-        case .cut, .silence, .oneway, .tear, .delay, .loss, .drop, .duplicate, .reorder:
-            let faults = active.sorted { $0.key < $1.key }.map(\.value.fault)
-            order(APICall(.setFaults, body: ActiveFault.network(under: faults, nodes: story.nodes).json.bytes()))
+        case .disk:
+            act(.disk, ["delay": Double(amount) / 1_000]) { [unowned self] answer throws(DocumentError) in
+                if try FieldReader(parsing: answer).integer("delayed") > 0 { met.formUnion(before) }
+            }
+        // A node that is dead already cannot be killed again.
+        case .kill where now.count > before.count: refused()
+        default: break
         }
     }
+
+    private func setLinks() {
+        let before = ofLinks
+        ofLinks = active.mapValues(\.fault).filter { !$0.value.fault.kind.isOfNode }
+        let network = ActiveFault.network(under: ofLinks.sorted { $0.key < $1.key }.map(\.value), nodes: story.nodes)
+        order(APICall(.setFaults, body: network.json.bytes()), refused: nil) {
+            [unowned self] answer throws(DocumentError) in
+            let contacts = try FaultContact.list(inAnswer: answer)
+            met.formUnion(before.filter { contacts.contains(where: $0.value.explains) }.keys)
+        }
+    }
+
+    private typealias Answered = ([UInt8]) throws(DocumentError) -> Void
 
     /// - Parameter refused: nil if the life cannot go on after a refusal.
-    private func order(_ call: APICall, refused: (() -> Void)? = nil) {
+    private func order(_ call: APICall, refused: (() -> Void)? = nil, then: Answered? = nil) {
         unconfirmed += 1
         cluster.control.send(call) { [unowned self] result in
-            if case .failure(let failure) = result {
-                guard failure.exitCode == .failed, let refused else { return done.take()?(.failure(failure)) ?? () }
+            do throws(Failure) {
+                let answer = try result.get()
+                try ControlClient.read(then?(answer))
+            } catch {
+                guard error.exitCode == .failed, let refused else { return done.take()?(.failure(error)) ?? () }
                 refused()
             }
             unconfirmed -= 1
@@ -183,6 +249,6 @@ extension HeldMessage {
         guard let from = NodeName.number(in: try fields.string("from")),
             let to = NodeName.number(in: try fields.string("to"))
         else { throw fields.bad("from", "two nodes") }
-        self.init(from: from, to: to, type: try fields.optional("type", fields.string))
+        self.init(from: from, to: to, name: try fields.string("name"))
     }
 }

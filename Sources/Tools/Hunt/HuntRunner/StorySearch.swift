@@ -28,7 +28,7 @@ final class StorySearch: Laboratory {
         var shrinker = Shrinker(self, isStrict: true)
         var stories = [first.story] + first.story.steadier(using: hunter.generator.kinds)
         let end = MonotonicClock.now() + budget
-        while MonotonicClock.now() < end, best?.isGood != true {
+        while MonotonicClock.now() < end, best?.isGood != true, !hunter.isSuspectCleared {
             deadline = end
             let steady = try shrinker.firstSteady(of: stories)
             stories = (0..<Self.newStories).map { _ in hunter.generator.next() }
@@ -55,7 +55,7 @@ final class StorySearch: Laboratory {
 
     // MARK: Laboratory
 
-    var hasTime: Bool { MonotonicClock.now() < deadline }
+    var hasTime: Bool { MonotonicClock.now() < deadline && !hunter.isSuspectCleared }
 
     func firstBreaking(of stories: inout [Story]) throws(Failure) -> (story: Story, breach: Breach)? {
         var found: (Story, Breach)?

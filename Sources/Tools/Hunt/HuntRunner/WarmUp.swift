@@ -6,33 +6,44 @@ import HuntModel
 import Posix
 import Workload
 
-/// Shows that a cluster works before its story begins: makes a first write, and waits until every node shows it.
+/// Shows that a cluster works before its story begins: makes a first write, and waits until the promise holds for it.
 final class WarmUp {
-    /// The node that has acknowledged the write, and what the clients have seen so far.
-    typealias Done = (Result<(leader: Int, Observation), Failure>) -> Void
+    struct Start {
+        /// The node that has acknowledged the write.
+        let leader: Int
+        /// Has the values that were written.
+        let history: History
+        /// How long the ready nodes took to acknowledge any write.
+        let firstWriteDelay: Duration
+    }
 
     private let cluster: HuntedCluster
     private let waits: Waits
-    private let done: Done
+    private let done: (Result<Start, Failure>) -> Void
     private let start: Instant
     private let key = ClientRequest.key(1)
-    private var observation = Observation()
+    private var history = History()
+    private var firstWriteDelay: Duration?
+    /// The latest write that has failed; one that a node has answered is preferred.
+    private var failedWrite: Call?
     private var retry: () -> Void = {}
     private lazy var timer = DeadlineTimer(cluster.loop) { [unowned self] in retry() }
     private var plan: HuntPlan { cluster.plan }
     private var elapsed: Duration { cluster.loop.now - start }
 
-    init(_ cluster: HuntedCluster, _ waits: Waits, done: @escaping Done) {
+    init(_ cluster: HuntedCluster, _ waits: Waits, habits: Set<Habit>, done: @escaping (Result<Start, Failure>) -> Void)
+    {
         self.cluster = cluster
         self.waits = waits
         self.done = done
         start = cluster.loop.now
-        guard plan.keep.needs.replacingWrites else {
+        history.habits = habits
+        guard plan.keep.needs.writes == .replace || habits.contains(.replacesValues) else {
             write()
             return
         }
         // The first write would hide an old value.
-        cluster.client.read(key: key, at: 1) { [unowned self] in
+        cluster.client.ask(.read, key: key, at: 1) { [unowned self] in
             if let failure = oldData(in: [$0]) { done(.failure(failure)) } else { write() }
         }
     }
@@ -43,69 +54,73 @@ final class WarmUp {
     }
 
     private func write() {
-        let attempts = observation.history.earlier.count
+        let attempts = history.earlier.count
         let value = "v\(attempts == 0 ? 0 : Story.maxValue + attempts)"
         // Each attempt begins at another node, because one that neither accepts nor refuses would hide the others.
         let order = [attempts % cluster.nodes.count + 1] + cluster.nodes
-        cluster.client.write(value, key: key, trying: order) { [unowned self] node, answer in
-            if answer.outcome != .refused { observation.history.earlier.insert(value) }
-            if answer.isAcknowledged { return read(value, writtenTo: node, after: elapsed) }
+        cluster.client.call(.write(value), key: key, trying: order, since: start) { [unowned self] write in
+            if write.outcome != .refused { history.earlier.insert(value) }
+            if write.isAcknowledged {
+                firstWriteDelay = firstWriteDelay ?? write.time.lowerBound
+                return read(after: write)
+            }
+            let telling = write.outcome == .unknown || write.answer.isFromNode ? write : failedWrite ?? write
+            failedWrite = telling
             guard waits.isStartOverdue(after: elapsed) else { return later { $0.write() } }
-            done(.failure(.ofHuntPlan(plan.writePlace, "no node acknowledges a write", node, answer)))
+            done(.failure(cluster.failure("no node acknowledges a write", shownBy: telling)))
         }
     }
 
-    private func read(_ value: String, writtenTo leader: Int, after delay: Duration) {
-        cluster.client.readEverywhere([key]) { [unowned self] answers in
-            let answers = answers.map { $0[0] }
-            if let failure = oldData(in: answers) { return done(.failure(failure)) }
-            (observation.history.initial, observation.areAllReadable) = (value, answers.allSatisfy(\.isAcknowledged))
-            let lagging = cluster.nodes.first {
-                !plan.keep.showsFirstWrite(value, answers[$0 - 1], leader: answers[leader - 1])
-            }
-            guard let lagging else { return done(.success((leader, observation))) }
-            if waits.isStartOverdue(after: elapsed) {
-                let problem = "a read does not show \(value), which \(NodeName.name(of: leader)) has acknowledged"
-                done(.failure(.ofHuntPlan(plan.readPlace, problem, lagging, answers[lagging - 1])))
-            } else if waits.isFirstWriteLost(age: elapsed - delay, delay: delay) {
-                write()
-            } else {
-                later { $0.read(value, writtenTo: leader, after: delay) }
-            }
+    private func read(after write: Call) {
+        guard plan.canRead else { return judge(write, []) }
+        cluster.client.readEverywhere([key], since: start) { [unowned self] reads in
+            if let failure = oldData(in: reads.map(\.answer)) { done(.failure(failure)) } else { judge(write, reads) }
+        }
+    }
+
+    private func judge(_ write: Call, _ reads: [Call]) {
+        guard let (problem, call) = flaw(write, reads) else {
+            (history.initial, history.firstLeader) = (write.operation.value, write.node)
+            let leader = NodeName.number(in: write.node) ?? 1
+            return done(.success(Start(leader: leader, history: history, firstWriteDelay: firstWriteDelay ?? .zero)))
+        }
+        let delay = write.time.upperBound
+        if waits.isStartOverdue(after: elapsed) {
+            done(.failure(cluster.failure(problem, shownBy: call)))
+        } else if waits.isFirstWriteLost(age: elapsed - delay, delay: delay) {
+            self.write()
+        } else {
+            later { $0.read(after: write) }
+        }
+    }
+
+    /// Returns what is wrong with a life of this one write, and the call that shows it.
+    private func flaw(_ write: Call, _ reads: [Call]) -> (String, Call)? {
+        var life = history
+        life.earlier.subtract([write.operation.value].compactMap(\.self))
+        (life.calls, life.after) = ([write], reads)
+        let answered = reads.filter(\.isAcknowledged)
+        if plan.keep.needs.finalReads, let empty = answered.first(where: \.answer.values.isEmpty) {
+            return ("a read does not show the write that \(write.node) has acknowledged", empty)
+        }
+        switch plan.keep.verdict(on: Observation(life)) {
+        case .kept: return nil
+        case .broken(let breach): return (breach.text, breach.witnesses.last ?? write)
+        case .unknown(let reason): return (reason, reads.first { !$0.isAcknowledged } ?? reads.last ?? write)
         }
     }
 
     /// Refuses values that this life has not written. They would stand in for lost ones, and the hunt may be writing to
     /// real data.
     private func oldData(in answers: [NodeAnswer]) -> Failure? {
-        let old = answers.flatMap(\.values).first {
-            $0.first == "v" && UInt($0.dropFirst()) != nil && !observation.history.earlier.contains($0)
-        }
-        return old.map {
+        answers.flatMap(\.values).first { ClientRequest.isValue($0) && !history.earlier.contains($0) }.map {
             Failure(
                 .configuration,
                 "a new cluster already holds \($0), so its data does not start empty",
                 advice:
                     "Store all data in the node's folder or in ../data. Delete old data from ../data and from the template\n"
-                    + "If the program writes elsewhere, the hunt has added the values v0 and v1 there"
+                    + "If the program writes elsewhere, the hunt has added values such as v0 and v1 there"
             )
         }
-    }
-}
-
-extension Failure {
-    /// A cluster without faults does not do what hunt.yaml says.
-    ///
-    /// - Parameter place: the line of the file; nil if the request is that of the gossip protocol.
-    fileprivate static func ofHuntPlan(_ place: String?, _ problem: String, _ node: Int, _ answer: NodeAnswer)
-        -> Failure
-    {
-        let advice =
-            place == nil
-            ? "If the program speaks HANDSHAKE and TRANSACTION, begin with: supervisor check\n"
-                + "Otherwise say in hunt.yaml how to write and read; see: supervisor hunt --help"
-            : "Try the request by hand, after: supervisor up"
-        let message = "even without faults, \(problem)\n\(NodeName.name(of: node)): \(answer.text)"
-        return Failure(.configuration, (place.map { "\($0): " } ?? "") + message, advice: advice)
     }
 }

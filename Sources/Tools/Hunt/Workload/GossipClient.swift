@@ -39,13 +39,14 @@ final class GossipClient {
         let port = NodePort(node.port, of: node, loopback)
         if node.usesWebSocket {
             WebSocketCall(message(value), port: port, path: "/", over: transport, for: exchange) {
-                self.received($0, from: node, for: exchange)
+                self.received($0.plain, from: node, for: exchange)
             }
         } else {
-            exchange.request("POST", "/broadcast", body: message(value), port: port) { response in
+            exchange.send(HTTPCall(method: "POST", target: "/broadcast", body: message(value), port: port)) {
+                response in
                 let answer = AnswerRules().answer(toStatus: response.status, body: response.body)
                 guard answer.outcome == .acknowledged else { return exchange.finish(answer) }
-                self.received(response.body, from: node, for: exchange)
+                self.received(response.body.plain, from: node, for: exchange)
             }
         }
         look(

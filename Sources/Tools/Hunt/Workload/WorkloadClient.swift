@@ -26,6 +26,10 @@ package final class WorkloadClient {
     private let transport: Transport
     private let book: AddressBook
     private let gossip: GossipClient
+    /// Whether a value that occurs twice in an answer counts twice, unless `each` finds it.
+    package var countsRepeats = true
+    /// How the program answers a read of a key that nobody has written, if it does so with an error.
+    package var missingKeyAnswer: NodeAnswer?
     private var exchanges: [UInt64: Exchange] = [:]
 
     /// The copy's `enclosure` and `loopback` hold for the commands as for its nodes.
@@ -50,48 +54,90 @@ package final class WorkloadClient {
     /// What the commands have met outside the copy.
     package var remarks: [String] { book.remarks.map(\.text) }
 
-    func write(_ value: String, key: String, at node: Int, done: @escaping (NodeAnswer) -> Void) {
-        begin(done) { [self] exchange in
-            guard let request = plan.write else { return gossip.write(value, at: settings(node), for: exchange) }
-            send(request, value: value, key: key, to: settings(node), exchange)
+    /// Sends a request to one node. A missing key is acknowledged without values.
+    package func ask(_ operation: ClientOperation, key: String, at node: Int, done: @escaping (NodeAnswer) -> Void) {
+        // The first key always has a value, so a node that fails there is not known to work.
+        let missing = operation == .read && key != ClientRequest.key(1) ? missingKeyAnswer : nil
+        let marking = { (answer: NodeAnswer) in
+            var answer = answer
+            answer.isMissingKey = missing?.resembles(answer) == true
+            done(answer)
         }
-    }
-
-    /// Reads the values of a key. A missing key is acknowledged without values.
-    package func read(key: String, at node: Int, done: @escaping (NodeAnswer) -> Void) {
-        begin(done) { [self] exchange in
-            guard let request = plan.read else { return exchange.finish(gossip.read(at: settings(node))) }
-            send(request, value: "", key: key, to: settings(node), exchange)
-        }
-    }
-
-    /// Tries the nodes in order until one does not refuse the write, like a client that looks for the leader.
-    package func write(
-        _ value: String,
-        key: String,
-        trying order: [Int],
-        done: @escaping (_ node: Int, NodeAnswer) -> Void
-    ) {
-        let (node, rest) = (order[0], order.filter { $0 != order[0] })
-        write(value, key: key, at: node) { [unowned self] answer in
-            guard answer.outcome == .refused, !rest.isEmpty else { return done(node, answer) }
-            write(value, key: key, trying: rest, done: done)
-        }
-    }
-
-    /// Reads keys at every node, and returns the answers by node, then by key.
-    package func readEverywhere(_ keys: [String], done: @escaping ([[NodeAnswer]]) -> Void) {
-        var answers = nodes.map { _ in [NodeAnswer?](repeating: nil, count: keys.count) }
-        var missing = nodes.count * keys.count
-        for (row, node) in nodes.enumerated() {
-            for (column, key) in keys.enumerated() {
-                read(key: key, at: node.number) { answer in
-                    answers[row][column] = answer
-                    missing -= 1
-                    if missing == 0 { done(answers.map { $0.compactMap(\.self) }) }
-                }
+        begin(marking) { [self] exchange in
+            if let request = plan.request(for: operation) {
+                send(request, operation, key: key, to: settings(node), exchange)
+            } else if let value = operation.value {
+                gossip.write(value, at: settings(node), for: exchange)
+            } else {
+                exchange.finish(gossip.read(at: settings(node)))
             }
         }
+    }
+
+    /// Tries the nodes in order until one does not refuse, like a client that looks for the leader.
+    ///
+    /// - Parameter origin: the instant from which the call's times count.
+    package func call(
+        _ operation: ClientOperation,
+        key: String,
+        trying order: [Int],
+        since origin: Instant,
+        done: @escaping (Call) -> Void
+    ) {
+        let began = MonotonicClock.now() - origin
+        func attempt(_ order: [Int], refusal: (node: Int, answer: NodeAnswer)?) {
+            let (node, rest) = (order[0], order.filter { $0 != order[0] })
+            ask(operation, key: key, at: node) { answer in
+                // If all refuse, a node's own words say more than a closed port.
+                let isTelling = answer.outcome != .refused || refusal?.answer.isFromNode != true
+                let result = isTelling ? (node, answer) : refusal ?? (node, answer)
+                if answer.outcome == .refused, !rest.isEmpty { return attempt(rest, refusal: result) }
+                let time = began...MonotonicClock.now() - origin
+                done(Call(operation, key: key, node: NodeName.name(of: result.0), time: time, result.1))
+            }
+        }
+        attempt(order, refusal: nil)
+    }
+
+    /// Sends requests at the same time, each to one node, and returns their calls in the same order.
+    package func call(
+        _ requests: [(operation: ClientOperation, key: String, node: Int)],
+        since origin: Instant,
+        done: @escaping ([Call]) -> Void
+    ) {
+        var calls = [Call?](repeating: nil, count: requests.count)
+        var missing = requests.count
+        for (index, (operation, key, node)) in requests.enumerated() {
+            call(operation, key: key, trying: [node], since: origin) {
+                calls[index] = $0
+                missing -= 1
+                if missing == 0 { done(calls.compactMap(\.self)) }
+            }
+        }
+    }
+
+    /// Reads keys at every node, and returns the calls by node, then by key.
+    package func readEverywhere(_ keys: [String], since origin: Instant, done: @escaping ([Call]) -> Void) {
+        let keys = plan.readsKeys ? keys : [ClientRequest.key(1)]
+        call(nodes.flatMap { node in keys.map { (.read, $0, node.number) } }, since: origin, done: done)
+    }
+
+    /// Returns the request of a call in one line, so that a user can try it by hand.
+    package func text(of call: Call) -> String {
+        let node = nodes.first { $0.name == call.node } ?? nodes[0]
+        guard let request = plan.request(for: call.operation) else {
+            return call.isRead ? "a look into \(node.name)/transactions.json" : "a TRANSACTION to \(node.name)"
+        }
+        let port = node.port(named: request.port)
+        let values = RequestText.values(of: call.operation, key: call.key, node: node, port: port)
+        let words =
+            switch request.form {
+            case .http(let method, let target, let body):
+                [method, "http://\(node.host):\(port)\(target.filled(with: values))", body.filled(with: values)]
+            case .line(let text), .webSocket(let text, _): [text.filled(with: values), "to \(node.host):\(port)"]
+            case .command(let words): words.map { ReadableText.forShell($0.filled(with: values)) }
+            }
+        return ReadableText.onOneLine(words.filter { !$0.isEmpty }.joined(separator: " "))
     }
 
     /// Runs the command of `keep`. The outcome is acknowledged for exit code 0, refused for any other, and unknown without one.
@@ -135,9 +181,17 @@ package final class WorkloadClient {
         exchange.after(.zero) { start(exchange) }
     }
 
-    private func send(_ request: RequestPlan, value: String, key: String, to node: NodeSettings, _ exchange: Exchange) {
+    private func send(
+        _ request: RequestPlan,
+        _ operation: ClientOperation,
+        key: String,
+        to node: NodeSettings,
+        _ exchange: Exchange
+    ) {
         let port = NodePort(node.port(named: request.port), of: node, book.loopback)
-        let values = RequestText.values(value: value, key: key, node: node, port: port.number)
+        let values = RequestText.values(of: operation, key: key, node: node, port: port.number)
+        var request = request
+        if countsRepeats, request.rules.content == .distinctValues { request.rules.content = .values }
         let rules = request.rules
         exchange.limit(to: request.timeout)
         switch request.form {
@@ -146,20 +200,20 @@ package final class WorkloadClient {
         case _ where !node.listeningPorts.contains(port.number):
             exchange.fail("\(node.name) is private and takes no connections")
         case .http(let method, let target, let body):
-            exchange.request(
-                method,
-                target.filled(with: values),
+            let call = HTTPCall(
+                method: method,
+                target: target.filled(with: values),
                 body: body.filled(with: values),
-                port: port,
-                rules: rules
+                port: port
             )
+            exchange.send(call, rules: rules, among: RedirectionTargets(nodes: nodes, loopback: book.loopback))
         case .line(let text):
             exchange.send(line: text.filled(with: values), port: port, rules: rules)
         case .webSocket(let text, let path):
             let (message, path) = (text.filled(with: values), path.filled(with: values))
             WebSocketCall(message, port: port, path: path, over: transport, for: exchange) { reply in
                 if let answer = rules.answer(toMessage: reply) { return exchange.finish(answer) }
-                exchange.remark = "neither yes nor no matches: \(reply)"
+                exchange.remark = "neither yes nor no matches: \(reply.plain)"
             }
         }
     }
@@ -179,8 +233,8 @@ package final class WorkloadClient {
         run(command, variables, on: node.number, timeout: request.timeout, exchange) { result in
             guard case .code(let code) = result.status else { return NodeAnswer(.unknown, result.complaint ?? "") }
             if result.isTruncated { return NodeAnswer(.unknown, "the output of \(command[0]) is too long") }
-            let output = AnswerRules.text(result.lines.joined(separator: "\n").utf8)
-            let quote = result.complaint ?? (output.isEmpty ? "exit code 0 and no output" : output)
+            let output = AnswerText(result.lines.map { $0 + "\n" }.joined().utf8, isLines: true)
+            let quote = result.complaint ?? (output.plain.isEmpty ? "exit code 0 and no output" : output.plain)
             return request.rules.answer(output, presuming: code == 0 ? .acknowledged : .unknown, quote: quote)
         }
     }

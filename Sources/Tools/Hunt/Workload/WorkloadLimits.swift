@@ -3,6 +3,8 @@ enum WorkloadLimits {
     static let answerBytes = 4 << 20
     static let poolBytes = 16 << 20
     static let keys = 1...100
+    /// How many redirections a request follows.
+    static let redirections = 5
     /// The default of `timeout`.
     static let requestTime: Duration = .seconds(2)
     /// How long the command of `keep` may take.

@@ -81,15 +81,14 @@ package enum Record {
         let status: ClusterStatus
         do throws(Failure) {
             let waiter = DaemonWaiter(invocation, layout)
-            if var messages = try run.listen(layout, waiter, after: 0, follows: false) {
-                try messages.readAll { run.add($0) }
-                if run.messages.documents.isEmpty {
-                    run.note("No messages, because nobody watched them; `supervisor record --follow` does")
-                }
-            }
+            var messages = try run.listen(layout, waiter, after: 0, follows: false)
+            try messages?.readAll { run.add($0) }
             var events = Tap(try EventStream<ClusterEvent>(layout, waiter, after: 0, follows: false))
             try events.readAll { run.add($0) }
             status = try ControlClient(layout, waiter).status()
+            // The wire records messages whether anybody watches or not.
+            let isWired = status.nodes.contains { $0.listens != nil }
+            if messages != nil, run.messages.documents.isEmpty, !isWired { run.note(SavedRun.unwatched) }
         } catch {
             guard error.exitCode == .noCluster, let left = try? StateFile.load(layout)?.status(in: layout) else {
                 throw error

@@ -21,6 +21,8 @@ package struct SavedRun {
         static let steps = 100_000
     }
 
+    static let unwatched = "No messages, because nobody watched them; `supervisor record --follow` does"
+
     /// When the recording begins, as RFC 3339; nil to begin with the oldest event.
     private let start: String?
     /// Whether no real mesh did this, so that its dates mean nothing.
@@ -29,6 +31,7 @@ package struct SavedRun {
     private(set) var events = NewestDocuments(limitInBytes: Limits.events)
     private(set) var logLines = NewestDocuments(limitInBytes: Limits.logs)
     private var steps = NewestDocuments(limitInBytes: Limits.steps)
+    private var finding: JSONValue?
     /// The last event before the start for each node, for the mesh and for the faults: they say how things were then.
     private var earlier: [String: ClusterEvent] = [:]
     /// Messages that were only counted, or gone before they could be read.
@@ -75,9 +78,17 @@ package struct SavedRun {
     /// - Parameters:
     ///   - time: when the step begins, before any of its effects.
     ///   - isBreach: whether the step shows a broken promise. The page opens there.
-    package mutating func add(step text: String, at time: Timestamp, isBreach: Bool = false) {
-        let step: JSONObject = ["time": .string("\(time)"), "text": .string(text), "breach": .bool(isBreach)]
+    package mutating func add(step text: String, atMicroseconds time: Int64, isBreach: Bool = false) {
+        let time = Timestamp.text(microseconds: time)
+        let step: JSONObject = ["time": .string(time), "text": .string(text), "breach": .bool(isBreach)]
         steps.append(JSONValue.object(step).bytes())
+    }
+
+    /// Makes the run that of a hunt's finding. Its life has begun without faults, and nobody could have watched it.
+    package mutating func tell(finding: JSONValue) {
+        self.finding = finding
+        earlier[ClusterEvent.Kind.faults.rawValue] = nil
+        notes = notes.map { $0 == Self.unwatched ? "No messages were recorded" : $0 }
     }
 
     /// Returns whether something happened before the recording begins. Times in RFC 3339 compare as texts, whether they
@@ -106,6 +117,7 @@ package struct SavedRun {
             "notes": .array(notes.map(JSONValue.string)), "config": .optional(configuration, JSONValue.string),
             "status": status.json,
         ]
+        head["finding"] = finding
         if isSimulated { head["simulated"] = true }
         if let start, !earlier.isEmpty { head["since"] = .string(start) }
         var output = NewestDocuments.markupFree(JSONValue.object(head).bytes())

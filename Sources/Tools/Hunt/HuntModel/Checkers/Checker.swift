@@ -1,4 +1,4 @@
-/// Checks one promise: a pure function from what a life has seen to a breach.
+/// Checks one promise: a pure function from what a life has seen to a verdict.
 ///
 /// A checker is one file in this folder. Its ``needs`` tell the rest of the hunt what to do for it, so no other code asks
 /// which promise it is. To let hunt.yaml name a new one, add it to ``Checkers/named``.
@@ -9,34 +9,47 @@ package protocol Checker: Sendable {
     var promise: String { get }
     var needs: CheckerNeeds { get }
 
-    /// Returns whether a node shows the value that the leader has acknowledged before the story. The story begins once
-    /// all nodes do.
-    func showsFirstWrite(_ value: String, _ answer: NodeAnswer, leader: NodeAnswer) -> Bool
-    /// Returns the first breach; nil if the promise holds. ``Judge`` decides whether to wait and look again.
-    func breach(in observation: Observation) -> Breach?
-    /// Returns why the observation could not have shown a breach; nil if it could.
-    func reasonNotChecked(in observation: Observation) -> String?
+    /// Returns the verdict on one look at a cluster. ``Judge`` decides whether to wait and look again.
+    func verdict(on observation: Observation) -> Verdict
 }
 
 extension Checker {
     package var needs: CheckerNeeds { CheckerNeeds() }
-    package func showsFirstWrite(_ value: String, _ answer: NodeAnswer, leader: NodeAnswer) -> Bool { true }
-    package func reasonNotChecked(in observation: Observation) -> String? { nil }
 }
 
 /// What a checker needs of the program and of the hunt.
 package struct CheckerNeeds: Equatable, Sendable {
-    /// Whether a write replaces the value of its key. Otherwise it adds to a set of values.
-    package var replacingWrites = false
+    /// What a write means.
+    package enum Writes: Sendable {
+        /// It adds a value to a set.
+        case add
+        /// It replaces the value of its key.
+        case replace
+        /// It adds 1 to the number of its key.
+        case count
+        /// It asks for an id, which the answer holds. There is nothing to read.
+        case identify
+
+        package var storesValues: Bool { self == .add || self == .replace }
+    }
+
+    package var writes = Writes.add
+    /// Whether a write is only checked if no later one takes its place.
+    package var lastingWrites = false
     /// Whether clients also read while the faults last.
     package var readsDuringFaults = false
     /// Whether the checker judges the messages between the nodes.
     package var messages = false
     /// The command that runs in place of the final reads.
     package var command: [String]?
+
+    package var finalReads: Bool { command == nil && writes != .identify }
 }
 
 package enum Checkers {
     /// The checkers that `keep` in hunt.yaml selects by name. The first is the default.
-    package static let named: [any Checker] = [AcknowledgedChecker(), EqualChecker(), LinearizabilityChecker()]
+    package static let named: [any Checker] = [
+        AcknowledgedChecker(), EqualChecker(isOrdered: false), EqualChecker(isOrdered: true), LinearizabilityChecker(),
+        CounterChecker(), UniqueChecker(),
+    ]
 }

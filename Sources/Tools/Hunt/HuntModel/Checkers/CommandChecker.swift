@@ -8,10 +8,10 @@ package struct CommandChecker: Checker {
         needs = CheckerNeeds(command: command)
     }
 
-    package func breach(in observation: Observation) -> Breach? {
-        guard let result = observation.commandResult, result.outcome == .refused else { return nil }
+    package func verdict(on observation: Observation) -> Verdict {
+        guard let result = observation.commandResult, result.outcome == .refused else { return .kept }
         var breach = Breach(of: name, .convergence, "the command fails: \(result.text)")
         breach.isUsersVerdict = true
-        return breach
+        return .broken(breach)
     }
 }

@@ -1,94 +1,88 @@
+import Basics
+
 /// Checks that the history is linearizable: that each key behaves like one variable, at which every request takes effect
-/// at one moment between its start and its answer.
-///
-/// In general that takes a search through all orders. Here no value is written twice, so each read names its write, and a
-/// write and its reads must follow each other with nothing in between. An order exists unless a read precedes its write,
-/// or two such groups each have to come before the other (Gibbons and Korach, "Testing Shared Memories", 1997).
+/// at one moment between its start and its answer. ``LinearizationSearch`` decides that; this type explains its result.
 struct LinearizabilityChecker: Checker {
     let name = "register"
     let promise = "every read returns the latest write"
-    let needs = CheckerNeeds(replacingWrites: true, readsDuringFaults: true)
+    let needs = CheckerNeeds(writes: .replace, readsDuringFaults: true)
+    /// After so many states of one key, the answer is unknown.
+    var maxStates = 200_000
 
-    /// A write and the reads that have returned its value.
-    private struct Group {
-        /// Nil for what the key held before the story.
-        let write: History.Call?
-        let reads: [History.Call]
-
-        /// By then the value was there. A write without an answer may take effect at any time.
-        var firstEnd: Duration? {
-            guard let write else { return .seconds(-1) }
-            return (reads + (write.outcome == .acknowledged ? [write] : [])).map(\.time.upperBound).min()
-        }
-
-        var last: History.Call? { (reads + [write].compactMap(\.self)).max { $0.time.lowerBound < $1.time.lowerBound } }
-
-        func mustPrecede(_ other: Group) -> Bool {
-            guard let firstEnd, let last = other.last else { return false }
-            return firstEnd < last.time.lowerBound
-        }
-    }
-
-    func showsFirstWrite(_ value: String, _ answer: NodeAnswer, leader: NodeAnswer) -> Bool {
-        // Followers may refuse reads.
-        leader.values == [value] && (answer.outcome == .refused || answer.values == [value])
-    }
-
-    func breach(in observation: Observation) -> Breach? {
-        let reads = observation.finalReads
-        var history = observation.history
-        history.calls += reads.calls.joined()
-        let byKey = Dictionary(grouping: reads.calls.joined(), by: \.request.key).values
-        let isServed = byKey.allSatisfy { $0.contains(where: \.answer.isAcknowledged) }
-        // Where only the leader serves reads, one answer for each key is enough.
-        return violation(in: history) ?? (isServed && !observation.areAllReadable ? nil : reads.silence)
-    }
-
-    private func violation(in history: History) -> Breach? {
-        let empty = history.calls.first {
-            $0.request.value == nil && $0.request.key == ClientRequest.key(1) && $0.outcome == .acknowledged
-                && $0.found == nil
-        }
-        if let empty, let value = history.initial {
-            return wrong(empty, [], "although \(value) was there at the beginning", witnesses: [empty])
-        }
-        // Lives begin once the latest of their earlier writes has arrived. If there were several, another may still come.
-        let calls = history.calls.filter { history.earlier.count < 2 || $0.found.map(history.earlier.contains) != true }
-        let keys = Dictionary(grouping: calls, by: \.request.key).sorted { $0.key < $1.key }
-        return keys.lazy.compactMap { violation(ofOneKey: $0.value, earlier: history.earlier) }.first
-    }
-
-    private func violation(ofOneKey calls: [History.Call], earlier: Set<String>) -> Breach? {
-        let writes = calls.filter { $0.request.value != nil && $0.outcome != .refused }
-        let reads = calls.filter { $0.request.value == nil && $0.outcome == .acknowledged }
-        let isInitial = { (read: History.Call) in read.found.map(earlier.contains) ?? true }
-        for read in reads where !isInitial(read) {
-            let wasWritten = writes.contains {
-                $0.request.value == read.found && $0.time.lowerBound <= read.time.upperBound
+    func verdict(on observation: Observation) -> Verdict {
+        let history = observation.history
+        let calls = history.calls + history.after.filter(\.isRead)
+        var doubt: String?
+        for (key, calls) in Dictionary(grouping: calls, by: \.key).sorted(by: { $0.key < $1.key }) {
+            let isFirst = key == ClientRequest.key(1)
+            let register = Register(
+                calls: calls,
+                initial: isFirst ? history.initial : nil,
+                unconfirmed: isFirst ? history.earlier.filter { $0 != history.initial }.sorted() : []
+            )
+            switch LinearizationSearch.run(on: register, maxStates: maxStates) {
+            case .linearizable: break
+            case .violated(let call, let setters): return .broken(breach(at: call, after: setters, register, history))
+            case .gaveUp: doubt = "so many requests for \(key) overlap that the search for their order has given up"
             }
-            if !wasWritten { return wrong(read, earlier, "which no node had accepted", witnesses: []) }
         }
-        let groups =
-            [Group(write: nil, reads: reads.filter(isInitial))]
-            + writes.map { write in Group(write: write, reads: reads.filter { $0.found == write.request.value }) }
-        for old in groups {
-            for new in groups where new.write != old.write && old.mustPrecede(new) && new.mustPrecede(old) {
-                guard let stale = old.last, stale != old.write, let value = new.write?.request.value else { continue }
-                return wrong(
-                    stale,
-                    earlier,
-                    "although \(value) had replaced it",
-                    witnesses: [old.write, new.write, stale]
-                )
-            }
+        if let breach = FinalReads(history).silence ?? lostKey(history) { return .broken(breach) }
+        let isObserved = calls.contains { $0.isAcknowledged && $0.isRead || $0.operation.expected != nil }
+        return (doubt ?? (isObserved ? nil : "no read was answered")).map(Verdict.unknown) ?? .kept
+    }
+
+    /// Finds a key that a node reports as missing with an error. Such an answer is too vague for the search.
+    private func lostKey(_ history: History) -> Breach? {
+        for read in history.after where read.answer.isMissingKey {
+            let write = history.calls.last { !$0.isRead && $0.isAcknowledged && $0.key == read.key }
+            guard let write, let value = write.value else { continue }
+            let text =
+                "\(read.node) has no value for \(read.key) (\(read.answer.text)), although \(value) was acknowledged"
+            return Breach(of: name, .convergence, text, witnesses: [write, read], values: [value])
         }
         return nil
     }
 
-    private func wrong(_ read: History.Call, _ earlier: Set<String>, _ reason: String, witnesses: [History.Call?])
-        -> Breach
-    {
-        let text = "\(nodeName(read.node)) answers a read with \(read.finding(earlier: earlier)), \(reason)"
-        return Breach(of: name, .safety, text, witnesses: witnesses.compactMap { $0?.request })
+    /// Explains why no order fits a call.
+    ///
+    /// - Parameter setters: the writes whose value the register may have held instead.
+    private func breach(at call: Call, after setters: [Call], _ register: Register, _ history: History) -> Breach {
+        let claimed = call.isRead ? call.found : call.operation.expected
+        let before = register.calls.filter { $0 != call && $0.began <= call.ended }.sorted { $0.ended < $1.ended }
+        let origin = before.last { $0.mayHaveWritten && $0.value == claimed }
+        // A write that was still open, or was never answered, is known to have happened by the reads that saw it.
+        let writes = setters + [origin].compactMap(\.self)
+        let proofs = writes.filter { !$0.isAcknowledged || $0.ended >= call.began }.compactMap { write in
+            before.first { $0.isRead && $0.isAcknowledged && $0.found == write.value && $0.ended >= write.began }
+        }
+        var witnesses = writes + proofs
+        let values = Set(setters.compactMap(\.value)).sorted()
+        let held = values.prefix(3).joined(separator: " or ")
+        let wasThere =
+            claimed == register.initial
+            || origin.map { $0.isAcknowledged && $0.ended < call.began } == true
+            || proofs.contains { $0.found == claimed }
+        let reason: String
+        if call.outcome == .mismatch {
+            reason = "although it was there"
+        } else if wasThere, !setters.isEmpty {
+            reason = "although \(held) had replaced it"
+        } else if origin != nil || claimed.map(register.unconfirmed.contains) == true {
+            reason = "although the key held \(setters.isEmpty ? history.name(of: register.initial) : held)"
+        } else if let refused = before.last(where: { claimed != nil && $0.value == claimed }) {
+            (reason, witnesses) = ("although its write had failed (\(refused.node): \(refused.answer.text))", [refused])
+        } else if claimed == nil, let initial = register.initial {
+            (reason, witnesses) = ("although \(initial) was there at the beginning", [])
+        } else {
+            (reason, witnesses) = ("which no client had written", [])
+        }
+        let text = "\(call.node) \(deed(of: call, with: history.name(of: claimed))), \(reason)"
+        let subjects = [claimed].compactMap(\.self) + values
+        return Breach(of: name, .safety, text, witnesses: witnesses + [call], values: subjects)
+    }
+
+    private func deed(of call: Call, with claimed: String) -> String {
+        guard let value = call.value else { return "answers a read with \(claimed)" }
+        return call.outcome == .mismatch ? "does not find \(claimed) for a change" : "lets \(value) replace \(claimed)"
     }
 }

@@ -15,25 +15,19 @@ package struct OneSenderChecker: Checker {
 
     package var promise: String { "only one node sends \(type) for each \(member)" }
 
-    package func breach(in observation: Observation) -> Breach? {
-        var senders: [String: String] = [:]
+    package func verdict(on observation: Observation) -> Verdict {
+        var firsts: [String: NodeMessage] = [:]
         for message in observation.messages {
             guard let value = value(in: message) else { continue }
-            if let first = senders[value], first != message.from {
-                return Breach(
-                    of: name,
-                    .safety,
-                    "\(first) and \(message.from) both send \(type) with \(member) \(value)"
-                )
-            }
-            senders[value] = message.from
+            let first = firsts[value] ?? message
+            firsts[value] = first
+            if first.from == message.from { continue }
+            let text = "\(first.from) and \(message.from) both send \(type) with \(member) \(value)"
+            var breach = Breach(of: name, .safety, text)
+            breach.messages = [first, message]
+            return .broken(breach)
         }
-        return nil
-    }
-
-    package func reasonNotChecked(in observation: Observation) -> String? {
-        let isMatched = observation.messages.contains { value(in: $0) != nil }
-        return isMatched ? nil : "no message of type \(type) had the member \(member)"
+        return firsts.isEmpty ? .unknown("no message of type \(type) had the member \(member)") : .kept
     }
 
     /// Returns the member's value as JSON. Returns nil if the message has another type, lacks the member, or was truncated.

@@ -4,48 +4,91 @@ import Basics
 extension History {
     package typealias Sentence = (at: Duration, text: String)
 
-    /// Returns a sentence for each fault, and for the requests between two faults.
-    package func sentences(namingKeys: Bool) -> [Sentence] {
-        let calls = calls.filter { $0.outcome != .refused }.sorted { $0.time.lowerBound < $1.time.lowerBound }
-        let lastStart = (calls.map(\.time.lowerBound) + faults.map(\.time.lowerBound)).max() ?? .zero
+    /// Returns a sentence for each fault and each new kind of crash, and for the requests between them.
+    ///
+    /// - Parameters:
+    ///   - witnesses: these are told even if they were refused.
+    ///   - writes: decides the verb for a write.
+    package func sentences(witnesses: [Call] = [], writes: CheckerNeeds.Writes = .add) -> [Sentence] {
+        let calls = calls.filter { $0.outcome != .refused || witnesses.contains($0) }.sorted { $0.began < $1.began }
+        let lastStart = (calls.map(\.began) + faults.map(\.time.lowerBound)).max() ?? .zero
         var sentences: [Sentence] = faults.map { ($0.time.lowerBound, $0.active.beginning) }
         // An end is worth a sentence only if something follows it.
         sentences += faults.filter { $0.time.upperBound < lastStart }.map { ($0.time.upperBound, $0.active.ending) }
-        let borders = sentences.map(\.at)
-        var rest = calls[...]
-        while let first = rest.first {
-            let border = borders.filter { $0 > first.time.lowerBound }.min()
-            let group = rest.prefix { call in
-                call == first || call.isLike(first) && border.map { call.time.lowerBound < $0 } != false
-            }
-            rest = rest.dropFirst(group.count)
-            let key = namingKeys ? " (key \(first.request.key))" : ""
-            sentences.append((first.time.lowerBound, sentence(first, group.compactMap(\.request.value)) + key))
+        var told: Set<[String]> = []
+        sentences += crashes.filter { told.insert([$0.node, $0.reason]).inserted }.map {
+            ($0.at, "\($0.node) crashes: \($0.reason)")
+        }
+        let namesKeys = !habits.contains(.replacesValues) || writes == .replace
+        let hasKeys = namesKeys && Set(calls.map(\.key)).count > 1
+        for group in Self.groups(of: calls, between: sentences.map(\.at)) {
+            let first = calls[group.lowerBound]
+            let open = calls[..<group.lowerBound].last { $0.overlaps(first) && (!hasKeys || $0.key == first.key) }
+            let client = open.map { "while \(subject(of: $0, writes)) is still open, another client" } ?? "a client"
+            let text = "\(client) \(deed(of: calls[group], writes))" + (hasKeys ? " (key \(first.key))" : "")
+            sentences.append((first.began, text))
         }
         return sentences.sorted { $0.at < $1.at }
     }
 
-    private func sentence(_ call: Call, _ values: [String]) -> String {
-        let (node, isAnswered) = (nodeName(call.node), call.outcome == .acknowledged)
-        if values.isEmpty {
-            return "a client reads \(isAnswered ? call.finding(earlier: earlier) : "in vain") at \(node)"
+    /// Joins writes that follow each other at one node with the same result, unless a border lies between them.
+    private static func groups(of calls: [Call], between borders: [Duration]) -> [Range<Int>] {
+        var groups: [Range<Int>] = []
+        for (index, call) in calls.enumerated() {
+            guard let last = groups.last, case let before = calls[index - 1], call.isLike(before),
+                !calls[..<index].contains(where: { $0.overlaps(call) }),
+                !borders.contains(where: { before.began < $0 && $0 <= call.began })
+            else {
+                groups.append(index..<index + 1)
+                continue
+            }
+            groups[groups.count - 1] = last.lowerBound..<index + 1
         }
-        let answer = isAnswered ? "acknowledges" : "does not acknowledge"
-        return
-            "a client writes \(ReadableText.few(values)) to \(node), which \(answer) \(values.count == 1 ? "it" : "them")"
+        return groups
+    }
+
+    private func subject(of call: Call, _ writes: CheckerNeeds.Writes) -> String {
+        guard let value = call.value, writes.storesValues else {
+            return "the \(call.isRead ? "read" : "request") at \(call.node)"
+        }
+        return "the write of \(value)"
+    }
+
+    private func deed(of calls: ArraySlice<Call>, _ writes: CheckerNeeds.Writes) -> String {
+        let call = calls[calls.startIndex]
+        let object = calls.count == 1 ? "it" : "them"
+        let answer =
+            switch call.outcome {
+            case .acknowledged: "acknowledges \(object)"
+            case .refused: "refuses \(object)"
+            case .mismatch: "finds another value"
+            case .unknown: "does not acknowledge \(object)"
+            }
+        switch (call.operation, writes) {
+        case (.read, _): return "reads \(call.isAcknowledged ? name(of: call.found) : "in vain") at \(call.node)"
+        case (.cas(let from, let to), _):
+            return
+                "\(call.isAcknowledged ? "changes" : "tries to change") \(name(of: from)) to \(to) at \(call.node), which \(answer)"
+        case (.write, .count):
+            return "sends \(ReadableText.count(calls.count, "increment")) to \(call.node), which \(answer)"
+        case (.write, .identify):
+            let ids = calls.flatMap(\.answer.values)
+            return "asks \(call.node) for \(calls.count == 1 ? "an id" : "\(calls.count) ids"), and gets "
+                + (ids.isEmpty ? "none" : ReadableText.few(ids))
+        case (.write, _):
+            return "writes \(ReadableText.few(calls.compactMap(\.value))) to \(call.node), which \(answer)"
+        }
     }
 }
 
-extension History.Call {
-    /// Returns what a read has found, in words.
-    func finding(earlier: Set<String>) -> String {
-        found.map { earlier.contains($0) ? "the initial value" : $0 } ?? "an empty value"
+extension Call {
+    fileprivate func isLike(_ other: Call) -> Bool {
+        guard case .write = operation, case .write = other.operation else { return false }
+        return (node, outcome, key) == (other.node, other.outcome, other.key)
     }
 
-    fileprivate func isLike(_ other: Self) -> Bool {
-        request.value != nil && other.request.value != nil
-            && (node, outcome, request.key) == (other.node, other.outcome, other.request.key)
-    }
+    /// Returns whether a later call has begun before this one was answered. A failed read has no part in the story.
+    fileprivate func overlaps(_ later: Call) -> Bool { later.began < ended && (!isRead || isAcknowledged) }
 }
 
 extension ActiveFault {
@@ -59,10 +102,10 @@ extension ActiveFault {
     private var are: String { nodes.count == 1 ? "is" : "are" }
 
     private var subject: String? {
-        message.map { "\(nodeName($0.from))'s \($0.type ?? "message") to \(nodeName($0.to))" }
+        message.map { "\(nodeName($0.from))'s \($0.name) to \(nodeName($0.to))" }
     }
 
-    fileprivate var beginning: String {
+    var beginning: String {
         let length = fault.length <= Fault.moment ? "a moment" : ReadableText.span(.milliseconds(fault.length))
         let amount = fault.amount
         let deed =

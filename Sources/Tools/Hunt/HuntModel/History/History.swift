@@ -1,55 +1,76 @@
 import Basics
-import JSON
+import ControlAPI
 
 /// What has really happened in a life. Times count from the beginning of its story.
 package struct History: Sendable {
-    /// A request, as its client saw it.
-    package struct Call: Equatable, Sendable {
-        package let request: ClientRequest
-        package let node: Int
+    package struct PastFault: Sendable {
+        package let active: ActiveFault
         package let time: ClosedRange<Duration>
-        package let answer: NodeAnswer
-        /// The value that a read has returned.
-        package let found: String?
+        /// Whether the fault has met a message or a process. Otherwise the program cannot have noticed it.
+        package var hasMet: Bool
 
-        package init(_ request: ClientRequest, node: Int, time: ClosedRange<Duration>, _ answer: NodeAnswer) {
-            (self.request, self.node, self.time, self.answer) = (request, node, time, answer)
-            found = request.value != nil || answer.values.isEmpty ? nil : answer.values.joined(separator: " ")
+        package init(_ active: ActiveFault, time: ClosedRange<Duration>, hasMet: Bool) {
+            (self.active, self.time, self.hasMet) = (active, time, hasMet)
         }
 
-        package var outcome: Outcome { answer.outcome }
+        var kind: Fault.Kind { active.fault.kind }
+        var length: Duration { time.upperBound - time.lowerBound }
     }
 
-    package var calls: [Call] = []
-    package var faults: [(active: ActiveFault, time: ClosedRange<Duration>)] = []
-    /// The values that were written before the story, to see whether the cluster works.
-    package var earlier: Set<String> = []
+    /// An exit of a node that the story has not asked for.
+    package struct Crash: Equatable, Sendable {
+        package let node: String
+        package let at: Duration
+        package let reason: String
 
-    /// The last of them, which every node had for the first key when the story began.
+        package init(of node: String, at: Duration, reason: String) {
+            (self.node, self.at, self.reason) = (node, at, reason)
+        }
+    }
+
+    package var habits: Set<Habit> = []
+    /// The values that were written to the first key before the story, to see whether the cluster works.
+    package var earlier: Set<String> = []
+    /// The last of them, which every node had when the story began. The others may arrive at any time, or never.
     package var initial: String?
+    /// The node that has acknowledged ``initial``.
+    package var firstLeader: String?
+
+    /// The requests of the story.
+    package var calls: [Call] = []
+    package var faults: [PastFault] = []
+    package var crashes: [Crash] = []
+
+    /// When all faults were over, and all requests of the story were answered.
+    package var healed: Duration?
+    /// The requests after healing: the latest read of each key at each node, then the latest write at each node that
+    /// was asked for one.
+    package var after: [Call] = []
 
     package init() {}
 
-    package var json: JSONValue {
-        let calls = calls.map { call -> JSONValue in
-            [
-                "kind": call.request.value == nil ? "read" : "write", "key": .string(call.request.key),
-                "value": .optional(call.request.value ?? call.found, JSONValue.string),
-                "node": .string(nodeName(call.node)), "outcome": .string(call.outcome.rawValue),
-                "began": Self.json(call.time.lowerBound), "ended": Self.json(call.time.upperBound),
-            ]
-        }
-        let faults = faults.map { active, time -> JSONValue in
-            [
-                "kind": .string(active.fault.kind.rawValue),
-                "nodes": .array(active.nodes.map { .string(nodeName($0)) }),
-                "began": Self.json(time.lowerBound), "ended": Self.json(time.upperBound),
-            ]
-        }
-        return [
-            "earlier": .array(earlier.sorted().map(JSONValue.string)), "calls": .array(calls), "faults": .array(faults),
-        ]
+    /// When the writes went from one node to another, if one node at a time acknowledges them.
+    var leaderChanges: [Duration] {
+        let writes = (calls + after).filter { !$0.isRead && $0.isAcknowledged }.sorted { $0.ended < $1.ended }
+        let before = [firstLeader] + writes.map(\.node)
+        return zip(before, writes).filter { $0 != nil && $0 != $1.node }.map(\.1.ended)
     }
 
-    private static func json(_ time: Duration) -> JSONValue { .integer(time.nanoseconds / 1_000) }
+    /// Returns a value of a register in words.
+    func name(of value: String?) -> String {
+        value.map { $0 == initial ? "the initial value" : $0 } ?? "an empty value"
+    }
+}
+
+/// All that a life has seen, and so all that a checker may judge by.
+package struct Observation: Sendable {
+    package var history: History
+    /// The latest result of the checker's command.
+    package var commandResult: NodeAnswer?
+    /// The messages between the nodes; empty until the life ends, and unless a checker needs them.
+    package var messages: [NodeMessage] = []
+
+    package init(_ history: History = History()) {
+        self.history = history
+    }
 }

@@ -1,3 +1,4 @@
+import ClusterConfig
 import ControlAPI
 
 /// Something that goes wrong for a while.
@@ -27,6 +28,10 @@ package struct Fault: Hashable, Sendable {
         package var needsWire: Bool { ![.kill, .pause, .clock].contains(self) }
         package var needsDatagrams: Bool { self == .duplicate || self == .reorder }
         package var needsTrigger: Bool { self == .tear || self == .hold }
+        /// Whether the fault concerns one node's processes, and not the links.
+        package var isOfNode: Bool { [.kill, .pause, .disk, .clock].contains(self) }
+        /// Whether the others lose sight of a node, so that their timeouts run.
+        var isOutage: Bool { [.kill, .pause, .cut, .silence].contains(self) }
 
         /// How many nodes a fault may name. One that impairs links and names none is on every link.
         func roleCounts(among nodes: Int) -> [Int] {
@@ -86,6 +91,23 @@ package struct ActiveFault: Equatable, Sendable {
         self.message = message
         let roles = fault.kind.needsTrigger ? [.sender, .receiver] : fault.roles
         nodes = roles.map { $0.number(leader: leader, message: message) }
+    }
+
+    /// Returns whether this fault has done what the wire reports.
+    package func explains(_ contact: FaultContact) -> Bool {
+        let effect: FaultContact.Effect? =
+            switch fault.kind {
+            case .kill, .pause, .disk, .clock, .hold: nil
+            case .cut, .silence, .tear: .cut
+            case .oneway, .loss, .drop: .loss
+            case .delay: .delay
+            case .duplicate: .duplicate
+            case .reorder: .reorder
+            }
+        guard let from = NodeName.number(in: contact.from), let to = NodeName.number(in: contact.to) else {
+            return false
+        }
+        return effect == contact.effect && concerns(from: from, to: to)
     }
 
     private func concerns(from: Int, to: Int) -> Bool {

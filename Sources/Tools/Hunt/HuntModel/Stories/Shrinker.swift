@@ -43,7 +43,7 @@ package struct Shrinker<Lab: Laboratory> {
     package mutating func shrink(_ finding: Finding, progress: (Story) -> Void) throws(Lab.Problem) -> Story {
         var best = finding
         let passes: [(Finding) -> [Story]] = [
-            { $0.story.reduced(to: $0.breach.witnesses) + $0.story.withFewerFaults },
+            { $0.story.reduced(to: $0.breach.witnesses.compactMap(\.step)) + $0.story.withFewerFaults },
             { $0.story.withFewerRequests },
             { $0.story.withFewerFaults + $0.story.withSimplerFaults },
         ]
@@ -63,7 +63,11 @@ extension Story {
     /// - Parameter kinds: the faults that may be added.
     package func steadier(using kinds: [Fault.Kind]) -> [Story] {
         let slower = changed { story in
-            story.requests = requests.map { ClientRequest(at: 2 * $0.at, value: $0.value, key: $0.key, node: $0.node) }
+            story.requests = requests.map { request in
+                var request = request
+                request.at *= 2
+                return request
+            }
             story.faults = faults.map { fault in
                 var fault = fault
                 (fault.at, fault.length) = (2 * fault.at, 2 * fault.length)

@@ -12,6 +12,8 @@ package struct StoryError: Error, Equatable, Sendable {
 extension Story {
     package static let nodeCounts = 1...50
     private static let maxSteps = 1_000
+    /// Each fault that waits for a message takes one of the 256 connections that a daemon allows a client.
+    private static let maxTriggers = 250
     fileprivate static let times = 0...600_000
 
     /// - Parameter comments: lines for people, which come first.
@@ -38,6 +40,9 @@ extension Story {
             line.nodes = nodes
             try read(&line)
             try line.end()
+            guard faults.count(where: { $0.trigger != nil }) <= Self.maxTriggers else {
+                throw line.mistake("at most \(Self.maxTriggers) faults of a story can wait for a message with \"on\"")
+            }
         }
     }
 
@@ -46,18 +51,19 @@ extension Story {
         if let kind = Fault.Kind.allCases.first(where: { line.skip($0.rawValue) }) {
             return faults.append(try Fault(kind, at: at, &line))
         }
-        let value = line.skip("write") ? "v\(try line.number(in: 1...Self.maxValue, prefix: "v"))" : nil
+        let isCAS = line.skip("cas")
+        let value = isCAS || line.skip("write") ? "v\(try line.number(in: 1...Self.maxValue, prefix: "v"))" : nil
         guard value != nil || line.skip("read") else {
             throw line.expected(
-                "write, read or a fault (\(Fault.Kind.allCases.map(\.rawValue).joined(separator: ", ")))"
+                "write, read or a fault (\(Fault.Kind.allCases.map(\.rawValue).joined(separator: ", "))), or cas"
             )
         }
-        if let value, requests.contains(where: { $0.value == value }) {
-            throw line.mistake("\(value) is written twice")
-        }
+        let from = isCAS && line.skip("from") ? "v\(try line.number(in: 0...Self.maxValue, prefix: "v"))" : nil
         guard line.skip("at"), let node = line.role(ofMessage: false) else { throw line.expected("\"at\" and a node") }
         let key = line.skip("key") ? try line.number(in: 1...Self.maxValue, prefix: "k") : 1
-        requests.append(ClientRequest(at: at, value: value, key: ClientRequest.key(key), node: node))
+        var request = ClientRequest(at: at, value: value, key: ClientRequest.key(key), node: node)
+        if isCAS { request.expectation = from.map { .value($0) } ?? .latest }
+        requests.append(request)
     }
 
     /// Higher values are left to the writes with which a life finds out whether the cluster works.
@@ -66,7 +72,9 @@ extension Story {
 
 extension ClientRequest {
     fileprivate var words: [String] {
-        (value.map { ["write", $0] } ?? ["read"]) + ["at", node.word] + (key == Self.key(1) ? [] : ["key", key])
+        var words = value.map { [expectation == nil ? "write" : "cas", $0] } ?? ["read"]
+        if case .value(let from) = expectation { words += ["from", from] }
+        return words + ["at", node.word] + (key == Self.key(1) ? [] : ["key", key])
     }
 }
 

@@ -21,9 +21,18 @@ package struct Story: Hashable, Sendable {
 package typealias Milliseconds = Int
 
 package struct ClientRequest: Hashable, Sendable {
+    /// The value that a compare-and-set expects.
+    package enum Expectation: Hashable, Sendable {
+        /// The latest that any client has written or read. Unlike a fixed value, it still fits when steps are left out.
+        case latest
+        case value(String)
+    }
+
     package var at: Milliseconds
-    /// What is written, which no other request of the story writes; nil for a read.
+    /// What is written; nil for a read.
     package var value: String?
+    /// Nil unless the write is a compare-and-set.
+    package var expectation: Expectation?
     package var key: String
     /// Who is asked first. A write that is refused goes to the other nodes.
     package var node: Role
@@ -33,6 +42,21 @@ package struct ClientRequest: Hashable, Sendable {
     }
 
     package static func key(_ number: Int) -> String { "k\(number)" }
+
+    /// Returns whether a word has the form of the hunt's values, such as `v12`.
+    package static func isValue(_ word: String) -> Bool {
+        word.utf8.count > 1 && word.first == "v" && word.dropFirst().allSatisfy { $0.isASCII && $0.isNumber }
+    }
+
+    /// - Parameter latest: the latest value of the key that a client has seen. Without one, there is nothing to compare.
+    package func operation(latest: String?) -> ClientOperation {
+        guard let value else { return .read }
+        switch expectation {
+        case .value(let from): return .cas(from: from, to: value)
+        case .latest: return latest.map { .cas(from: $0, to: value) } ?? .write(value)
+        case nil: return .write(value)
+        }
+    }
 }
 
 /// Names a node. Chance decides who wins an election, so a story about numbers would repeat badly where one node leads.
@@ -63,9 +87,10 @@ package enum Role: Hashable, Sendable {
 package struct HeldMessage: Equatable, Sendable {
     package var from: Int
     package var to: Int
-    package var type: String?
+    /// Its type, or else its size and first bytes.
+    package var name: String
 
-    package init(from: Int, to: Int, type: String?) {
-        (self.from, self.to, self.type) = (from, to, type)
+    package init(from: Int, to: Int, name: String) {
+        (self.from, self.to, self.name) = (from, to, name)
     }
 }

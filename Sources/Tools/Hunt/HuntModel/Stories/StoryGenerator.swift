@@ -3,22 +3,33 @@ import Basics
 /// Draws stories from a seed: single faults first, because most bugs need no more, and mixtures later.
 package struct StoryGenerator: Sendable {
     /// The lengths of lives. The program's speed only chooses among them, so that a seed means the same from run to run.
-    private static let tempos: [Milliseconds] = [60, 150, 400, 1_000, 2_500]
+    private static let tempos: [Milliseconds] = [60, 150, 400, 1_000, 2_500, 5_000, 10_000, 20_000]
     /// Most lives are short. Some last long enough to outlast the program's timeouts.
     private static let stretches = [1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 2, 2, 2, 2, 4, 4, 4, 10]
     private static let maxStretch: Milliseconds = 8_000
+    /// How long the leader is away in the stories that look for the program's timeout.
+    private static let absences: [Milliseconds] = [2_000, 6_000, 20_000, 45_000]
+    private static let writesInAbsence = 40
     private static let singleFaultLives = 16
     private static let maxTypes = 200
 
     package let nodes: Int
     package var kinds = Fault.Kind.usual.filter { !$0.needsDatagrams }
     package var keys = 1
+    /// Whether each write has a key of its own instead, so that none replaces another.
+    package var hasKeyForEachWrite = false
+    /// Whether some writes are compare-and-sets.
+    package var compares = false
     /// Whether clients also read while the faults last.
     package var reads = false
     /// Whether one node at a time accepts writes.
     package var hasLeader = false
     package var canTrigger = true
     package var tempo = Self.tempos[0]
+    /// Whether the user has chosen the tempo.
+    package var isTempoFixed = false
+    /// How long a new leader has taken, if that was longer than the usual faults.
+    package private(set) var slowFailover: Duration?
     /// How far a clock may be ahead. The kernel's timers do not move with it, so a right program that sleeps until a date
     /// oversleeps by as much.
     package var maxClockLead = Duration.seconds(30)
@@ -27,6 +38,10 @@ package struct StoryGenerator: Sendable {
     private var drawn = 0
     /// How often each type of message was seen.
     private var census: [String: Int] = [:]
+    /// The lengths of all stories so far.
+    private var played: Milliseconds = 0
+    /// The absences that are still to be tried; none once the leader has changed.
+    private var absences = Self.absences[...]
 
     package init(seed: UInt64, nodes: Int) {
         self.seed = seed
@@ -44,10 +59,53 @@ package struct StoryGenerator: Sendable {
         census[type, default: 0] += 1
     }
 
+    /// The types of message that a fault can wait for.
+    package var types: [String] { canTrigger ? census.keys.sorted() : [] }
+
+    /// Learns from a life how long a leader has to be away before another takes over, and lets faults last so long.
+    package mutating func saw(_ history: History) {
+        guard hasLeader, let change = history.leaderChanges.first else { return }
+        absences = []
+        guard let fault = history.faults.first, history.faults.count == 1, slowFailover == nil,
+            Self.absences.contains(fault.active.fault.length), fault.time.contains(change),
+            case let time = change - fault.time.lowerBound, time > .milliseconds(4 * tempo)
+        else { return }
+        slowFailover = time
+        if !isTempoFixed { tempo = Int(time / .milliseconds(1)) * 3 / 2 }
+    }
+
+    /// Returns the next story of a search.
+    ///
+    /// A program whose leader never changes has a fixed one, or timeouts that are longer than the faults. To tell which,
+    /// a story now and then keeps the leader away for longer than any before. These take at most half of the time.
+    ///
+    /// - Parameter time: how long the search goes on.
+    package mutating func next(within time: Duration) -> Story {
+        absences = absences.drop { $0 <= 4 * tempo }
+        guard hasLeader, let length = absences.first, played >= length, .milliseconds(length) < time,
+            let kind = [.cut, .silence, .pause, .kill].first(where: kinds.contains)
+        else { return next() }
+        absences.removeFirst()
+        let requests = (1...Self.writesInAbsence).map { index in
+            ClientRequest(
+                at: length * (index - 1) / Self.writesInAbsence + 1,
+                value: "v\(index)",
+                key: ClientRequest.key(hasKeyForEachWrite ? index + 1 : 1),
+                node: .follower(index % (nodes - 1) + 1)
+            )
+        }
+        return Story(
+            nodes: nodes,
+            requests: requests,
+            faults: [Fault(kind: kind, at: 0, length: length, roles: [.leader])]
+        )
+    }
+
     package mutating func next() -> Story {
         drawn += 1
         random = SeededGenerator(seed: "\(seed) \(drawn)".stableHash)
         let span = max(tempo, min(tempo * pick(Self.stretches), Self.maxStretch))
+        played += span
         let count = drawn <= Self.singleFaultLives ? 1 : number(in: 1...min(4, 2 + drawn / 100))
         let faults = (0..<count).map { _ in fault(within: span) }
         var times = (0..<number(in: reads ? 12...30 : 4...16)).map { _ in number(in: 0...span) }
@@ -56,13 +114,25 @@ package struct StoryGenerator: Sendable {
             times += [fault.at + 5, fault.at + number(in: 1...fault.length), fault.at + fault.length + 5]
         }
         let requests = times.sorted().enumerated().map { request($0 + 1, at: $1) }
-        return Story(nodes: nodes, requests: requests, faults: faults)
+        return Story(nodes: nodes, requests: requests + rivals(of: requests), faults: faults)
     }
 
     private mutating func request(_ index: Int, at time: Milliseconds) -> ClientRequest {
         let value = reads && pick([true, false]) ? nil : "v\(index)"
         let node = hasLeader && value != nil && pick([true, false]) ? .leader : pick(roles)
-        return ClientRequest(at: time, value: value, key: ClientRequest.key(number(in: 1...keys)), node: node)
+        let key = hasKeyForEachWrite ? index + 1 : number(in: 1...keys)
+        var request = ClientRequest(at: time, value: value, key: ClientRequest.key(key), node: node)
+        if compares, value != nil, pick([true, false]) { request.expectation = .latest }
+        return request
+    }
+
+    /// Returns a second compare-and-set beside some, at the same time. Only one of the two may succeed.
+    private mutating func rivals(of requests: [ClientRequest]) -> [ClientRequest] {
+        requests.filter { $0.expectation != nil && pick([true, false]) }.enumerated().map { index, request in
+            var rival = request
+            (rival.value, rival.node) = ("v\(requests.count + index + 1)", pick(roles))
+            return rival
+        }
     }
 
     private mutating func fault(within span: Milliseconds) -> Fault {

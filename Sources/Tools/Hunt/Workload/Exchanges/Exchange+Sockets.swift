@@ -1,14 +1,6 @@
 import HuntModel
 import HTTP1
 
-/// A whole response.
-struct HTTPAnswer {
-    let status: Int
-    let body: String
-    /// Whether only the end of the connection marked its end. A node that dies while it answers looks the same.
-    let mayBeTruncated: Bool
-}
-
 extension Exchange {
     /// Sends a line, and finishes when the whole lines that have come back match `yes` or `no`.
     func send(line: String, port: NodePort, rules: AnswerRules) {
@@ -20,31 +12,60 @@ extension Exchange {
             received += piece
             guard !piece.isEmpty else { return }
             let problem = received.last == lineFeed ? "neither yes nor no matches" : "no line feed follows"
-            self.remark = "\(problem): \(AnswerRules.text(received.prefix(NodeAnswer.maxTextLength)))"
+            self.remark = "\(problem): \(AnswerText(received.prefix(NodeAnswer.maxTextLength)).plain)"
             guard let end = received.lastIndex(of: lineFeed),
-                let answer = rules.answer(toMessage: AnswerRules.text(received[..<end]))
+                let answer = rules.answer(toMessage: AnswerText(received[...end], isLines: true))
             else { return }
             call.hangUp()
             self.finish(answer)
         }
     }
 
-    /// Sends an HTTP request, and finishes with its response.
-    func request(_ method: String, _ target: String, body: String, port: NodePort, rules: AnswerRules) {
-        request(method, target, body: body, port: port) { response in
+    /// Sends an HTTP request, follows its redirections within the cluster, and finishes with the last response.
+    func send(_ request: HTTPCall, rules: AnswerRules, among nodes: RedirectionTargets, hops: Int = 0) {
+        send(request) { response in
+            if let location = response.location, request.isRedirected(by: response.status, isRead: rules.role == .read)
+            {
+                return self.follow(location, response.status, request, rules, nodes, hops)
+            }
             let answer = rules.answer(toStatus: response.status, body: response.body)
-            guard response.mayBeTruncated, rules.isRead else { return self.finish(answer) }
+            guard response.mayBeTruncated, rules.content != .nothing else { return self.finish(answer) }
             // A node that answers again has outlived its first answer, so that one was whole.
-            self.request(method, target, body: body, port: port) { _ in self.finish(answer) }
+            self.send(request) { _ in self.finish(answer) }
         }
     }
 
-    func request(_ method: String, _ target: String, body: String, port: NodePort, then: @escaping (HTTPAnswer) -> Void)
-    {
-        var parser = HTTPResponseParser(limits: HTTPLimits(bodyBytes: WorkloadLimits.answerBytes), method: method)
+    private func follow(
+        _ location: String,
+        _ status: Int,
+        _ request: HTTPCall,
+        _ rules: AnswerRules,
+        _ nodes: RedirectionTargets,
+        _ hops: Int
+    ) {
+        // After 301 or 302 the node may have done the write, and only names a page to go to.
+        let isUndone = rules.role == .read || status == 307 || status == 308
+        func giveUp(_ reason: String) {
+            finish(NodeAnswer(isUndone ? .refused : .unknown, "HTTP \(status) to \(location), \(reason)"))
+        }
+        guard let (port, target) = nodes.resolve(location, from: request.port) else {
+            return giveUp("which is no node of the cluster")
+        }
+        guard isUndone || port.node != request.port.node else { return giveUp("on the same node") }
+        guard hops < WorkloadLimits.redirections else { return giveUp("after \(hops) redirections") }
+        (isSent, redirectedTo) = (!isUndone, port.node)
+        let next = HTTPCall(method: request.method, target: target, body: request.body, port: port)
+        send(next, rules: rules, among: nodes, hops: hops + 1)
+    }
+
+    func send(_ request: HTTPCall, then: @escaping (HTTPAnswer) -> Void) {
+        var parser = HTTPResponseParser(
+            limits: HTTPLimits(bodyBytes: WorkloadLimits.answerBytes),
+            method: request.method
+        )
         var head: HTTPResponseHead?
         var content: [UInt8] = []
-        SocketCall(Self.bytes(method, target, body: body, port: port), port: port, for: self) { piece, call in
+        SocketCall(request.bytes, port: request.port, for: self) { piece, call in
             var input = piece
             do throws(HTTPError) {
                 while let event = try piece.isEmpty ? parser.inputEnded() : parser.next(&input) {
@@ -54,25 +75,20 @@ extension Exchange {
                     case .end:
                         guard let head, head.status >= 200 else { continue }
                         call.hangUp(nodeCloses: !head.keepsAlive)
-                        let text = AnswerRules.text(content)
-                        return then(HTTPAnswer(status: head.status, body: text, mayBeTruncated: piece.isEmpty))
+                        let (text, location) = (AnswerText(content), head.fields["Location"])
+                        return then(
+                            HTTPAnswer(
+                                status: head.status,
+                                body: text,
+                                location: location,
+                                mayBeTruncated: piece.isEmpty
+                            )
+                        )
                     }
                 }
             } catch {
                 self.fail("not an HTTP response: \(error)")
             }
         }
-    }
-
-    private static func bytes(_ method: String, _ target: String, body: String, port: NodePort) -> [UInt8] {
-        var fields = HTTPFields([("Host", port.authority)])
-        if method != "GET" || !body.isEmpty { fields.add("Content-Length", String(body.utf8.count)) }
-        if let first = body.first {
-            let other = body.contains("=") ? "application/x-www-form-urlencoded" : "text/plain"
-            fields.add("Content-Type", "{[\"".contains(first) ? "application/json" : other)
-        }
-        var bytes: [UInt8] = []
-        HTTPRequestHead(method: method, target: target, fields: fields).serialize(into: &bytes)
-        return bytes + body.utf8
     }
 }

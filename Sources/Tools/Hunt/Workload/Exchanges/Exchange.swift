@@ -9,6 +9,8 @@ final class Exchange {
     var isSent = false
     /// What the node has said so far, or what is awaited; explains a failure.
     var remark: String?
+    /// The node to which the request was redirected last.
+    var redirectedTo: Int?
     private var done: ((NodeAnswer) -> Void)?
     private var cleanups: [() -> Void] = []
 
@@ -34,6 +36,8 @@ final class Exchange {
     }
 
     func finish(_ answer: NodeAnswer) {
+        var answer = answer
+        answer.redirectedTo = redirectedTo
         let done = done
         cancel()
         done?(answer)
@@ -41,7 +45,9 @@ final class Exchange {
 
     /// Finishes without an answer from the node.
     func fail(_ reason: String) {
-        finish(NodeAnswer(isSent ? .unknown : .refused, reason + (remark.map { "; \($0)" } ?? "")))
+        var answer = NodeAnswer(isSent ? .unknown : .refused, reason + (remark.map { "; \($0)" } ?? ""))
+        answer.isFromNode = remark != nil
+        finish(answer)
     }
 
     func cancel() {

@@ -4,6 +4,7 @@ import WireCalls
 
 /// A port of a node, as the node knows it and as a client of the hunt reaches it.
 struct NodePort {
+    let node: Int
     let number: Int
     /// The host and the port for a request, such as `localhost:4001`.
     let authority: String
@@ -11,7 +12,7 @@ struct NodePort {
     let addresses: [SocketAddress]
 
     init(_ number: Int, of node: NodeSettings, _ loopback: Loopback) {
-        self.number = number
+        (self.node, self.number) = (node.number, number)
         authority = "\(node.host):\(number)"
         addresses = loopback.actualAddresses(of: node.number, port: UInt16(clamping: number))
     }

@@ -5,7 +5,7 @@ import WebSocket
 final class WebSocketCall: ConnectionOwner {
     private let message: String
     private let exchange: Exchange
-    private let reader: (String) -> Void
+    private let reader: (AnswerText) -> Void
 
     @discardableResult
     init(
@@ -14,7 +14,7 @@ final class WebSocketCall: ConnectionOwner {
         path: String,
         over transport: Transport,
         for exchange: Exchange,
-        reader: @escaping (String) -> Void
+        reader: @escaping (AnswerText) -> Void
     ) {
         self.message = message
         self.exchange = exchange
@@ -39,7 +39,7 @@ final class WebSocketCall: ConnectionOwner {
     }
 
     func received(_ payload: UnsafeRawBufferPointer, _: MessageKind, on _: Connection) {
-        if !exchange.isOver { reader(AnswerRules.text(payload)) }
+        if !exchange.isOver { reader(AnswerText(payload)) }
     }
 
     func ended(_ connection: Connection, _ end: ConnectionEnd) {

@@ -5,7 +5,7 @@ import Posix
 import YAML
 
 extension HuntPlan {
-    private static let fileKeys = ["write", "read", "keep", "keys", "settle", "life", "faults", "one_sender"]
+    private static let fileKeys = ["write", "read", "cas", "keep", "keys", "settle", "life", "faults", "one_sender"]
     private static let defaultKeys = 3
 
     /// Loads hunt.yaml; returns nil if there is no such file.
@@ -36,13 +36,11 @@ extension HuntPlan {
         do {
             let root = try YAMLNode.parse(bytes.span, allowingPlaceholders: true)
             let section = ConfigSection(root, keys: fileKeys, problems: problems)
-            plan.readRequests(section)
             plan.readPromises(section)
+            plan.readRequests(section)
+            plan.checkRequests(section)
             plan.readFaults(section)
-            func place(_ key: String) -> String? {
-                root.entries?.first { $0.key == key }.map { "\(file):\($0.keyPosition.line)" }
-            }
-            (plan.writePlace, plan.readPlace, plan.keepPlace) = (place("write"), place("read"), place("keep"))
+            for entry in root.entries ?? [] { plan.places[entry.key] = "\(file):\(entry.keyPosition.line)" }
         } catch {
             problems.report(error.message, at: error.position)
         }
@@ -51,21 +49,45 @@ extension HuntPlan {
     }
 
     private mutating func readRequests(_ file: ConfigSection) {
-        write = RequestSection("write", in: file, node: cluster.node(1))?.request()
-        read = RequestSection("read", in: file, node: cluster.node(1))?.request()
-        for (key, other) in [("write", "read"), ("read", "write")] where file.has(key) && !file.has(other) {
-            file.report(key, "needs '\(other)' too; omit both for nodes that take TRANSACTION messages")
-        }
-        if write?.uses("value") == false { file.report("write", "lacks {value}; put it where the value belongs") }
-        if read?.uses("value") == true {
-            file.report("read", "cannot contain {value}; read all values, or those of a {key}")
-        }
-        if write?.uses("key") == true {
+        let (node, writes) = (cluster.node(1), keep.needs.writes)
+        write = RequestSection(.write, holding: writes == .identify ? .id : .nothing, in: file, node: node)?.request()
+        read = RequestSection(.read, holding: writes == .count ? .numbers : .distinctValues, in: file, node: node)?
+            .request()
+        cas = RequestSection(.cas, holding: .nothing, in: file, node: node)?.request()
+        if writesKeys {
             keys = file.value("keys", as: .integer(WorkloadLimits.keys), default: Self.defaultKeys)
-        } else if write != nil, read?.uses("key") == true {
+        } else if write != nil, readsKeys {
             file.report("write", "lacks {key}, which read contains")
         } else if file.value("keys", as: .integer(WorkloadLimits.keys), default: 1) > 1 {
             file.report("keys", "needs {key} in write and read")
+        }
+    }
+
+    /// Checks that the requests fit each other, and the promise.
+    private func checkRequests(_ file: ConfigSection) {
+        let writes = keep.needs.writes
+        for (key, other) in [("write", "read"), ("read", "write")] where file.has(key) && !file.has(other) {
+            if other == "read", writes == .identify { continue }
+            file.report(key, "needs '\(other)' too; omit both for nodes that take TRANSACTION messages")
+        }
+        if writes.storesValues, write?.uses("value") == false {
+            file.report("write", "lacks {value}; put it where the value belongs")
+        }
+        if read?.uses("value") == true {
+            file.report("read", "cannot contain {value}; read all values, or those of a {key}")
+        }
+        // The requests of the gossip protocol only add values.
+        if writes != .add, !file.has("write") {
+            file.report("keep", "is \(keep.name), which needs write" + (writes == .identify ? "" : " and read"))
+        }
+        // A read of all keys would mix their values.
+        if writes == .replace || writes == .count, keys > 1, read?.uses("key") == false {
+            file.report("read", "lacks {key}, which write contains")
+        }
+        guard let cas else { return }
+        if writes != .replace { file.report("cas", "is only checked with `keep: register`") }
+        for name in ["from", "value"] + (writesKeys ? ["key"] : []) where !cas.uses(name) {
+            file.report("cas", "lacks {\(name)}; it changes a key from the value {from} to {value}")
         }
     }
 
@@ -79,12 +101,8 @@ extension HuntPlan {
             let name = file.text("keep", as: .string(expected) { names.contains($0) })
             keep = Checkers.named.first { $0.name == name } ?? keep
         }
-        // The requests of the gossip protocol only add values, and a read of all keys would mix their values.
-        if keep.needs.replacingWrites {
-            if !file.has("write") { file.report("keep", "is \(keep.name), which needs write and read") }
-            if keys > 1, read?.uses("key") == false { file.report("read", "lacks {key}, which write contains") }
-        }
         settle = file.value("settle", as: .duration(ConfigLimits.period), default: settle)
+        isSettleFixed = file.has("settle")
         for item in file.node("one_sender").map({ $0.items ?? [$0] }) ?? [] {
             let rule = ConfigSection(item, path: "one_sender", keys: ["type", "per"], problems: file.problems)
             if let type = rule.text("type"), let member = rule.text("per") {

@@ -12,28 +12,56 @@ package struct HuntPlan {
     package var keys = 1
     /// How long the nodes may take to agree after healing.
     package var settle: Duration = .seconds(10)
+    /// Whether the user has chosen ``settle``.
+    package var isSettleFixed = false
     /// How long faults go on; nil if that is to be measured.
     package var life: Duration?
     /// The kinds of fault to use; nil for the default ones.
     package var faults: [Fault.Kind]?
     /// The checkers of further promises, such as those of `one_sender`.
     var furtherCheckers: [any Checker] = []
-    /// Places in the file, such as `hunt.yaml:3`; nil for defaults.
-    package var writePlace: String?
-    package var readPlace: String?
-    package var keepPlace: String?
+    /// The place of each key in the file, such as `hunt.yaml:3`.
+    package var places: [String: String] = [:]
 
-    /// Both are nil for ``gossip``.
+    /// All are nil for ``gossip``.
     var write: RequestPlan?
     var read: RequestPlan?
+    var cas: RequestPlan?
     /// Has the lists to which the variables of a command may refer.
     var cluster = ClusterPlan()
 
     package var checkers: [any Checker] { [keep] + furtherCheckers }
     package var needsMessages: Bool { checkers.contains(where: \.needs.messages) }
+    package var isGossip: Bool { write == nil }
+    package var canRead: Bool { isGossip || read != nil }
+    package var canCompare: Bool { cas != nil }
+    /// Whether the requests name a key. A read without one shows the values of all keys.
+    package var writesKeys: Bool { write?.uses("key") == true }
+    package var readsKeys: Bool { read?.uses("key") == true }
+
+    func request(for operation: ClientOperation) -> RequestPlan? {
+        switch operation {
+        case .read: read
+        case .write: write
+        case .cas: cas
+        }
+    }
+
+    /// Returns the line that tells the hunt what an answer means, for a user to add to a request.
+    ///
+    /// - Parameter key: `no`, `missing` or `mismatch`.
+    package static func line(_ key: String, matching answer: NodeAnswer) -> String {
+        let parts = answer.text.split(separator: " ", maxSplits: 2)
+        let status = parts.count > 1 && parts[0] == "HTTP" ? Int(parts[1]) : nil
+        // A text may begin with our own words, up to a colon. Digits and punctuation would need care in an expression.
+        let said = status == nil ? answer.text.split(separator: ": ").last : parts.dropFirst(2).first
+        let phrases = (said ?? "").split { !$0.isLetter && $0 != " " }.map { $0.split(separator: " ") }
+        let phrase = phrases.map { $0.prefix(4).joined(separator: " ") }.max { $0.count < $1.count } ?? ""
+        return "\(key): " + (phrase.isEmpty ? status.map { "[\($0)]" } ?? "'…'" : "'\(phrase)'")
+    }
 }
 
-/// The section `write` or `read`.
+/// The section `write`, `read` or `cas`.
 struct RequestPlan {
     enum Form {
         case http(method: String, target: RequestText, body: RequestText)

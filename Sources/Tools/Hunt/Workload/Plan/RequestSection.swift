@@ -1,24 +1,31 @@
 import ClusterConfig
+import HuntModel
 import Posix
 import YAML
 
-/// Reads and checks the section `write` or `read` of hunt.yaml.
+/// Reads and checks the section `write`, `read` or `cas` of hunt.yaml.
 struct RequestSection {
     private static let forms = ["http", "line", "websocket", "command"]
+    private static let notFoundKeys: [AnswerRules.Role: String] = [.read: "missing", .cas: "mismatch"]
 
     private let section: ConfigSection
-    private let isRead: Bool
+    private let role: AnswerRules.Role
+    private let content: AnswerRules.Content
     private let ports: [String]
     private let placeholders: [String]
 
     /// Returns nil if the file lacks the section.
-    init?(_ name: String, in file: ConfigSection, node: NodeSettings) {
-        isRead = name == "read"
-        let keys = Self.forms + ["body", "path", "port", "yes", "no", "timeout"] + (isRead ? ["each", "decode"] : [])
-        section = file.section(name, keys: keys)
-        guard file.node(name)?.entries != nil else { return nil }
+    init?(_ role: AnswerRules.Role, holding content: AnswerRules.Content, in file: ConfigSection, node: NodeSettings) {
+        (self.role, self.content) = (role, content)
+        let own = [Self.notFoundKeys[role]].compactMap(\.self) + (content == .nothing ? [] : ["each", "decode"])
+        section = file.section(
+            role.rawValue,
+            keys: Self.forms + ["body", "path", "port", "yes", "no", "timeout"] + own
+        )
+        guard file.node(role.rawValue)?.entries != nil else { return nil }
         ports = node.namedPorts.map(\.name)
-        placeholders = RequestText.values(value: "", key: "", node: node, port: node.port).keys.sorted()
+        let operation: ClientOperation = role == .cas ? .cas(from: "", to: "") : .read
+        placeholders = RequestText.values(of: operation, key: "", node: node, port: node.port).keys.sorted()
     }
 
     /// Returns nil after it has reported an error.
@@ -36,9 +43,11 @@ struct RequestSection {
         )
         let timeout = section.value("timeout", as: .duration(ConfigLimits.period), default: WorkloadLimits.requestTime)
         let rules = AnswerRules(
-            isRead: isRead,
-            yes: expression("yes"),
-            no: expression("no"),
+            role: role,
+            content: content,
+            yes: pattern("yes"),
+            no: pattern("no"),
+            notFound: Self.notFoundKeys[role].flatMap(pattern),
             each: expression("each"),
             decodesBase64: section.text("decode", as: .string("base64") { $0 == "base64" }) != nil
         )
@@ -99,6 +108,14 @@ struct RequestSection {
             )
         }
         return template
+    }
+
+    /// Returns an expression, or the statuses in a list of numbers.
+    private func pattern(_ key: String) -> AnswerPattern? {
+        guard section.has("http"), key != "yes", section.node(key)?.items?.isEmpty == false else {
+            return expression(key).map(AnswerPattern.expression)
+        }
+        return .statuses(section.list(key, of: .integer(300...599), example: "[503]", default: []))
     }
 
     private func expression(_ key: String) -> RegularExpression? {

@@ -1,5 +1,6 @@
 import ClusterConfig
 import Hashing
+import HuntModel
 
 /// A text with placeholders such as `{value}`. Other braces stay, because JSON and shell scripts are full of them.
 struct RequestText {
@@ -13,13 +14,16 @@ struct RequestText {
     private(set) var otherWords: [String] = []
 
     /// Returns the values of all placeholders by name.
-    static func values(value: String, key: String, node: NodeSettings, port: Int) -> [String: String] {
+    static func values(of operation: ClientOperation, key: String, node: NodeSettings, port: Int) -> [String: String] {
         var values = [
-            "value": value, "value.base64": Base64.encode(Array(value.utf8)),
-            "key": key, "key.base64": Base64.encode(Array(key.utf8)),
             "host": node.host, "port": String(port), "name": node.name, "number": String(node.number),
             "address": node.address,
         ]
+        for case (let name, let text?) in [
+            ("value", operation.value ?? ""), ("key", key), ("from", operation.expected),
+        ] {
+            (values[name], values["\(name).base64"]) = (text, Base64.encode(Array(text.utf8)))
+        }
         for named in node.namedPorts { values["port.\(named.name)"] = String(named.port) }
         return values
     }

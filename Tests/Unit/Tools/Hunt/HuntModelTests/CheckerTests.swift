@@ -1,105 +1,163 @@
-import Basics
 import Testing
 
 @testable import HuntModel
 
+/// What each checker says. BruteForceTests shows that it says so at the right times.
 @Suite struct CheckerTests {
-    private let acknowledged = AcknowledgedChecker()
-    private let equal = EqualChecker()
-    private let register = LinearizabilityChecker()
-
-    @Test func onlyAcknowledgedWritesHaveToBeEverywhere() {
-        let calls = [call(0...1, write: "v1"), call(0...1, write: "v2", .unknown), call(0...1, write: "v3", .refused)]
-        #expect(acknowledged.breach(in: observation(calls, holding: [["v1", "v2"], ["v1"]])) == nil)
-        let breach = acknowledged.breach(in: observation(calls, holding: [["v1"], []]))
-        #expect(breach?.text == "node-2 lacks v1, which node-1 had acknowledged")
-        #expect(breach?.witnesses == [calls[0].request])
+    private func breach(_ promise: String, _ observation: Observation) -> Breach? {
+        Checkers.named.first { $0.name == promise }?.verdict(on: observation).breach
     }
 
-    @Test func theValueFromBeforeTheStoryMustStay() {
-        var seen = observation(holding: [["v0"], []])
-        seen.history.initial = "v0"
-        #expect(acknowledged.breach(in: seen)?.text == "node-2 has lost v0, which it had at the beginning")
+    @Test func lostWritesAreCountedAndTheFirstHasItsWitnesses() {
+        let calls = [call(0...1, write: "v1"), call(2...3, write: "v2"), call(4...5, write: "v3")]
+        let seen = observation(calls, holding: ["v1 v2 v3", "v2"])
+        let breach = breach("acknowledged", seen)
         #expect(
-            register.breach(in: seen)?.text
-                == "node-2 answers a read with an empty value, although v0 was there at the beginning"
+            breach?.text
+                == "node-2 lacks v1, which node-1 had acknowledged; 2 of 3 acknowledged writes are missing (v1 and v3)"
         )
+        #expect(breach?.witnesses == [calls[0], seen.history.after[1]] && breach?.values == ["v1", "v3"])
     }
 
-    @Test func equalNodesMayDifferInOrderButNotInNumber() {
-        #expect(equal.breach(in: observation(holding: [["a", "b"], ["b", "a"]])) == nil)
-        #expect(equal.breach(in: observation(holding: [[], ["a"]]))?.text == "node-2 has a, and node-1 has not")
-        #expect(
-            equal.breach(in: observation(holding: [["a", "a"], ["a"]]))?.text == "node-1 has a more often than node-2"
-        )
+    @Test(arguments: [
+        ("acknowledged", ["v0 v1", "v1"], "node-2 has lost v0, which it had at the beginning"),
+        ("acknowledged", ["v0", "v0"], "no node has v1, which node-1 had acknowledged"),
+        ("acknowledged", ["v0 v1", "v0 v1 v7"], "node-2 has v7, which no client has written"),
+        ("acknowledged", ["v0 v1 v2"], "node-1 has v2, although its write was refused (node-1: HTTP 200)"),
+        ("acknowledged", ["v0 v1 v1"], "node-1 has v1 twice, although it was written once"),
+        ("equal", ["v0", "v0 v1"], "node-2 has v1, and node-1 has not"),
+        ("equal", ["v1 v1", "v1"], "node-1 has v1 more often than node-2"),
+        ("equal", ["v0 v0", "v0 v0"], "node-1 has v0 twice, although it was written once"),
+        ("ordered", ["v0 v1", "v1 v0"], "node-1 has v0 in place 1, where node-2 has v1"),
+        ("register", ["v1", "v0"], "node-2 answers a read with the initial value, although v1 had replaced it"),
+        ("register", ["v2"], "node-1 answers a read with v2, although its write had failed (node-1: HTTP 200)"),
+        ("register", ["v7"], "node-1 answers a read with v7, which no client had written"),
+        ("register", [""], "node-1 answers a read with an empty value, although v0 was there at the beginning"),
+        (
+            "counter", ["2", "1"],
+            "node-2 counts 1, although the acknowledged increments come to 2, with the one before the story"
+        ),
+        ("counter", ["3"], "node-1 counts 3, although all increments come to at most 2, with the one before the story"),
+    ])
+    func aBreachIsNamed(promise: String, holdings: [String], text: String) {
+        let calls = [call(0...1, write: "v1"), call(2...3, write: "v2", .refused)]
+        #expect(breach(promise, observation(calls, holding: holdings, initial: "v0"))?.text == text)
+    }
+
+    @Test(arguments: [
+        (Habit.replacesValues, ["v2", "v2"]), (.repeatsValues, ["v1 v1 v2 v2"]), (.showsOtherWords, ["v1 v2 node-1"]),
+        (.readsAtLeaderOnly, [nil, "v1 v2"]),
+    ])
+    func aHabitIsNoBreach(habit: Habit, holdings: [String?]) {
+        let calls = [call(0...1, write: "v1"), call(2...3, write: "v2")]
+        #expect(breach("acknowledged", observation(calls, holding: holdings)) != nil)
+        #expect(breach("acknowledged", observation(calls, holding: holdings, habits: [habit])) == nil)
+    }
+
+    @Test(arguments: [
+        (Habit.replacesValues, ["v1"]), (.showsOtherWords, ["v1 v2 v7"]), (.readsAtLeaderOnly, [nil, nil]),
+        (.readsAtLeaderOnly, [nil, "v1"]),
+    ])
+    func aHabitHidesNoBreach(habit: Habit, holdings: [String?]) {
+        let calls = [call(0...1, write: "v1"), call(2...3, write: "v2")]
+        #expect(breach("acknowledged", observation(calls, holding: holdings, habits: [habit])) != nil)
+    }
+
+    @Test(arguments: Checkers.named.filter(\.needs.finalReads).map(\.name))
+    func aNodeThatDoesNotAnswerIsUnavailable(_ promise: String) {
+        let breach = breach(promise, observation(holding: ["", nil]))
+        #expect(breach?.text == "node-2 does not answer a read (timed out)")
+        #expect(breach?.promise == "answers" && breach?.property == .availability(node: "node-2"))
     }
 
     @Test(arguments: Checkers.named.map(\.name))
-    func aNodeThatDoesNotAnswerIsUnavailable(_ name: String) {
-        let breach = Checkers.named.first { $0.name == name }?.breach(in: observation(holding: [["v0"], nil]))
-        #expect(breach == Breach(of: "answers", .availability(node: 2), "node-2 does not answer a read (timed out)"))
+    func writesAloneHaveNoVerdict(_ promise: String) throws {
+        let checker = try #require(Checkers.named.first { $0.name == promise })
+        let verdict = checker.verdict(on: observation([call(0...1, write: "v1")]))
+        #expect(verdict != .kept && verdict.breach == nil)
     }
 
-    @Test func whereOnlyTheLeaderServesReadsOneAnswerIsEnough() {
-        var (served, unserved) = (observation(holding: [nil, ["v0"]]), observation(holding: [nil, nil]))
-        (served.areAllReadable, unserved.areAllReadable) = (false, false)
-        #expect(register.breach(in: served) == nil)
-        #expect(register.breach(in: unserved)?.property == .availability(node: 1))
+    @Test func oneNodeIsNotEqualToOthersThatServeNoReads() {
+        let seen = observation(holding: ["v1", nil], habits: [.readsAtLeaderOnly])
+        #expect(
+            EqualChecker(isOrdered: false).verdict(on: seen)
+                == .unknown("only node-1 answers reads, so there is nothing to compare")
+        )
     }
 
-    @Test func aStaleReadIsNamedAndKeysAreApart() {
-        let write = call(0...1, write: "v1")
-        let breach = register.breach(in: observation([write, call(2...3, found: "v0")]))
-        #expect(breach?.text == "node-1 answers a read with the initial value, although v1 had replaced it")
-        #expect(register.breach(in: observation([write, call(2...3, key: "k2")])) == nil)
+    @Test(arguments: ["acknowledged", "equal", "register"])
+    func anErrorForAMissingKeyCountsOnlyIfTheKeyWasWritten(_ promise: String) {
+        var answer = NodeAnswer(.unknown, "HTTP 500")
+        answer.isMissingKey = true
+        let missing = Call(.read, key: "k2", node: "node-1", time: .seconds(1) ... .seconds(2), answer)
+        var unwritten = observation(holding: ["v0", "v0"], initial: "v0")
+        unwritten.history.after.append(missing)
+        #expect(breach(promise, unwritten) == nil)
+        var written = unwritten
+        written.history.calls = [call(0...1, write: "v1", key: "k2")]
+        written.history.after.append(call(1_000...2_000, found: "v1", key: "k2", at: 2))
+        #expect(breach(promise, written)?.witnesses.contains(missing) == true)
     }
 
-    /// Tries every order.
-    private func isLinearizable(_ calls: [History.Call], holding value: String? = nil) -> Bool {
-        guard let firstEnd = calls.filter({ $0.outcome == .acknowledged }).map(\.time.upperBound).min() else {
-            return true
-        }
-        return calls.indices.contains { index in
-            var rest = calls
-            let next = rest.remove(at: index)
-            return next.outcome != .refused && next.time.lowerBound <= firstEnd
-                && (next.request.value != nil || next.found == value)
-                && isLinearizable(rest, holding: next.request.value ?? value)
-        }
+    @Test func aValueThatWasSeenMustNotGoBack() {
+        let calls = [call(0...9, write: "v1"), call(1...2, found: "v1"), call(3...4, found: "v0", at: 2)]
+        #expect(breach("register", observation(calls, initial: "v0"))?.witnesses == calls)
     }
 
-    @Test func theRegisterCheckAgreesWithASearchThroughAllOrders() {
-        var random = SeededGenerator(seed: 1)
-        var verdicts: [Bool: Int] = [:]
-        for _ in 0..<3_000 {
-            let calls = (0..<6).map { index in
-                let (start, choice) = (
-                    Int.random(in: 0...9, using: &random) + index, Int.random(in: 0...7, using: &random)
-                )
-                let time = start...start + Int.random(in: 0...6, using: &random)
-                if index < 3 {
-                    return call(
-                        time,
-                        write: "v\(index + 1)",
-                        choice == 0 ? .refused : choice < 3 ? .unknown : .acknowledged
-                    )
-                }
-                return call(time, found: choice == 0 ? nil : "v\(choice % 3 + 1)")
-            }
-            let expected = isLinearizable(calls)
-            verdicts[expected, default: 0] += 1
-            #expect((register.breach(in: observation(calls)) == nil) == expected, "\(calls)")
-        }
-        #expect(verdicts.values.count { $0 > 300 } == 2)
+    @Test func ofTwoChangesFromOneValueOnlyOneMaySucceed() {
+        let first = call(0...5, write: "v1", from: "v0")
+        let both = observation([first, call(1...6, write: "v2", from: "v0", at: 2)], initial: "v0")
+        #expect(
+            breach("register", both)?.text == "node-2 lets v2 replace the initial value, although v1 had replaced it"
+        )
+        let neither = observation([call(0...5, write: "v1", from: "v0", .mismatch)], initial: "v0")
+        #expect(
+            breach("register", neither)?.text
+                == "node-1 does not find the initial value for a change, although it was there"
+        )
+    }
+
+    @Test func anUnconfirmedFirstWriteMayArriveOnceAndKeysAreApart() {
+        var seen = observation(
+            [call(0...1, write: "v1"), call(2...3, found: "v9"), call(2...3, key: "k2")],
+            initial: "v0"
+        )
+        seen.history.earlier.insert("v9")
+        #expect(breach("register", seen) == nil)
+        seen.history.calls.append(call(4...5, found: "v0"))
+        #expect(breach("register", seen) != nil)
+    }
+
+    @Test func theSearchGivesUpAtItsBound() {
+        let calls = (1...8).flatMap { [call(0...9, write: "v\($0)"), call(0...9, found: "v\($0)")] }
+        #expect(LinearizabilityChecker().verdict(on: observation(calls)) == .kept)
+        #expect(
+            LinearizabilityChecker(maxStates: 100).verdict(on: observation(calls))
+                == .unknown("so many requests for k1 overlap that the search for their order has given up")
+        )
+    }
+
+    @Test func writesThatNobodyReadsCostTheSearchLittle() {
+        let calls = (1...100).map { call(0...9, write: "v\($0)", $0.isMultiple(of: 2) ? .unknown : .acknowledged) }
+        #expect(LinearizabilityChecker(maxStates: 5_000).verdict(on: observation(calls, holding: ["v50"])) == .kept)
+    }
+
+    @Test func anIdThatRepeatsIsNamed() {
+        let calls = [call(0...1, write: "v1", found: "17"), call(2...3, write: "v2", found: "17", at: 2)]
+        let breach = breach("unique", observation(calls))
+        #expect(breach?.text == "node-2 gives out the id 17, which node-1 had given out before")
+        #expect(breach?.witnesses == calls)
     }
 
     @Test func twoSendersInOneTermAreFound() {
         let checker = OneSenderChecker(of: "APPEND", per: "data.term")
         var seen = Observation()
-        #expect(checker.reasonNotChecked(in: seen) == "no message of type APPEND had the member data.term")
+        #expect(checker.verdict(on: seen) == .unknown("no message of type APPEND had the member data.term"))
         seen.messages = [("node-1", 1), ("node-1", 1), ("node-2", 2)].map(append)
-        #expect(checker.breach(in: seen) == nil && checker.reasonNotChecked(in: seen) == nil)
+        #expect(checker.verdict(on: seen) == .kept)
         seen.messages.append(append(from: "node-3", term: 2))
-        #expect(checker.breach(in: seen)?.text == "node-2 and node-3 both send APPEND with data.term 2")
+        let breach = checker.verdict(on: seen).breach
+        #expect(breach?.text == "node-2 and node-3 both send APPEND with data.term 2")
+        #expect(breach?.messages == seen.messages.suffix(2))
     }
 }

@@ -8,17 +8,40 @@ import Testing
             call(0...1, write: "v1"), call(1...2, write: "v2"), call(50...51, write: "v3", .unknown),
         ])
         let kill = Fault(kind: .kill, at: 0, length: 20, roles: [.receiver], trigger: .init())
-        history.faults = [
-            (
-                ActiveFault(kill, leader: 1, message: HeldMessage(from: 1, to: 3, type: "COPY")),
-                .milliseconds(5) ... .milliseconds(25)
-            )
-        ]
+        let active = ActiveFault(kill, leader: 1, message: HeldMessage(from: 1, to: 3, name: "COPY"))
+        history.faults = [History.PastFault(active, time: .milliseconds(5) ... .milliseconds(25), hasMet: true)]
+        history.crashes = [30, 40].map { History.Crash(of: "node-3", at: .milliseconds($0), reason: "KeyError") }
         #expect(
-            history.sentences(namingKeys: false).map(\.text) == [
+            history.sentences().map(\.text) == [
                 "a client writes v1 and v2 to node-1, which acknowledges them",
                 "while node-1's COPY to node-3 is on its way, node-3 is killed, and starts again after a moment",
-                "node-3 starts again", "a client writes v3 to node-1, which does not acknowledge it",
+                "node-3 starts again", "node-3 crashes: KeyError",
+                "a client writes v3 to node-1, which does not acknowledge it",
+            ]
+        )
+    }
+
+    @Test func overlappingRequestsAreToldAsSuch() {
+        let calls = [
+            call(0...5, write: "v1"), call(1...6, write: "v2"), call(7...9, write: "v3", from: "v0", .mismatch),
+            call(8...9, found: "v2", at: 2),
+        ]
+        #expect(
+            history(calls, initial: "v0").sentences(writes: .replace).map(\.text) == [
+                "a client writes v1 to node-1, which acknowledges it",
+                "while the write of v1 is still open, another client writes v2 to node-1, which acknowledges it",
+                "a client tries to change the initial value to v3 at node-1, which finds another value",
+                "while the write of v3 is still open, another client reads v2 at node-2",
+            ]
+        )
+    }
+
+    @Test func aRefusedWriteIsToldOnlyAsAWitness() {
+        let refused = call(0...1, write: "v1", .refused)
+        #expect(history([refused]).sentences().isEmpty)
+        #expect(
+            history([refused]).sentences(witnesses: [refused]).map(\.text) == [
+                "a client writes v1 to node-1, which refuses it"
             ]
         )
     }

@@ -2,37 +2,54 @@ import ControlAPI
 
 @testable import HuntModel
 
-/// Returns a request at node-1; the times are milliseconds.
+/// Returns a call; the times are milliseconds. With `from`, the write is a compare-and-set.
 func call(
     _ time: ClosedRange<Int>,
     write: String? = nil,
+    from: String? = nil,
     found: String? = nil,
     _ outcome: Outcome = .acknowledged,
-    key: String = "k1"
-) -> History.Call {
-    History.Call(
-        ClientRequest(at: time.lowerBound, value: write, key: key, node: .node(1)),
-        node: 1,
+    key: String = "k1",
+    at node: Int = 1
+) -> Call {
+    Call(
+        write.map { value in from.map { .cas(from: $0, to: value) } ?? .write(value) } ?? .read,
+        key: key,
+        node: nodeName(node),
         time: .milliseconds(time.lowerBound) ... .milliseconds(time.upperBound),
-        NodeAnswer(outcome, "", values: found.map { [$0] } ?? [])
+        NodeAnswer(outcome, outcome == .unknown ? "timed out" : "HTTP 200", values: words(found ?? ""))
     )
 }
 
-func history(_ calls: [History.Call]) -> History {
+func words(_ text: String) -> [String] { text.split(separator: " ").map(String.init) }
+
+func history(_ calls: [Call], initial: String? = nil, habits: Set<Habit> = []) -> History {
     var history = History()
-    (history.calls, history.earlier) = (calls, ["v0"])
+    (history.calls, history.initial, history.habits) = (calls, initial, habits)
+    history.earlier = initial.map { [$0] } ?? []
     return history
 }
 
 /// - Parameter holdings: what each node answers after the story; nil for a node that does not answer.
-func observation(_ calls: [History.Call] = [], holding holdings: [[String]?] = []) -> Observation {
-    let answers = holdings.map {
-        [$0.map { NodeAnswer(.acknowledged, "", values: $0) } ?? NodeAnswer(.unknown, "timed out")]
+func observation(
+    _ calls: [Call] = [],
+    holding holdings: [String?] = [],
+    initial: String? = nil,
+    habits: Set<Habit> = []
+) -> Observation {
+    var observation = Observation(history(calls, initial: initial, habits: habits))
+    observation.history.after = holdings.enumerated().map {
+        call(1_000...2_000, found: $1, $1 == nil ? .unknown : .acknowledged, at: $0 + 1)
     }
-    var observation = Observation()
-    observation.history = history(calls)
-    observation.finalReads = FinalReads(of: ["k1"], answers, after: Story(nodes: 3), time: .seconds(1) ... .seconds(2))
     return observation
+}
+
+func fault(_ kind: Fault.Kind, _ time: ClosedRange<Int>, hasMet: Bool = true) -> History.PastFault {
+    History.PastFault(
+        ActiveFault(Fault(kind: kind, at: 0, length: time.count - 1, roles: [.leader, .follower(1)]), leader: 1),
+        time: .milliseconds(time.lowerBound) ... .milliseconds(time.upperBound),
+        hasMet: hasMet
+    )
 }
 
 func append(from node: String, term: Int) -> NodeMessage {

@@ -26,6 +26,7 @@ import Testing
     @Test(arguments: [2, 3, 5]) func everyDrawnStoryIsReadBackFromItsText(nodes: Int) throws {
         let drawn = stories(nodes: nodes) {
             ($0.kinds, $0.keys, $0.reads, $0.hasLeader) = (Fault.Kind.allCases, 3, nodes == 2, nodes > 2)
+            $0.compares = nodes == 3
         }
         for story in drawn { #expect(try Story(parsing: story.text(comments: ["one\ntwo"])) == story) }
         #expect(Set(drawn.flatMap(\.faults).map(\.kind)) == Set(Fault.Kind.allCases))
@@ -45,6 +46,7 @@ import Testing
 
     @Test(arguments: [
         ("1.5s pause node-2 for 2m", "1500ms pause node-2 for 120000ms"),
+        ("1s cas v2 from v0 at leader key k2", "1000ms cas v2 from v0 at leader key k2"),
         ("0s delay by 0.25s for 0.1h", "0ms delay by 250ms for 360000ms"),
         ("1500us disk node-1 by 2s for 1ns", "2ms disk node-1 by 2000ms for 1ms"),
         ("+5ms clock node-1 by -1h for 1s", "5ms clock node-1 by -3600s for 1000ms"),
@@ -65,7 +67,7 @@ import Testing
         ("5ms kill for 9ms", "kill cannot name 0 nodes"),
         ("5ms kill sender for 9ms", "expected the message, such as \"on 1 VOTE\", found nothing"),
         ("5ms write v2 at sender", "expected \"at\" and a node, found \"sender\""),
-        ("5ms write v1 at leader", "v1 is written twice"),
+        ("5ms cas v1 from 3 at leader", "expected v0 to v9999, found \"3\""),
         ("5ms read at leader twice", "expected the end of the line, found \"twice\""),
     ])
     func aMistakeIsNamedWithItsLine(line: String, message: String) {

@@ -1,7 +1,8 @@
-import HuntModel
 import ClusterConfig
+import HuntModel
 import Posix
 import Testing
+import WireCalls
 
 @testable import Workload
 
@@ -26,13 +27,21 @@ struct HuntPlanTests {
         #expect(plan.keys == 3 && plan.faults == [.cut])
         #expect([plan.settle, plan.life] == [.seconds(1), .seconds(2)])
         #expect(plan.furtherCheckers.map(\.promise) == ["only one node sends APPEND for each term"])
-        #expect(plan.readPlace == "hunt.yaml:2")
-        #expect(plan.read?.rules.answer(toStatus: 200, body: #"{"v1":"a","v2":"b"}"#).values == ["v1", "v2"])
+        #expect(plan.places["read"] == "hunt.yaml:2")
+        #expect(
+            plan.read?.rules.answer(toStatus: 200, body: AnswerText(#"{"v1":"a","v2":"b"}"#.utf8)).values == [
+                "v1", "v2",
+            ]
+        )
     }
 
     @Test func yesAndNoMayBeSpeltAsBooleans() throws {
         let plan = try huntPlan("write: {line: 'SET {value}', true: ^OK, false: ^ERR}\nread: {http: GET /}")
-        #expect(["OK", "ERR"].map { plan.write?.rules.answer(toMessage: $0)?.outcome } == [.acknowledged, .refused])
+        #expect(
+            ["OK", "ERR"].map { plan.write?.rules.answer(toMessage: AnswerText($0.utf8))?.outcome } == [
+                .acknowledged, .refused,
+            ]
+        )
     }
 
     @Test(arguments: [
@@ -40,6 +49,11 @@ struct HuntPlanTests {
         ("keep: all", "hunt.yaml:1:7: keep is 'all'"),
         ("keep: register", "needs write and read"),
         ("keys: 2", "needs {key}"),
+        ("keep: unique", "is unique, which needs write"),
+        ("cas: {http: 'PUT /{from}/{value}'}", "is only checked with `keep: register`"),
+        ("cas: {http: 'PUT /{value}'}", "cas lacks {from}"),
+        ("write: {http: 'PUT /{value}', no: [200]}", "300"),
+        ("write: {http: 'PUT /{value}', missing: x}", "missing"),
         ("faults: [flood]", "one of kill, pause, cut"),
         ("write: {http: PUT /{value}}", "needs 'read' too"),
         ("write: {http: PUT /}", "lacks {value}"),
@@ -58,7 +72,7 @@ struct HuntPlanTests {
     }
 
     @Test func fillsOnlyPlaceholders() {
-        let values = RequestText.values(value: "v1", key: "k2", node: ClusterPlan().node(2), port: 7)
+        let values = RequestText.values(of: .write("v1"), key: "k2", node: ClusterPlan().node(2), port: 7)
         let text = RequestText(#"{"{key.base64}":{port}} {{name}} ${value} {print}"#, names: Array(values.keys))
         #expect(text.filled(with: values) == #"{"azI=":7} node-2 ${value} {print}"#)
     }
@@ -71,9 +85,65 @@ struct HuntPlanTests {
         #expect(try RegularExpression(perlStyle: expression).captures(in: "aa=v1\nb=v22-x {c]") == found)
     }
 
+    @Test(arguments: [#"(v\d+)\r\n"#, #"(v\d+)\n"#, #"(v\d+)$"#, #"(v\d+)\r?$"#, #"[^\r\n]+"#, #"(v\d+)[\r]"#])
+    func anExpressionMayNameTheLineEndOrNot(expression: String) throws {
+        let each = try RegularExpression(perlStyle: expression)
+        #expect(AnswerText("v1\r\nv2\r\n".utf8, isLines: true).captures(of: each) == ["v1", "v2"])
+        #expect(AnswerText("\r\n".utf8, isLines: true).captures(of: each).isEmpty)
+    }
+
+    @Test(arguments: [
+        (ClientOperation.write("v1"), 503, "", Outcome.refused), (.write("v1"), 500, "", .unknown),
+        (.read, 500, "no such key v7", .acknowledged), (.read, 500, "no quorum", .unknown),
+        (.cas(from: "", to: ""), 409, "", .mismatch), (.cas(from: "", to: ""), 412, "", .mismatch),
+        (.cas(from: "", to: ""), 421, "", .refused),
+    ])
+    func statusesAndExpressionsSayWhatAnErrorMeans(
+        operation: ClientOperation,
+        status: Int,
+        body: String,
+        outcome: Outcome
+    )
+        throws
+    {
+        let plan = try huntPlan(
+            """
+            write: {http: 'PUT /{value}', no: [503]}
+            read: {http: GET /, missing: no such key}
+            cas: {http: 'PUT /{value}?was={from}', mismatch: [409]}
+            keep: register
+            """
+        )
+        let answer = plan.request(for: operation)?.rules.answer(toStatus: status, body: AnswerText(body.utf8))
+        #expect(answer?.outcome == outcome && answer?.values == [])
+    }
+
+    @Test(arguments: [
+        ("HTTP 503 not the leader", "no: 'not the leader'"), ("HTTP 503", "no: [503]"),
+        (#"HTTP 500 {"error": "node 2 is a follower"}"#, "no: 'is a follower'"),
+        ("exit code 1; last output: READONLY replica", "no: 'READONLY replica'"),
+    ])
+    func theLineToAddMatchesTheAnswer(text: String, line: String) {
+        #expect(HuntPlan.line("no", matching: NodeAnswer(.unknown, text)) == line)
+    }
+
+    @Test(arguments: [
+        ("http://localhost:4002/a?b#c", "2 /a?b"), ("HTTP://127.0.0.1:4003", "3 /"), ("http://[::1]:4002?x", "2 /?x"),
+        ("/other", "1 /other"), ("//node-2:4002/", "2 /"), ("http://localhost:4009/", nil), ("http://localhost/", nil),
+        ("http://other.invalid:4002/", nil), ("http://localhost:4002@other.invalid/", nil),
+        ("https://localhost:4002/", nil),
+        ("http://localhost:4002/a b", nil),
+    ])
+    func aRedirectionLeadsOnlyToNodes(location: String, place: String?) {
+        let nodes = (1...3).map { ClusterPlan().node($0) }
+        let targets = RedirectionTargets(nodes: nodes, loopback: Loopback())
+        let found = targets.resolve(location, from: NodePort(4_001, of: nodes[0], Loopback()))
+        #expect(found.map { "\($0.node) \($1)" } == place)
+    }
+
     @Test func decodesBase64() throws {
-        let rules = AnswerRules(isRead: true, each: try RegularExpression(perlStyle: #"\S+"#), decodesBase64: true)
-        #expect(rules.answer(toStatus: 200, body: "djE=").values == ["v1"])
-        #expect(rules.answer(toStatus: 200, body: "djE= ?").outcome == .unknown)
+        let rules = AnswerRules(role: .read, each: try RegularExpression(perlStyle: #"\S+"#), decodesBase64: true)
+        #expect(rules.answer(toStatus: 200, body: AnswerText("djE=".utf8)).values == ["v1"])
+        #expect(rules.answer(toStatus: 200, body: AnswerText("djE= ?".utf8)).outcome == .unknown)
     }
 }

@@ -27,6 +27,7 @@ private final class ScriptedNode {
         node.program.command = ["own"]
         listener = consume socket
         client = WorkloadClient(plan, nodes: [node], in: layout, Transport(loop: loop))
+        client.countsRepeats = false
         for folder in [layout.directory, layout.stateFolder, layout.nodePath("node-1")] { try Directory.create(folder) }
     }
 
@@ -36,14 +37,14 @@ private final class ScriptedNode {
 
     deinit { _ = try? Tree.delete(layout.directory) }
 
-    func read() throws -> NodeAnswer { try answer { client.read(key: "k1", at: 1, done: $0) } }
+    func read() throws -> NodeAnswer { try answer { client.ask(.read, key: "k1", at: 1, done: $0) } }
 
     /// Waits until the loop has reaped a killed command. A zombie would make the exit tests of this process wait for ever.
     func reapCommands() throws {
         while loop.sourceCount > 0 { try loop.turn() }
     }
 
-    func write() throws -> NodeAnswer { try answer { client.write("v1", key: "k1", at: 1, done: $0) } }
+    func write() throws -> NodeAnswer { try answer { client.ask(.write("v1"), key: "k1", at: 1, done: $0) } }
 
     func answer(_ start: (@escaping (NodeAnswer) -> Void) -> Void) throws -> NodeAnswer {
         var answers: [NodeAnswer] = []
@@ -67,6 +68,17 @@ struct WorkloadClientTests {
     @Test(arguments: [(200, Outcome.acknowledged), (303, .unknown), (404, .refused), (408, .unknown), (503, .unknown)])
     func statusDecidesAWrite(status: Int, outcome: Outcome) throws {
         let node = try ScriptedNode(read: "{http: GET /}", replies: ["HTTP/1.0 \(status) X\r\n\r\n"])
+        #expect(try node.write().outcome == outcome)
+    }
+
+    @Test(arguments: [
+        (["307 X\r\nLocation: /there", "200 X"], Outcome.acknowledged),
+        (["307 X\r\nLocation: http://other.invalid/"], .refused),
+        (Array(repeating: "308 X\r\nLocation: /again", count: 6), .refused),
+        (["302 X\r\nLocation: /done"], .unknown), (["303 X\r\nLocation: /done"], .unknown),
+    ])
+    func aWriteIsSentAgainOnlyIfItWasNotDone(heads: [String], outcome: Outcome) throws {
+        let node = try ScriptedNode(read: "{http: GET /}", replies: heads.map { "HTTP/1.0 \($0)\r\n\r\n" })
         #expect(try node.write().outcome == outcome)
     }
 
@@ -122,7 +134,7 @@ struct WorkloadClientTests {
 
     @Test func cancelledRequestIsNotAnswered() throws {
         let node = try ScriptedNode(.gossip)
-        node.client.read(key: "k1", at: 1) { _ in Issue.record("answered") }
+        node.client.ask(.read, key: "k1", at: 1) { _ in Issue.record("answered") }
         node.client.cancelAll()
         _ = try node.read()
     }

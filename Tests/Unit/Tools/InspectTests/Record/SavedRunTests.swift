@@ -45,12 +45,12 @@ import Testing
 
     @Test func stepsKeepTheirOrder() throws {
         var run = SavedRun()
-        run.add(step: "node-1 is killed", at: Timestamp(milliseconds: 7))
-        run.add(step: "v1 is lost", at: Timestamp(milliseconds: 7), isBreach: true)
+        run.add(step: "node-1 is killed", atMicroseconds: 7_000)
+        run.add(step: "v1 is lost", atMicroseconds: 7_000, isBreach: true)
         let steps = try #require(try document(run)["steps"]?.array)
         #expect(steps.map { $0["text"]?.string } == ["node-1 is killed", "v1 is lost"])
         #expect(steps.map { $0["breach"]?.bool } == [false, true])
-        #expect(steps.first?["time"]?.string == "1970-01-01T00:00:00.007Z")
+        #expect(steps.first?["time"]?.string == "1970-01-01T00:00:00.007000Z")
     }
 
     @Test func theTextOfANodeCannotEndTheScript() throws {

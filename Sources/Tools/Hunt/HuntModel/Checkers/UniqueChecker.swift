@@ -1,0 +1,19 @@
+/// Checks that no two acknowledged requests have got the same id.
+struct UniqueChecker: Checker {
+    let name = "unique"
+    let promise = "no two clients get the same id"
+    let needs = CheckerNeeds(writes: .identify)
+
+    func verdict(on observation: Observation) -> Verdict {
+        let calls = (observation.history.calls + observation.history.after).filter { !$0.isRead && $0.isAcknowledged }
+        var owners: [String: Call] = [:]
+        for call in calls.sorted(by: { $0.ended < $1.ended }) {
+            for id in call.answer.values {
+                guard let first = owners.updateValue(call, forKey: id) else { continue }
+                let text = "\(call.node) gives out the id \(id), which \(first.node) had given out before"
+                return .broken(Breach(of: name, .safety, text, witnesses: [first, call], values: [id]))
+            }
+        }
+        return owners.isEmpty ? .unknown("no answer had an id") : .kept
+    }
+}

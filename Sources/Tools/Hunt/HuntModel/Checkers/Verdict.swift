@@ -1,0 +1,50 @@
+import ControlAPI
+
+/// What a checker says about an observation.
+package enum Verdict: Equatable, Sendable {
+    case kept
+    case broken(Breach)
+    /// The observation could not have shown a breach, or is too large to check. The text says why.
+    case unknown(String)
+
+    init(_ breach: Breach?) { self = breach.map(Verdict.broken) ?? .kept }
+
+    package var breach: Breach? { if case .broken(let breach) = self { breach } else { nil } }
+}
+
+/// A broken promise, as one look at a cluster shows it.
+package struct Breach: Equatable, Sendable {
+    /// The kind of property that is violated. It decides whether a later look can withdraw the breach.
+    package enum Property: Equatable, Sendable {
+        /// Something wrong has happened, and no wait undoes it.
+        case safety
+        /// The nodes do not hold what they should, but may still catch up.
+        case convergence
+        /// A node does not serve clients, but may still recover. Nil stands for all nodes.
+        case availability(node: String?)
+    }
+
+    /// The name of the promise in reports, such as `acknowledged`.
+    package let promise: String
+    package let property: Property
+    package var text: String
+    /// The calls that show the breach.
+    package let witnesses: [Call]
+    /// The values that the breach is about.
+    package let values: [String]
+    /// The messages that show the breach.
+    package var messages: [NodeMessage] = []
+    /// Whether the user's own code has found the breach. If a life without faults ends so, that code is suspected first.
+    package var isUsersVerdict = false
+
+    package init(
+        of promise: String,
+        _ property: Property,
+        _ text: String,
+        witnesses: [Call] = [],
+        values: [String] = []
+    ) {
+        (self.promise, self.property, self.text) = (promise, property, text)
+        (self.witnesses, self.values) = (witnesses, values)
+    }
+}

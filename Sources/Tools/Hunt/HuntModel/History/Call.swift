@@ -1,0 +1,64 @@
+import Basics
+
+/// What a client asks a node to do with a key.
+package enum ClientOperation: Hashable, Sendable {
+    case read
+    case write(String)
+    /// Compare-and-set: writes `to` only if the key holds `from`.
+    case cas(from: String, to: String)
+
+    /// The word for the operation in hunt.yaml, in stories and in histories.
+    package var name: String {
+        switch self {
+        case .read: "read"
+        case .write: "write"
+        case .cas: "cas"
+        }
+    }
+
+    /// The value to be written; nil for a read.
+    package var value: String? {
+        switch self {
+        case .read: nil
+        case .write(let value), .cas(_, let value): value
+        }
+    }
+
+    package var expected: String? { if case .cas(let from, _) = self { from } else { nil } }
+}
+
+/// A request and its answer, as the client saw them.
+package struct Call: Equatable, Sendable {
+    package let operation: ClientOperation
+    package let key: String
+    /// The node that was asked last.
+    package let node: String
+    package let time: ClosedRange<Duration>
+    package let answer: NodeAnswer
+    /// The step of the story; nil for a request before or after the story.
+    package var step: ClientRequest?
+
+    package init(
+        _ operation: ClientOperation,
+        key: String,
+        node: String,
+        time: ClosedRange<Duration>,
+        _ answer: NodeAnswer
+    ) {
+        (self.operation, self.key, self.time, self.answer) = (operation, key, time, answer)
+        self.node = answer.redirectedTo.map(nodeName) ?? node
+    }
+
+    package var outcome: Outcome { answer.outcome }
+    package var isAcknowledged: Bool { answer.isAcknowledged }
+    package var isRead: Bool { operation == .read }
+    var began: Duration { time.lowerBound }
+    var ended: Duration { time.upperBound }
+    var value: String? { operation.value }
+
+    /// Whether the call is a write that has had an effect, or may have had one.
+    var mayHaveWritten: Bool { !isRead && (outcome == .acknowledged || outcome == .unknown) }
+
+    /// What a read has returned, as one text; nil if that is nothing.
+    package var found: String? { !isRead || answer.values.isEmpty ? nil : answer.values.joined(separator: " ") }
+}

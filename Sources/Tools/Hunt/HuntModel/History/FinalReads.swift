@@ -1,0 +1,94 @@
+import Basics
+
+/// What the nodes hold in the end, by their reads after healing.
+struct FinalReads {
+    /// A node that has answered every read.
+    struct Holder {
+        let node: String
+        let reads: [Call]
+        /// The values of all keys, in the node's order.
+        let values: [String]
+    }
+
+    let holders: [Holder]
+    /// Whether each node has answered for itself, and has neither refused nor redirected.
+    let isComplete: Bool
+    private let unanswered: [Call]
+    private let history: History
+
+    init(_ history: History) {
+        let reads = history.after.isEmpty ? Self.lastReads(among: history.calls) : history.after.filter(\.isRead)
+        let unanswered = reads.filter { !$0.isAcknowledged && !$0.answer.isMissingKey }
+        var seen = Set(unanswered.map(\.node))
+        let byNode = Dictionary(grouping: reads, by: \.node)
+        holders = reads.map(\.node).filter { seen.insert($0).inserted }.map { node in
+            // Clients that were redirected have read the same key at one node, which counts once.
+            var keys: Set<String> = []
+            let reads = byNode[node, default: []].filter { keys.insert($0.key).inserted }
+            return Holder(node: node, reads: reads, values: reads.flatMap(\.answer.values))
+        }
+        isComplete = holders.reduce(0) { $0 + $1.reads.count } == reads.count
+        (self.unanswered, self.history) = (unanswered, history)
+    }
+
+    /// Returns the reads that stand in for the final ones in a history that has none: the last of each key at each node,
+    /// if it began after all writes had ended.
+    private static func lastReads(among calls: [Call]) -> [Call] {
+        let end = calls.filter { !$0.isRead }.map(\.ended).max() ?? .seconds(-1)
+        var seen: Set<[String]> = []
+        return calls.filter { $0.isRead && $0.isAcknowledged && $0.began > end }.sorted { $0.began > $1.began }
+            .filter { seen.insert([$0.node, $0.key]).inserted }.sorted { ($0.node, $0.key) < ($1.node, $1.key) }
+    }
+
+    /// The breach of the first node that has to answer, and has not.
+    var silence: Breach? {
+        guard let read = unanswered.first, holders.isEmpty || !history.habits.contains(.readsAtLeaderOnly) else {
+            return nil
+        }
+        let text = "\(read.node) does not answer a read (\(read.answer.text))"
+        return Breach(of: "answers", .availability(node: read.node), text, witnesses: [read])
+    }
+
+    /// The verdict if the reads are not fit to be compared; nil if they are.
+    var obstacle: Verdict? {
+        silence.map(Verdict.broken) ?? (holders.isEmpty ? .unknown("no read follows the last write") : nil)
+    }
+
+    /// Returns the breach of the first node that holds a value more often than clients have written it.
+    func duplicate(breaking promise: String) -> Breach? {
+        if history.habits.contains(.repeatsValues) { return nil }
+        let writes = Dictionary(grouping: history.calls.filter(\.mayHaveWritten), by: \.value)
+        for holder in holders {
+            let copies = holder.values.counted
+            for value in holder.values {
+                let written = writes[value, default: []].count + (history.earlier.contains(value) ? 1 : 0)
+                guard let count = copies[value], written > 0, count > written else { continue }
+                let text =
+                    "\(holder.node) has \(value) \(ReadableText.times(count)), "
+                    + "although it was written \(ReadableText.times(written))"
+                let witnesses = writes[value, default: []] + holder.reads(showing: value)
+                return Breach(of: promise, .convergence, text, witnesses: witnesses, values: [value])
+            }
+        }
+        return nil
+    }
+}
+
+extension FinalReads.Holder {
+    func reads(showing value: String) -> [Call] { reads.filter { $0.answer.values.contains(value) } }
+
+    /// Returns the read that would show a value of the key. Some programs show all keys in one read.
+    func reads(of key: String) -> [Call] {
+        let own = reads.filter { $0.key == key }
+        return own.isEmpty ? reads : own
+    }
+}
+
+extension [String] {
+    /// How often each element occurs.
+    var counted: [String: Int] { Dictionary(map { ($0, 1) }, uniquingKeysWith: +) }
+}
+
+extension ReadableText {
+    static func times(_ number: Int) -> String { number == 1 ? "once" : number == 2 ? "twice" : count(number, "time") }
+}

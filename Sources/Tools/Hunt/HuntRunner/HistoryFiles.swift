@@ -1,0 +1,154 @@
+import Basics
+import ClusterConfig
+import CommandKit
+import ControlAPI
+import HuntModel
+import JSON
+import Posix
+
+/// The verb `hunt judge`: checks histories that a hunt or another tool has recorded. It needs no cluster.
+struct HistoryFiles {
+    static let keep = CommandOption(
+        "keep",
+        value: "PROMISE",
+        "with judge: what to check (as the file says, or register)"
+    )
+    private static let maxBytes = 64 << 20
+    private static let defaultPromise = "register"
+
+    private struct Judged {
+        let name: String
+        let checker: any Checker
+        let calls: Int
+        let verdict: Verdict
+    }
+
+    private let invocation: Invocation
+    private var promises: String { Checkers.named.map(\.name).joined(separator: ", ") }
+
+    init(_ invocation: Invocation) {
+        self.invocation = invocation
+    }
+
+    /// - Parameter concluded: called with the results, unless a file cannot be read.
+    func judge(concluded: ([JUnitFile.Case]) -> Void) throws(Failure) {
+        let paths = invocation.arguments.operands.dropFirst()
+        if paths.isEmpty {
+            throw .usage("`hunt judge` needs a file with a history, such as hunt/1.json", of: invocation.verb)
+        }
+        if let name = invocation.arguments[Self.keep], !Checkers.named.contains(where: { $0.name == name }) {
+            throw .usage("--keep takes one of \(promises), not \"\(name)\"", of: invocation.verb)
+        }
+        let results = try paths.map(judge).joined()
+        concluded(results.map(Self.testCase))
+        let broken = results.count { $0.verdict.breach != nil }
+        let unknown = results.count { $0.verdict != .kept } - broken
+        if invocation.wantsJSON {
+            let conclusion: Conclusion = broken > 0 ? .broken : unknown > 0 ? .unknown : .notBroken
+            try invocation.console.print(
+                [
+                    "broken": .bool(broken > 0), "verdict": .string(conclusion.rawValue),
+                    "histories": .array(results.map(Self.json)),
+                ] as JSONValue
+            )
+        } else {
+            for result in results { try invocation.console.print(text(of: result)) }
+        }
+        let all = results.count == 1 ? "history" : "histories"
+        if broken > 0 { throw Failure(.failed, "a promise is broken in \(broken) of \(results.count) \(all)") }
+        if unknown > 0 { throw Failure(.unknown, "there is no verdict on \(unknown) of \(results.count) \(all)") }
+    }
+
+    // MARK: Reading
+
+    /// Judges the history in a file, or that in each of its lines.
+    private func judge(_ path: String) throws(Failure) -> [Judged] {
+        guard try reporting(FileInfo.ifExists(at: path)) != nil else {
+            throw Failure(.usage, "there is no file \(path)")
+        }
+        let bytes = TextDecoder.decode(try reporting(File.read(path, limitInBytes: Self.maxBytes)))
+        let lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).enumerated()
+            .filter { $0.element.contains { $0 > UInt8(ascii: " ") } }
+        guard lines.count > 1, (try? FieldReader(parsing: lines[0].element)) != nil else {
+            return [try judge(bytes, at: path)]
+        }
+        return try lines.map { index, line throws(Failure) in try judge(Array(line), at: "\(path):\(index + 1)") }
+    }
+
+    private func judge(_ bytes: [UInt8], at place: String) throws(Failure) -> Judged {
+        let (name, promise, history): (String, String, History)
+        do throws(DocumentError) {
+            let outer = try FieldReader(parsing: bytes)
+            let fields = try outer.optional("history", outer.object) ?? outer
+            name = try outer.optional("name", outer.string) ?? place
+            let stated = try fields.optional("keep", fields.string)
+            promise = invocation.arguments[Self.keep] ?? stated ?? Self.defaultPromise
+            history = try History(fields)
+        } catch {
+            let example =
+                #"{"calls": [{"kind": "write", "value": 1, "outcome": "acknowledged", "began": 0, "ended": 5}]}"#
+            throw Failure(.configuration, "\(place): \(error)", advice: "A history looks like this: \(example)")
+        }
+        guard let checker = Checkers.named.first(where: { $0.name == promise }) else {
+            let message = "\(place): `hunt judge` cannot check the promise \"\(promise)\""
+            throw Failure(.configuration, message, advice: "Add --keep with one of \(promises)")
+        }
+        let observation = Observation(history)
+        let (own, ofWrites) = (checker.verdict(on: observation), WritesChecker().verdict(on: observation))
+        let verdict = own.breach == nil && ofWrites != .kept ? ofWrites : own
+        return Judged(name: name, checker: checker, calls: history.calls.count + history.after.count, verdict: verdict)
+    }
+
+    // MARK: Results
+
+    private func text(of result: Judged) -> String {
+        let (style, name) = (invocation.console.style, ReadableText.onOneLine(result.name))
+        switch result.verdict {
+        case .kept:
+            return style(.good, "✓ ")
+                + "\(name): \(result.checker.promise) (\(ReadableText.count(result.calls, "call")))"
+        case .unknown(let reason):
+            return style(.caution, "? ")
+                + "\(name): \(result.checker.name) was not checked: \(ReadableText.onOneLine(reason))"
+        case .broken(let breach):
+            let lines = Self.lines(of: breach).map { "\n    " + ReadableText.onOneLine($0) }
+            return style(.bad, "✗ ") + "\(name): \(ReadableText.onOneLine(breach.text))" + lines.joined()
+        }
+    }
+
+    /// Returns a line for each witness, with the times of the file.
+    private static func lines(of breach: Breach) -> [String] {
+        breach.witnesses.sorted { $0.time.lowerBound < $1.time.lowerBound }.map { call in
+            let times = [call.time.lowerBound, call.time.upperBound].map { String($0.attoseconds / 1_000_000_000_000) }
+            let values = [call.operation.expected, call.operation.value].compactMap(\.self).joined(separator: " → ")
+            let request = [call.operation.name, call.key, values].filter { !$0.isEmpty }.joined(separator: " ")
+            let found =
+                call.answer.values.isEmpty ? (call.isRead ? "nothing" : nil) : ReadableText.few(call.answer.values)
+            let answer = call.isAcknowledged ? found ?? call.outcome.rawValue : call.outcome.rawValue
+            return "\(times[0]) to \(times[1]): \(request) at \(call.node): \(answer)"
+        }
+    }
+
+    private static func testCase(_ result: Judged) -> JUnitFile.Case {
+        switch result.verdict {
+        case .kept: .init(name: result.name, result: .passed)
+        case .unknown(let reason): .init(name: result.name, result: .error(reason))
+        case .broken(let breach): .init(name: result.name, result: .failure(breach.text, lines: lines(of: breach)))
+        }
+    }
+
+    private static func json(_ result: Judged) -> JSONValue {
+        let (conclusion, text): (Conclusion, String?) =
+            switch result.verdict {
+            case .kept: (.notBroken, nil)
+            case .unknown(let reason): (.unknown, reason)
+            case .broken(let breach): (.broken, breach.text)
+            }
+        let breach = result.verdict.breach
+        return [
+            "name": .string(result.name), "verdict": .string(conclusion.rawValue),
+            "promise": .string(breach?.promise ?? result.checker.name), "text": .optional(text, JSONValue.string),
+            "witnesses": .array(breach?.witnesses.map { $0.json() } ?? []),
+        ]
+    }
+}

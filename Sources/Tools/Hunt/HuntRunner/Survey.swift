@@ -1,0 +1,138 @@
+import Basics
+import ClusterConfig
+import CommandKit
+import ControlAPI
+import HuntModel
+import Posix
+import Workload
+
+/// Finds out before the first fault how a program behaves, so that the hunt holds none of its habits against it.
+///
+/// Where an answer stays doubtful, the survey assumes what accuses nobody, and notes the line of hunt.yaml that would
+/// settle it.
+struct Survey {
+    /// What a program is allowed until the survey knows better.
+    private static let allHabits: Set<Habit> = [.readsAtLeaderOnly, .repeatsValues, .showsOtherWords]
+    private static let unwrittenKey = ClientRequest.key(Story.maxValue + 1)
+    private static let unwrittenValue = "v\(Story.maxValue)"
+
+    private(set) var habits: Set<Habit> = []
+    /// How the program answers for a key that nobody has written, if it does so with an error.
+    private(set) var missingKeyAnswer: NodeAnswer?
+    /// Whether one node acknowledges all writes.
+    private(set) var hasLeader = false
+    private(set) var wasFormed = false
+    private(set) var notes: [String] = []
+
+    private let hunter: Hunter
+    private let cluster: HuntedCluster
+    private let start = MonotonicClock.now()
+    private let key = ClientRequest.key(1)
+    private var plan: HuntPlan { cluster.plan }
+
+    /// - Parameter formation: how long to wait for the links of the new cluster.
+    init(of cluster: HuntedCluster, formation: Duration, by hunter: Hunter) throws(Failure) {
+        (self.cluster, self.hunter) = (cluster, hunter)
+        defer { cluster.cancel() }
+        wasFormed = try hunter.wait { cluster.reset(formation: formation, withDisks: false, done: $0) }.get().isFormed
+        var warmUp: WarmUp?
+        let first = try hunter.wait { warmUp = WarmUp(cluster, hunter.fullWaits, habits: Self.allHabits, done: $0) }
+            .get()
+        withExtendedLifetime(warmUp) {}
+        if plan.keep.needs.finalReads { try surveyReads() }
+        if plan.canCompare, let value = first.history.initial { try surveyComparison(from: value, at: first.leader) }
+        let written = try surveyWrites()
+        if plan.keep.needs.finalReads, plan.keep.needs.writes.storesValues {
+            try surveyValues(written, after: first.history)
+        }
+    }
+
+    /// Finds out which nodes serve reads, and what they say about a missing key.
+    private mutating func surveyReads() throws(Failure) {
+        let reads = try readEverywhere(for: Waits.refusalTime) { $0.allSatisfy(\.isAcknowledged) }
+        if plan.readsKeys, let server = reads.firstIndex(where: \.isAcknowledged) {
+            let read = try call(.read, key: Self.unwrittenKey, at: server + 1)
+            if !read.isAcknowledged {
+                missingKeyAnswer = read.answer
+                note("a read of a missing key fails (\(read.answer.text))", "if it always means that", "missing", read)
+            }
+        }
+        let failed = reads.filter { !$0.isAcknowledged }
+        let isHabit = failed.allSatisfy { $0.answer.isFromNode && missingKeyAnswer?.resembles($0.answer) != true }
+        guard let refusal = failed.first, isHabit else { return }
+        habits.insert(.readsAtLeaderOnly)
+        let verb = failed.count == 1 ? "serves" : "serve"
+        notes.append(
+            "\(ReadableText.few(failed.map(\.node))) \(verb) no reads (\(refusal.answer.text)), "
+                + "so the hunt judges by the nodes that do"
+        )
+    }
+
+    /// Checks that a compare-and-set succeeds with the right value only.
+    private mutating func surveyComparison(from value: String, at leader: Int) throws(Failure) {
+        let wrong = try call(.cas(from: Self.unwrittenValue, to: value), key: key, at: leader)
+        if wrong.isAcknowledged {
+            let advice = "Add `mismatch:` to cas, with an expression for the answer that says so"
+            throw cluster.failure("a cas succeeds although the key holds another value", shownBy: wrong, advice: advice)
+        }
+        if wrong.outcome != .mismatch {
+            note("a cas from a wrong value fails (\(wrong.answer.text))", "if it always means that", "mismatch", wrong)
+        }
+        let right = try call(.cas(from: value, to: value), key: key, at: leader)
+        guard right.isAcknowledged else { throw cluster.failure("a cas from the right value fails", shownBy: right) }
+    }
+
+    /// Writes at each node, to see whether one leads. Returns the values that may have been stored.
+    private mutating func surveyWrites() throws(Failure) -> Set<String> {
+        let requests = cluster.nodes.map { (ClientOperation.write("v\($0)"), key, $0) }
+        let writes = try hunter.wait { cluster.client.call(requests, since: start, done: $0) }
+        hasLeader = writes.count > 1 && Set(writes.filter(\.isAcknowledged).map(\.node)).count == 1
+        if hasLeader, !plan.isGossip,
+            let write = writes.first(where: { $0.outcome == .unknown && $0.answer.isFromNode })
+        {
+            let finding =
+                "a write at a follower fails (\(write.answer.text)), and the hunt assumes that it may take effect"
+            note(finding, "if it never does", "no", write)
+        }
+        return Set(writes.filter { $0.outcome != .refused }.compactMap(\.operation.value))
+    }
+
+    /// Finds out how a read shows the values of several writes.
+    private mutating func surveyValues(_ written: Set<String>, after first: History) throws(Failure) {
+        let showsNew = { (read: Call) in !written.isDisjoint(with: read.answer.values) }
+        let reads = try readEverywhere(for: Waits.surveyTime) { $0.filter(\.isAcknowledged).allSatisfy(showsNew) }
+        let answers = reads.map(\.answer.values)
+        if answers.contains(where: { Set($0).count < $0.count }) { habits.insert(.repeatsValues) }
+        if !answers.joined().allSatisfy(ClientRequest.isValue) { habits.insert(.showsOtherWords) }
+        let current = reads.filter(showsNew).map(\.answer.values)
+        guard plan.keep.needs.lastingWrites, !plan.isGossip, !current.isEmpty,
+            current.allSatisfy(first.earlier.isDisjoint)
+        else { return }
+        habits.insert(.replacesValues)
+        notes.append(
+            "a write replaces the value before it, so "
+                + (plan.writesKeys ? "each write gets a key of its own" : "only the latest has to last")
+                + "; to check that reads return the latest write, say `keep: register` in hunt.yaml"
+        )
+    }
+
+    private mutating func note(_ finding: String, _ condition: String, _ key: String, _ call: Call) {
+        let line = HuntPlan.line(key, matching: call.answer)
+        notes.append("\(finding); \(condition), add `\(line)` to \(call.operation.name) in hunt.yaml")
+    }
+
+    private func call(_ operation: ClientOperation, key: String, at node: Int) throws(Failure) -> Call {
+        try hunter.wait { cluster.client.call(operation, key: key, trying: [node], since: start, done: $0) }
+    }
+
+    /// Reads the first key at each node until the answers are as wanted, or the time is up.
+    private func readEverywhere(for time: Duration, until isDone: ([Call]) -> Bool) throws(Failure) -> [Call] {
+        let began = MonotonicClock.now()
+        while true {
+            let waited = MonotonicClock.now() - began
+            let reads = try hunter.wait { cluster.client.readEverywhere([key], since: start, done: $0) }
+            if isDone(reads) || waited > time { return reads }
+            try hunter.wait { done in _ = cluster.loop.schedule(after: Waits.pause(afterWaiting: waited)) { done(()) } }
+        }
+    }
+}

@@ -1,0 +1,85 @@
+import Testing
+
+@testable import HuntModel
+
+@Suite struct CoverageTests {
+    private func life(_ faults: [History.PastFault], writeAt time: Int = 5, by node: Int = 1) -> History {
+        var life = history([call(time...time + 1, write: "v1", at: node), call(7...8, write: "v2", .unknown)])
+        (life.faults, life.firstLeader) = (faults, "node-1")
+        return life
+    }
+
+    private func reasons(_ lives: [History], election: Duration = .zero) -> [String] {
+        var coverage = Coverage()
+        coverage.hasLeader = true
+        coverage.noteElection(of: election, among: 3)
+        for life in lives { coverage.count(life) }
+        return coverage.doubts.map(\.reason)
+    }
+
+    @Test func faultsThatMeetNothingProveNothing() {
+        let (idle, kill) = (life([fault(.cut, 0...10, hasMet: false)]), life([fault(.kill, 0...10)]))
+        let untouched = ["no fault has touched any traffic between the nodes"]
+        #expect(reasons([life([])]) == ["no fault has met a message or a process"])
+        #expect(reasons([idle]) == untouched)
+        #expect(reasons([idle, kill]).isEmpty)
+        #expect(reasons(Array(repeating: idle, count: 8) + [kill]) == untouched)
+        #expect(reasons(Array(repeating: idle, count: 8) + [life([fault(.delay, 0...10)])]).isEmpty)
+    }
+
+    @Test func onlyAKillEndangersAnEarlierWrite() {
+        #expect(reasons([life([fault(.cut, 20...30)])]) == ["no write was acknowledged under faults"])
+        #expect(reasons([life([fault(.kill, 20...30)])]).isEmpty)
+    }
+
+    @Test func nodesKeepCrashingIfTheyDoInMostLives() {
+        let quiet = life([fault(.cut, 0...10)])
+        var crashed = quiet
+        crashed.crashes = [History.Crash(of: "node-2", at: .zero, reason: "KeyError")]
+        #expect(reasons([crashed, crashed]).isEmpty)
+        #expect(reasons([crashed, crashed, crashed, quiet, quiet, quiet]).isEmpty)
+        #expect(reasons([crashed, crashed, crashed, quiet]) == ["the nodes kept crashing, in 3 of 4 lives"])
+    }
+
+    @Test func faultsHaveToOutlastAnElectionTwice() {
+        let (short, long) = (life([fault(.cut, 0...900)]), life([fault(.cut, 0...3_000)]))
+        let hurried = ["the faults were too short for this program, which takes 2.00 s to choose a leader"]
+        #expect(reasons([short, long], election: .seconds(2)) == hurried)
+        #expect(reasons([long, long], election: .seconds(2)).isEmpty)
+        let changed = life([fault(.cut, 0...900)], by: 2)
+        #expect(reasons([changed, changed], election: .seconds(2)).isEmpty)
+    }
+
+    @Test func theSummarySaysHowTheProgramWasShaken() {
+        var coverage = Coverage()
+        (coverage.hasLeader, coverage.types) = (true, ["COPY", "VOTE"])
+        let hold = Fault(kind: .hold, at: 0, length: 5, trigger: .init())
+        let held = ActiveFault(hold, leader: 1, message: HeldMessage(from: 1, to: 2, name: "COPY"))
+        coverage.count(life([fault(.kill, 0...250), fault(.cut, 0...999, hasMet: false)], by: 2))
+        coverage.count(life([History.PastFault(held, time: .zero ... .milliseconds(5), hasMet: true)]))
+        #expect(coverage.tried == "2 acknowledged writes, 1 kill and 1 late message")
+        #expect(
+            coverage.lines == [
+                "the leader changed once; 1 restart; 0 writes refused, 2 left open; the longest fault took 250 ms",
+                "not counted: 1 fault that met no message and no process",
+                "no fault has begun yet at a message of type VOTE",
+            ]
+        )
+    }
+
+    @Test func aLeaderStaysAwayLongerUntilAnotherTakesOver() throws {
+        var generator = StoryGenerator(seed: 1, nodes: 3)
+        generator.hasLeader = true
+        func nextAbsence(within seconds: Int) -> Story? {
+            (0..<500).lazy.map { _ in generator.next(within: .seconds(seconds)) }.first {
+                $0.end >= 2_000 && $0.requests.count == 40
+            }
+        }
+        #expect(nextAbsence(within: 1) == nil)
+        #expect(nextAbsence(within: 60)?.faults == [Fault(kind: .cut, at: 0, length: 2_000, roles: [.leader])])
+        #expect(nextAbsence(within: 60)?.end == 6_000)
+        generator.saw(life([fault(.cut, 0...6_000)], writeAt: 3_999, by: 2))
+        #expect(generator.slowFailover == .seconds(4) && generator.tempo == 6_000)
+        #expect(nextAbsence(within: 60)?.faults.first?.length != 45_000)
+    }
+}

@@ -196,6 +196,16 @@ def test_hooks_and_judges_are_kept_out_too(protected):
     assert code == 4 and f"a command tried to write {path}" in output, output
 
 
+def test_a_judge_may_keep_notes_in_a_new_file(protected):
+    if protected.prefix:
+        pytest.skip("only read-only mounts tell new files from old ones")
+    protected.write("note.sh", f"echo judged >> {protected.folder}/notes")
+    protected.write("hunt.yaml", "keep: [sh, note.sh]\nsettle: 100ms\n")
+    with protected.start(*HUNT) as process:
+        assert process.wait() == 0
+    assert (protected.folder / "notes").read_text().count("judged") > 3
+
+
 def test_a_program_that_could_not_write_is_not_accused(protected):
     path = protected.write("data/state", "old\n")
     protected.runs(f"echo new > {path} || true")

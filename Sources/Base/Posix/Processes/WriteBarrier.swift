@@ -19,7 +19,7 @@ package final class WriteBarrier: Sendable {
     package let kind: Kind
     let descriptors: linux_barrier
     private let protected: [String]
-    private let writable: [String]
+    package let writable: [String]
 
     /// - Parameters:
     ///   - protected: existing, canonical paths.

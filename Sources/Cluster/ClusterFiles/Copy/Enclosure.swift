@@ -25,7 +25,7 @@ package struct Enclosure: Sendable {
     /// Their names that lead through symbolic links, each with its canonical path.
     private let aliases: [String: String]
     /// Nil if this system offers no protection.
-    package let barrier: WriteBarrier?
+    package private(set) var barrier: WriteBarrier?
     /// The first of the ports behind the copy's own loopback; nil if it has none.
     package let loopbackPort: UInt16?
 
@@ -75,6 +75,19 @@ package struct Enclosure: Sendable {
         barrier = try kind.map { kind throws(SystemCallError) in
             try WriteBarrier(kind, protecting: originals, except: writable)
         }
+    }
+
+    /// Returns an enclosure that protects only some entries of a folder, so that new files can be made beside them.
+    /// Returns this one where the system cannot tell the two apart.
+    ///
+    /// - Parameter entries: canonical paths.
+    package func protecting(only entries: [String], in folder: String) -> Enclosure {
+        guard let barrier, barrier.kind == .mounts, originals.contains(folder) else { return self }
+        var wider = self
+        let protected = originals.filter { $0 != folder } + entries
+        // An entry may be gone by now, or they may be more than the kernel allows mounts.
+        wider.barrier = (try? WriteBarrier(.mounts, protecting: protected, except: barrier.writable)) ?? barrier
+        return wider
     }
 
     /// Changes a request so that its process belongs to the copy.

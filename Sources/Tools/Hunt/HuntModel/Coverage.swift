@@ -153,7 +153,7 @@ package struct Coverage: Sendable {
             shaken.compactMap(\.self).joined(separator: "; "),
             idle == 0 ? nil : "not counted: \(ReadableText.count(idle, "fault")) that met no message and no process",
             untouchedTypes.isEmpty
-                ? nil : "no fault has begun yet at a message of type \(ReadableText.few(untouchedTypes))",
+                ? nil : "types of message at which no fault has begun yet: \(ReadableText.few(untouchedTypes))",
         ].compactMap(\.self)
     }
 

@@ -17,14 +17,18 @@ package struct Waits: Equatable, Sendable {
 
     /// The `settle` of hunt.yaml.
     package let settle: Duration
+    /// How long nodes may fail to serve clients.
+    package let recovery: Duration
     /// How long wrong answers have to stay unchanged.
     private var quiet: Duration
     /// The time after healing at which any breach stands; nil if the other rules decide.
     private var end: Duration?
 
-    package init(settle: Duration) {
+    /// - Parameter start: how long the program is known to take for starting, or for choosing a leader.
+    package init(settle: Duration, start: Duration = .zero) {
         self.settle = settle
         quiet = settle
+        recovery = max(Self.minRecovery, settle, start * 3)
     }
 
     /// Returns the waits with a quiet time that the program has never needed so far. They are good enough to choose
@@ -50,8 +54,6 @@ package struct Waits: Equatable, Sendable {
 
     /// Returns the `settle` for a program that has once agreed so long after healing, in whole seconds.
     package static func settle(afterAgreeingAt time: Duration) -> Duration { .seconds(Int(time.seconds * 1.5) + 1) }
-
-    private var recovery: Duration { max(Self.minRecovery, settle) }
 
     /// Returns the pause before the next poll. Programs announce neither their leader nor their convergence, so the hunt
     /// polls, less often the longer it has waited.

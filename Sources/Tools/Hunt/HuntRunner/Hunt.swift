@@ -59,11 +59,11 @@ final class Hunt {
     fileprivate static let againOptions = [times, slow]
     fileprivate static let runOptions = [clusters, TemporaryMesh.copy]
 
-    private var setup: HuntSetup
-    private var invocation: Invocation { setup.invocation }
-    private var style: Style { invocation.console.style }
-    private var line: LiveLine
-    private var report = HuntReport()
+    var setup: HuntSetup
+    var invocation: Invocation { setup.invocation }
+    var style: Style { invocation.console.style }
+    var line: LiveLine
+    var report = HuntReport()
 
     private init(_ setup: HuntSetup) {
         self.setup = setup
@@ -119,117 +119,25 @@ final class Hunt {
         if let interruption { throw interruption }
     }
 
-    private func print(_ text: String) throws(Failure) {
+    func print(_ text: String) throws(Failure) {
         line.clear()
         if !invocation.wantsJSON { try invocation.console.print(text) }
     }
 
-    // MARK: Searching
-
-    private func search() throws(Failure) {
-        let seconds = try invocation.arguments.number(Self.seconds, in: 1...1_000_000, of: invocation.verb) ?? 120
-        report.seed = setup.seed
-        invocation.console.note(setup.introduction)
-        try Hunter.with(setup) { hunter throws(Failure) in
-            try noteObstacles(hunter)
-            report.coverage.hasLeader = hunter.generator.hasLeader
-            while let (story, evidence) = try firstBreach(hunter, until: .seconds(seconds)) {
-                if try follow(story, evidence, hunter) { break }
-            }
-        }
-    }
-
     /// Notes what the copies have noticed.
-    private func noteRemarks(_ hunter: Hunter) throws(Failure) {
+    func noteRemarks(_ hunter: Hunter) throws(Failure) {
         report.printedNotes += hunter.remarks.filter { !report.printedNotes.contains($0) && !report.notes.contains($0) }
         report.notes += try hunter.newRemarks()
     }
 
-    private func tell(_ note: String) {
+    func tell(_ note: String) {
         line.clear()
         invocation.console.note(note)
         report.printedNotes.append(note)
     }
 
-    private func noteObstacles(_ hunter: Hunter) throws(Failure) {
-        let useless = setup.kinds.filter { $0.needsDatagrams && !hunter.sendsDatagrams }.map(\.rawValue)
-        if setup.kinds != Fault.Kind.usual, !useless.isEmpty {
-            report.notes.append("not tried: \(useless.joined(separator: ", ")) (the nodes have sent no datagrams)")
-        }
-        for reason in Set(setup.kinds.filter { !$0.needsDatagrams }.compactMap { hunter.obstacles[$0] }).sorted() {
-            let kinds = setup.kinds.filter { hunter.obstacles[$0] == reason && !$0.needsDatagrams }.map(\.rawValue)
-            report.notes.append("not tried: \(kinds.joined(separator: ", ")) (\(reason))")
-        }
-        guard hunter.generator.kinds.isEmpty else { return }
-        throw Failure(.configuration, (["none of the faults is possible"] + report.notes).joined(separator: "\n"))
-    }
-
-    /// Searches until the report's duration reaches a limit.
-    private func firstBreach(_ hunter: Hunter, until limit: Duration) throws(Failure) -> (Story, Evidence)? {
-        let (start, before) = (MonotonicClock.now(), report.duration)
-        var elapsed: Duration { before + (MonotonicClock.now() - start) }
-        var found: (Story, Evidence)?
-        let stories = AnyIterator { elapsed < limit ? hunter.generator.next(within: limit - elapsed) : nil }
-        try hunter.run(stories, waiting: hunter.fullWaits) { life, breach throws(Failure) in
-            report.duration = elapsed
-            report.count(life.verdicts, of: setup.plan.checkers)
-            if let breach {
-                found = (life.story, try Evidence(of: breach, in: life, setup))
-                hunter.giveSecondChance(to: life, accusedOf: breach)
-            } else {
-                count(life.history, hunter)
-            }
-            line.draw(report.progress)
-            return found == nil
-        }
-        try noteRemarks(hunter)
-        return found
-    }
-
-    private func count(_ history: History, _ hunter: Hunter) {
-        let tempo = hunter.generator.tempo
-        hunter.generator.saw(history)
-        if hunter.generator.tempo != tempo, let time = hunter.generator.slowFailover {
-            tell("a new leader has taken over only after \(ReadableText.span(time)), so faults last longer from now on")
-        }
-        report.coverage.types = hunter.generator.types
-        report.coverage.noteElection(
-            of: hunter.generator.slowFailover ?? hunter.firstWriteDelay,
-            among: hunter.generator.nodes
-        )
-        report.coverage.count(history)
-    }
-
-    /// Shows and saves the whole story first, so that nothing is lost if the user does not wait for a shorter one.
-    /// Returns false if the finding is withdrawn.
-    private func follow(_ story: Story, _ evidence: Evidence, _ hunter: Hunter) throws(Failure) -> Bool {
-        if report.coverage.lives > 0 { try print(report.prelude) }
-        try print(style(.bad, "✗ life \(report.coverage.lives + 1): ") + ReadableText.onOneLine(evidence.breach.text))
-        let first = Trial(story: story, lives: 1, breaches: 1, evidence: evidence)
-        let file = try save(story, evidence)
-        (report.stories, report.isUnconfirmed) = ([(file, first)], hunter.hasSuspect)
-        try print("  the whole story is in \(file.path); looking for the shortest way there …")
-        let best = try StorySearch(hunter, for: evidence.breach.promise).shortest(from: first, evidence.breach) {
-            line.draw("  " + HuntReport.change(from: story, to: $0))
-        }
-        if !hunter.isSuspectCleared {
-            try print("  " + HuntReport.change(from: story, to: best.story))
-            try print(HuntReport.steps(of: best.evidence ?? evidence, style))
-            try print("  breaks it \(best.breaches) of \(best.lives) times")
-            try file.save(best.story, best.evidence ?? evidence)
-            report.stories = [(file, best)]
-        }
-        guard try isConfirmed(hunter) else {
-            report.stories = []
-            try file.delete()
-            return false
-        }
-        if best.story.faults.isEmpty { report.notes.append("the promise breaks even without any fault") }
-        return true
-    }
-
     /// Waits for the cluster that has got a second chance, if any has, and returns whether the finding stands.
-    private func isConfirmed(_ hunter: Hunter) throws(Failure) -> Bool {
+    func isConfirmed(_ hunter: Hunter) throws(Failure) -> Bool {
         if hunter.isSuspectPending {
             try print(
                 "  watching the first cluster for up to a minute, in case it is only slow; `settle` in hunt.yaml spares that"
@@ -249,91 +157,6 @@ final class Hunt {
                 + "going on with `settle: \(settle)s`, which you can add to hunt.yaml"
         )
         return false
-    }
-
-    private func save(_ story: Story, _ evidence: Evidence) throws(Failure) -> StoryFile {
-        do {
-            let file = try StoryFile.create(story, in: setup.layout)
-            try file.save(story, evidence)
-            return file
-        } catch {
-            let advice = "Save these lines as hunt/1.story yourself:\n" + story.text(comments: evidence.sentences)
-            throw Failure(
-                .failed,
-                "a promise is broken, but its story cannot be saved: \(error.message)",
-                advice: advice
-            )
-        }
-    }
-
-    // MARK: Again
-
-    private func again(_ names: ArraySlice<String>) throws(Failure) {
-        let lives =
-            try invocation.arguments.number(Self.times, in: 1...100_000, of: invocation.verb) ?? StorySearch.trialLives
-        let files = names.isEmpty ? try StoryFile.all(in: setup.layout) : names.map { StoryFile($0, in: setup.layout) }
-        if files.isEmpty {
-            throw Failure(
-                .usage,
-                "there is no story in \(StoryFile.folder(in: setup.layout))",
-                advice: "Look for one with: supervisor hunt"
-            )
-        }
-        let start = MonotonicClock.now()
-        for (file, story) in try files.map({ file throws(Failure) in (file, try file.load()) }) {
-            line.draw("running \(file.path) \(ReadableText.count(lives, "time"))")
-            let trial = try trial(of: story, in: file, lives: lives)
-            report.duration = MonotonicClock.now() - start
-            try show(trial, of: file)
-        }
-    }
-
-    private func trial(of story: Story, in file: StoryFile, lives: Int) throws(Failure) -> Trial {
-        if !setup.plan.canCompare, story.requests.contains(where: { $0.expectation != nil }) {
-            throw Failure(.configuration, "\(file.path) has a step cas, but hunt.yaml has no request cas")
-        }
-        var setup = setup
-        (setup.cluster.nodes, setup.clusterCount) = (story.nodes, min(setup.clusterCount, lives))
-        setup.kinds = story.faults.map(\.kind)
-        return try Hunter.with(setup) { hunter throws(Failure) in
-            for fault in story.faults {
-                guard
-                    let reason = hunter.obstacles[fault.kind] ?? fault.trigger.flatMap({ _ in hunter.obstacles[.hold] })
-                else { continue }
-                throw Failure(
-                    .configuration,
-                    "\(file.path): the fault \(fault.kind.rawValue) is not possible: \(reason)"
-                )
-            }
-            let earlier = report.stories
-            while true {
-                let trial = try hunter.trial(of: story, lives: lives) { trial, life in
-                    report.stories = earlier + [(file, trial)]
-                    report.count(life.verdicts, of: setup.plan.checkers)
-                    report.coverage.count(life.history.crashes)
-                    if case .success(let breach?) = life.result { hunter.giveSecondChance(to: life, accusedOf: breach) }
-                    report.isUnconfirmed = hunter.hasSuspect
-                    return trial.breaches == 0 || !invocation.arguments.has(Self.slow)
-                }
-                try noteRemarks(hunter)
-                if hunter.isSuspectPending, let breach = trial.evidence?.breach {
-                    try print("\(file.path): \(ReadableText.onOneLine(breach.text))")
-                }
-                if try isConfirmed(hunter) { return trial }
-                report.stories = earlier
-            }
-        }
-    }
-
-    private func show(_ trial: Trial, of file: StoryFile) throws(Failure) {
-        guard let evidence = trial.evidence else {
-            if let gap = trial.gap { report.notes.append("\(file.path): \(gap)") }
-            let mark = trial.gap == nil && report.doubts.isEmpty ? style(.good, "✓ ") : style(.caution, "? ")
-            return try print("\(mark)\(file.path): no promise broken in \(HuntReport.lives(trial.lives))")
-        }
-        try print(style(.bad, "✗ ") + "\(file.path) breaks the promise \(trial.breaches) of \(trial.lives) times")
-        try print(HuntReport.steps(of: evidence, style))
-        try file.save(evidence)
     }
 
     // MARK: The end

@@ -19,6 +19,8 @@ struct HuntSetup {
     let seed: UInt64
     var kinds: [Fault.Kind]
     var clusterCount: Int
+    /// What the cluster's directory holds when the hunt begins. A command that judges may put files beside these.
+    let usersFiles: [String]
 
     init(_ invocation: Invocation) throws(Failure) {
         let (arguments, verb) = (invocation.arguments, invocation.verb)
@@ -42,6 +44,9 @@ struct HuntSetup {
         } catch {
             throw Failure(error)
         }
+        let directory = layout.directory
+        let names = plan.keep.needs.command == nil ? [] : try reporting(Directory.list(directory))
+        usersFiles = names.map { Directory.resolved("\(directory)/\($0)") }.filter { $0.isBelow(directory) }
         kinds = try Self.kinds(named: arguments[Hunt.faults], of: verb) ?? plan.faults ?? Fault.Kind.usual
     }
 

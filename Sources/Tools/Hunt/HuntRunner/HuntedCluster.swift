@@ -57,6 +57,9 @@ final class HuntedCluster {
             enclosure: mesh.enclosure,
             loopback: mesh.loopback
         )
+        if plan.keep.needs.command != nil {
+            client.enclosureOfJudge = mesh.enclosure.protecting(only: setup.usersFiles, in: setup.layout.directory)
+        }
         // Neither Ctrl-C nor --timeout may separate us from a daemon that is just starting or stopping.
         daemon = DaemonStart(mesh.layout, console, DaemonWaiter(mesh.layout, console, until: nil))
     }
@@ -126,17 +129,26 @@ final class HuntedCluster {
     }
 
     /// Returns the failure of a program that does not do what hunt.yaml says, although it has met no fault.
-    func failure(_ problem: String, shownBy call: Call, advice: String? = nil) -> Failure {
+    ///
+    /// - Parameter wait: how long the hunt has tried; nil if more time cannot help.
+    func failure(_ problem: String, shownBy call: Call, afterWaiting wait: Duration? = nil, advice: String? = nil)
+        -> Failure
+    {
         let place = plan.places[call.operation.name].map { "\($0): " } ?? ""
+        let error = lastError(of: call.node)
         let lines = [
             "\(place)even without faults, \(problem)", "request: \(client.text(of: call))",
-            "\(call.node): \(call.answer.text)", lastError(of: call.node),
+            "\(call.node): \(call.answer.text)", error,
         ]
-        let usual =
+        var usual =
             plan.isGossip
             ? "If the program speaks HANDSHAKE and TRANSACTION, begin with: supervisor check\n"
                 + "Otherwise say in hunt.yaml how to write and read; see: supervisor hunt --help"
             : "Try the request by hand, after: supervisor up"
+        if let wait, error == nil, !plan.isGossip {
+            usual +=
+                "\nIf the nodes need more than \(ReadableText.duration(seconds: wait.seconds)), raise `settle` in hunt.yaml"
+        }
         return Failure(.configuration, lines.compactMap(\.self).joined(separator: "\n"), advice: advice ?? usual)
     }
 

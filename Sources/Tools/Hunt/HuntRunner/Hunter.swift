@@ -1,9 +1,7 @@
 import Basics
 import CommandKit
-import EventLoop
 import HuntModel
 import Posix
-import Transport
 import Workload
 
 /// Runs lives in several clusters side by side, and learns from them how the program behaves.
@@ -14,12 +12,6 @@ final class Hunter {
     private static let maxFailedStarts = 3
     /// Messages are read in the first lives, and then in one of so many, to learn their types.
     private static let censusInterval = 16
-
-    private final class Interruption: EventSource {
-        var hasCome = false
-
-        override func ready(_ readiness: Readiness) { hasCome = true }
-    }
 
     let setup: HuntSetup
     var generator: StoryGenerator
@@ -35,11 +27,10 @@ final class Hunter {
     /// The life that has been accused, and whose cluster runs on in case it is only slow.
     private var suspect: Life?
     private var survey: Survey?
-    private let transport: Transport
-    private let signals: SignalWatch
-    private let interruption = Interruption()
+    private let loop: HuntLoop
     private var clusters: [HuntedCluster] = []
     private var formation = Hunter.formationTime
+    private var startDuration = Duration.zero
     private var longestLull = Duration.zero
     private var lives = 0
     private var failedStarts = 0
@@ -53,7 +44,6 @@ final class Hunter {
             return try body(hunter)
         }
         hunter.suspect?.end()
-        hunter.survey = nil
         let endings = hunter.clusters.map { Result(catching: $0.end) }
         for ending in endings { try ending.get() }
         return try result.get()
@@ -65,15 +55,13 @@ final class Hunter {
         (generator.keys, generator.reads) = (setup.plan.keys, setup.plan.keep.needs.readsDuringFaults)
         (settle, generator.compares, generator.canTrigger) = (setup.plan.settle, setup.plan.canCompare, false)
         generator.maxClockLead = setup.plan.settle / 2
-        transport = Transport(loop: try reporting(EventLoop()))
-        signals = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
-        try reporting(transport.loop.register(signals.rawValue, source: interruption, interest: .readable))
+        loop = try HuntLoop(until: setup.invocation.deadline)
     }
 
     /// Finds out in one cluster, without faults, how the program behaves, how fast it is, and which faults are possible.
     private func calibrate() throws(Failure) {
         let (cluster, plan) = (try addCluster(), setup.plan)
-        let surveyed = Result { () throws(Failure) in try Survey(of: cluster, formation: formation, by: self) }
+        let surveyed = Result { () throws(Failure) in try Survey(of: cluster, formation: formation, fullWaits, loop) }
         if case .failure(let failure) = surveyed { try checkForRefusedWrite(in: cluster, after: failure.message) }
         let survey = try surveyed.get()
         self.survey = survey
@@ -84,9 +72,8 @@ final class Hunter {
         generator.hasKeyForEachWrite = survey.habits.contains(.replacesValues) && plan.writesKeys
         // This life notices if the survey's writes have survived the reset.
         let story = Story(nodes: generator.nodes, requests: [ClientRequest(at: 0, value: "v1", node: .node(1))])
-        try run([story], waiting: plan.keep.needs.command == nil ? shortWaits : fullWaits) {
-            life,
-            breach throws(Failure) in
+        let waits = plan.keep.needs.command == nil ? shortWaits : fullWaits
+        try run([story], waiting: waits) { life, breach throws(Failure) in
             if let breach, breach.isUsersVerdict {
                 throw Failure(.configuration, "\(plan.places["keep"] ?? "keep"): even without faults, \(breach.text)")
             }
@@ -94,10 +81,11 @@ final class Hunter {
                 throw cluster.failure("the nodes stop taking writes", shownBy: write)
             }
             try lookForDatagrams(in: life)
-            (firstWriteDelay, generator.isTempoFixed) = (life.firstWriteDelay, plan.life != nil)
+            (firstWriteDelay, startDuration) = (life.firstWriteDelay, life.startDuration ?? .zero)
+            generator.isTempoFixed = plan.life != nil
             generator.tempo =
                 plan.life.map { Int($0 / .milliseconds(1)) }
-                ?? StoryGenerator.tempo(startingIn: life.startDuration ?? .zero)
+                ?? StoryGenerator.tempo(startingIn: startDuration)
             return true
         }
         generator.kinds = setup.kinds.filter { obstacles[$0] == nil && (sendsDatagrams || !$0.needsDatagrams) }
@@ -124,7 +112,7 @@ final class Hunter {
 
     @discardableResult
     private func addCluster() throws(Failure) -> HuntedCluster {
-        let cluster = try HuntedCluster(setup, like: clusters.first, transport, signals)
+        let cluster = try HuntedCluster(setup, like: clusters.first, loop.transport, loop.signals)
         for warning in cluster.mesh.warnings where clusters.isEmpty { setup.invocation.console.note(warning) }
         clusters.append(cluster)
         if let survey { cluster.adapt(to: survey) }
@@ -133,7 +121,7 @@ final class Hunter {
         return cluster
     }
 
-    var fullWaits: Waits { Waits(settle: settle) }
+    var fullWaits: Waits { Waits(settle: settle, start: max(startDuration, generator.slowFailover ?? .zero)) }
     var shortWaits: Waits { fullWaits.shortened(tempo: generator.tempo, longestLull: longestLull) }
 
     // MARK: Lives
@@ -144,18 +132,23 @@ final class Hunter {
     ///   otherwise unfinished lives are given up. They are given up too once a suspect turns out to be only slow.
     func run(
         _ stories: some Sequence<Story>,
-        waiting waits: Waits,
+        waiting waits: @autoclosure () -> Waits,
         judged: (Life, Breach?) throws(Failure) -> Bool
     ) throws(Failure) {
         var stories = stories.makeIterator()
-        let begin = { [formation] in Life($0, in: $1, waits, formation: formation) }
+        func begin(_ story: Story, _ cluster: HuntedCluster) -> Life {
+            Life(story, in: cluster, waits(), formation: formation)
+        }
         if clusters.allSatisfy({ $0 === suspect?.cluster }) { try addCluster() }
         let free = clusters.filter { $0 !== suspect?.cluster }.prefix(setup.clusterCount)
-        var running = free.compactMap { cluster in stories.next().map { begin($0, cluster) } }
+        var running: [Life] = []
+        for cluster in free {
+            if let story = stories.next() { running.append(begin(story, cluster)) }
+        }
         defer { for life in running { life.end() } }
         while !running.isEmpty, !isSuspectCleared {
             guard let index = running.firstIndex(where: { $0.result != nil }) else {
-                try turn()
+                try loop.turn()
                 continue
             }
             let life = running.remove(at: index)
@@ -171,23 +164,6 @@ final class Hunter {
                 running.append(begin(story, life === suspect ? try addCluster() : life.cluster))
             }
         }
-    }
-
-    /// Starts something that ends with a call of its argument, and runs the loop until then.
-    func wait<Value>(for start: (@escaping (Value) -> Void) -> Void) throws(Failure) -> Value {
-        var result: Value?
-        start { result = $0 }
-        while true {
-            if let result { return result }
-            try turn()
-        }
-    }
-
-    private func turn() throws(Failure) {
-        let deadline = setup.invocation.deadline ?? .distantFuture
-        try reporting(transport.loop.turn(until: deadline))
-        if interruption.hasCome { throw .interrupted }
-        if transport.loop.now >= deadline { throw Failure(.timedOut, "timed out before the hunt had ended") }
     }
 
     private func deservesAnotherStart(_ life: Life) -> Bool {
@@ -242,7 +218,7 @@ final class Hunter {
     /// more time than it has needed.
     func awaitSuspect() throws(Failure) -> (isCleared: Bool, timeSinceHealing: Duration)? {
         guard let life = suspect else { return nil }
-        while life.result == nil { try turn() }
+        while life.result == nil { try loop.turn() }
         life.end()
         suspect = nil
         let isCleared = try life.result?.get() == nil

@@ -2,6 +2,7 @@ import Basics
 import ClusterFiles
 import CommandKit
 import ControlAPI
+import Glibc
 import HuntModel
 import Inspect
 import JSON
@@ -72,6 +73,8 @@ struct StoryFile {
     /// Deletes the files of a finding that is withdrawn.
     func delete() throws(Failure) {
         for file in [path, pagePath, historyPath] { _ = try reporting(File.remove(file)) }
+        // This fails, as it should, if the folder holds anything else.
+        _ = rmdir(File.split(path).folder)
     }
 
     func save(_ evidence: Evidence) throws(Failure) {

@@ -24,19 +24,19 @@ struct Survey {
     private(set) var wasFormed = false
     private(set) var notes: [String] = []
 
-    private let hunter: Hunter
+    private let loop: HuntLoop
     private let cluster: HuntedCluster
     private let start = MonotonicClock.now()
     private let key = ClientRequest.key(1)
     private var plan: HuntPlan { cluster.plan }
 
     /// - Parameter formation: how long to wait for the links of the new cluster.
-    init(of cluster: HuntedCluster, formation: Duration, by hunter: Hunter) throws(Failure) {
-        (self.cluster, self.hunter) = (cluster, hunter)
+    init(of cluster: HuntedCluster, formation: Duration, _ waits: Waits, _ loop: HuntLoop) throws(Failure) {
+        (self.cluster, self.loop) = (cluster, loop)
         defer { cluster.cancel() }
-        wasFormed = try hunter.wait { cluster.reset(formation: formation, withDisks: false, done: $0) }.get().isFormed
+        wasFormed = try loop.wait { cluster.reset(formation: formation, withDisks: false, done: $0) }.get().isFormed
         var warmUp: WarmUp?
-        let first = try hunter.wait { warmUp = WarmUp(cluster, hunter.fullWaits, habits: Self.allHabits, done: $0) }
+        let first = try loop.wait { warmUp = WarmUp(cluster, waits, habits: Self.allHabits, done: $0) }
             .get()
         withExtendedLifetime(warmUp) {}
         if plan.keep.needs.finalReads { try surveyReads() }
@@ -85,7 +85,7 @@ struct Survey {
     /// Writes at each node, to see whether one leads. Returns the values that may have been stored.
     private mutating func surveyWrites() throws(Failure) -> Set<String> {
         let requests = cluster.nodes.map { (ClientOperation.write("v\($0)"), key, $0) }
-        let writes = try hunter.wait { cluster.client.call(requests, since: start, done: $0) }
+        let writes = try loop.wait { cluster.client.call(requests, since: start, done: $0) }
         hasLeader = writes.count > 1 && Set(writes.filter(\.isAcknowledged).map(\.node)).count == 1
         if hasLeader, !plan.isGossip,
             let write = writes.first(where: { $0.outcome == .unknown && $0.answer.isFromNode })
@@ -122,7 +122,7 @@ struct Survey {
     }
 
     private func call(_ operation: ClientOperation, key: String, at node: Int) throws(Failure) -> Call {
-        try hunter.wait { cluster.client.call(operation, key: key, trying: [node], since: start, done: $0) }
+        try loop.wait { cluster.client.call(operation, key: key, trying: [node], since: start, done: $0) }
     }
 
     /// Reads the first key at each node until the answers are as wanted, or the time is up.
@@ -130,9 +130,9 @@ struct Survey {
         let began = MonotonicClock.now()
         while true {
             let waited = MonotonicClock.now() - began
-            let reads = try hunter.wait { cluster.client.readEverywhere([key], since: start, done: $0) }
+            let reads = try loop.wait { cluster.client.readEverywhere([key], since: start, done: $0) }
             if isDone(reads) || waited > time { return reads }
-            try hunter.wait { done in _ = cluster.loop.schedule(after: Waits.pause(afterWaiting: waited)) { done(()) } }
+            try loop.wait { done in _ = cluster.loop.schedule(after: Waits.pause(afterWaiting: waited)) { done(()) } }
         }
     }
 }

@@ -67,7 +67,7 @@ final class WarmUp {
             let telling = write.outcome == .unknown || write.answer.isFromNode ? write : failedWrite ?? write
             failedWrite = telling
             guard waits.isStartOverdue(after: elapsed) else { return later { $0.write() } }
-            done(.failure(cluster.failure("no node acknowledges a write", shownBy: telling)))
+            done(.failure(overdue("no node acknowledges a write", telling)))
         }
     }
 
@@ -86,12 +86,16 @@ final class WarmUp {
         }
         let delay = write.time.upperBound
         if waits.isStartOverdue(after: elapsed) {
-            done(.failure(cluster.failure(problem, shownBy: call)))
+            done(.failure(overdue(problem, call)))
         } else if waits.isFirstWriteLost(age: elapsed - delay, delay: delay) {
             self.write()
         } else {
             later { $0.read(after: write) }
         }
+    }
+
+    private func overdue(_ problem: String, _ call: Call) -> Failure {
+        cluster.failure(problem, shownBy: call, afterWaiting: waits.recovery)
     }
 
     /// Returns what is wrong with a life of this one write, and the call that shows it.

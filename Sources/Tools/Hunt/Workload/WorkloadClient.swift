@@ -30,6 +30,8 @@ package final class WorkloadClient {
     package var countsRepeats = true
     /// How the program answers a read of a key that nobody has written, if it does so with an error.
     package var missingKeyAnswer: NodeAnswer?
+    /// The enclosure for the command of `keep`, if that differs from the copy's.
+    package var enclosureOfJudge: Enclosure?
     private var exchanges: [UInt64: Exchange] = [:]
 
     /// The copy's `enclosure` and `loopback` hold for the commands as for its nodes.
@@ -256,7 +258,7 @@ package final class WorkloadClient {
             environment: environment,
             workingDirectory: layout.directory
         )
-        enclosure?.enclose(&request)
+        (host == nil ? enclosureOfJudge ?? enclosure : enclosure)?.enclose(&request)
         exchange.isSent = true
         let running = NodeCommand(
             [request.command] + request.arguments,

@@ -62,7 +62,7 @@ import Testing
             coverage.lines == [
                 "the leader changed once; 1 restart; 0 writes refused, 2 left open; the longest fault took 250 ms",
                 "not counted: 1 fault that met no message and no process",
-                "no fault has begun yet at a message of type VOTE",
+                "types of message at which no fault has begun yet: VOTE",
             ]
         )
     }

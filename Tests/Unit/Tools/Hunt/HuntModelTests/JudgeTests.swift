@@ -57,6 +57,11 @@ import Testing
         #expect(decision(of: &judge, (0...20).map { ($0 * 1_000, ["v1", nil]) }) == accusation)
     }
 
+    @Test func aProgramThatStartsSlowlyGetsMoreTimeToAnswerAgain() {
+        var judge = judge(Waits(settle: .seconds(1), start: .seconds(4)))
+        #expect(decision(of: &judge, (0...20).map { ($0 * 1_000, ["v1", nil]) }) == 13_000)
+    }
+
     @Test func aStaleReadAccusesAtOnce() {
         var judge = judge(waits, [LinearizabilityChecker()])
         #expect(judge.looked(observation(write, holding: ["v1", "v0"], initial: "v0"), at: .zero) == .decided)

@@ -121,4 +121,6 @@ def test_a_held_message_without_a_type_has_a_name(connected, code, name):
         trap.request("POST", "/v1/traps/t")
         connected.synced_status()
         one(f"to = {two.address}; {code}")
-        assert json.load(trap.getresponse()) == LINK | {"type": "", "name": name}
+        held = json.load(trap.getresponse())
+        trap.ask("DELETE", "/v1/traps/t")
+    assert held == LINK | {"type": "", "name": name}

@@ -259,7 +259,8 @@ def test_a_trapped_datagram_is_overtaken_and_arrives_at_its_release(hosts):
         trap.request("POST", "/v1/traps/t?type=VOTE&nth=2&from=1")
         control.ask("GET", "/v1/status?sync=10")
         one.send(two, typed("VOTE", 1), typed("VOTE", 2), typed("VOTE", 3))
-        assert json.load(trap.getresponse()) == {"from": "node-1", "to": "node-2", "type": "VOTE"}
+        held = json.load(trap.getresponse())
+        assert held == {"from": "node-1", "to": "node-2", "type": "VOTE", "name": "VOTE"}
         assert two.rest_from(one) == [typed("VOTE", 1), typed("VOTE", 3)]
         assert control.ask("DELETE", "/v1/traps/t") == (200, {"released": True})
     assert two.take() == [[typed("VOTE", 2), *one.address]]

@@ -24,6 +24,7 @@ struct PerlNotation {
             case "\\": try readEscape()
             case "[": try readSet()
             case "(": try openGroup()
+            case "{" where rest.first == "," && rest.dropFirst().first?.isNumber == true: extended += "{0"
             case "{" where rest.first?.isNumber != true: extended += "\\{"
             default: extended.append(character)
             }

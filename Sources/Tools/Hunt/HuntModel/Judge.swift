@@ -33,7 +33,9 @@ package struct Judge: Sendable {
     /// - Parameter time: from the end of the story to when the reads were sent or the command was started.
     package mutating func looked(_ observation: Observation, at time: Duration) -> Ruling {
         let reads = FinalReads(observation.history)
-        let seen = Dictionary(uniqueKeysWithValues: reads.holders.map { ($0.node, $0.values.sorted()) })
+        let seen = Dictionary(
+            uniqueKeysWithValues: reads.holders.map { ($0.node, $0.reads.flatMap(\.answer.values).sorted()) }
+        )
         if observation.commandResult != nil {
             // Nobody sees what changes for a command, so the whole wait counts as a lull.
             longestLull = time

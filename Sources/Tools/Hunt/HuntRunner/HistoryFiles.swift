@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import CommandKit
 import ControlAPI
+import Glibc
 import HuntModel
 import JSON
 import Posix
@@ -15,6 +16,8 @@ struct HistoryFiles {
     )
     private static let maxBytes = 64 << 20
     private static let defaultPromise = "register"
+    private static let example =
+        #"{"calls": [{"kind": "write", "value": 1, "outcome": "acknowledged", "began": 0, "ended": 5}]}"#
 
     private struct Judged {
         let name: String
@@ -63,10 +66,13 @@ struct HistoryFiles {
 
     /// Judges the history in a file, or that in each of its lines.
     private func judge(_ path: String) throws(Failure) -> [Judged] {
-        guard try reporting(FileInfo.ifExists(at: path)) != nil else {
-            throw Failure(.usage, "there is no file \(path)")
+        let bytes: [UInt8]
+        do throws(SystemCallError) {
+            bytes = TextDecoder.decode(try File.read(path, limitInBytes: Self.maxBytes))
+        } catch {
+            // Exit code 1 would say that a promise is broken.
+            throw Failure(.usage, error.code == ENOENT ? "there is no file \(path)" : "cannot read a history: \(error)")
         }
-        let bytes = TextDecoder.decode(try reporting(File.read(path, limitInBytes: Self.maxBytes)))
         let lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).enumerated()
             .filter { $0.element.contains { $0 > UInt8(ascii: " ") } }
         guard lines.count > 1, (try? FieldReader(parsing: lines[0].element)) != nil else {
@@ -76,23 +82,30 @@ struct HistoryFiles {
     }
 
     private func judge(_ bytes: [UInt8], at place: String) throws(Failure) -> Judged {
-        let (name, promise, history): (String, String, History)
-        do throws(DocumentError) {
+        func reading<Value>(_ read: () throws(DocumentError) -> Value) throws(Failure) -> Value {
+            do {
+                return try read()
+            } catch {
+                throw Failure(
+                    .configuration,
+                    "\(place): \(error)",
+                    advice: "A history looks like this: \(Self.example)"
+                )
+            }
+        }
+        let (name, fields, stated) = try reading { () throws(DocumentError) in
             let outer = try FieldReader(parsing: bytes)
             let fields = try outer.optional("history", outer.object) ?? outer
-            name = try outer.optional("name", outer.string) ?? place
-            let stated = try fields.optional("keep", fields.string)
-            promise = invocation.arguments[Self.keep] ?? stated ?? Self.defaultPromise
-            history = try History(fields)
-        } catch {
-            let example =
-                #"{"calls": [{"kind": "write", "value": 1, "outcome": "acknowledged", "began": 0, "ended": 5}]}"#
-            throw Failure(.configuration, "\(place): \(error)", advice: "A history looks like this: \(example)")
+            return (
+                try outer.optional("name", outer.string) ?? place, fields, try fields.optional("keep", fields.string)
+            )
         }
+        let promise = invocation.arguments[Self.keep] ?? stated ?? Self.defaultPromise
         guard let checker = Checkers.named.first(where: { $0.name == promise }) else {
             let message = "\(place): `hunt judge` cannot check the promise \"\(promise)\""
             throw Failure(.configuration, message, advice: "Add --keep with one of \(promises)")
         }
+        let history = try reading { () throws(DocumentError) in try History(fields, writes: checker.needs.writes) }
         let observation = Observation(history)
         let (own, ofWrites) = (checker.verdict(on: observation), WritesChecker().verdict(on: observation))
         let verdict = own.breach == nil && ofWrites != .kept ? ofWrites : own

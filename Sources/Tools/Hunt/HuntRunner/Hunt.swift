@@ -73,7 +73,14 @@ final class Hunt {
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let operands = invocation.arguments.operands
         let junitFile = try invocation.arguments[junit].map { path throws(Failure) in
-            try JUnitFile(path, beside: try invocation.layout())
+            if operands.dropFirst().map(Directory.resolved).contains(Directory.resolved(path)) {
+                throw Failure(
+                    .usage,
+                    "\(path) is to be read; nothing was written",
+                    advice: "Name another file for --junit"
+                )
+            }
+            return try JUnitFile(path, beside: try invocation.layout())
         }
         var cases: [JUnitFile.Case]?
         let result = Result { () throws(Failure) in

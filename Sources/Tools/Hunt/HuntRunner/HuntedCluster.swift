@@ -70,8 +70,7 @@ final class HuntedCluster {
 
     func adapt(to survey: Survey) {
         habits = survey.habits
-        // A register holds one value, however often an answer shows it.
-        client.countsRepeats = !habits.contains(.repeatsValues) && plan.keep.needs.writes != .replace
+        client.countsRepeats = !habits.contains(.repeatsValues)
         client.missingKeyAnswer = survey.missingKeyAnswer
     }
 

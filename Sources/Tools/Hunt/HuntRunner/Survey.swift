@@ -84,8 +84,9 @@ struct Survey {
 
     /// Writes at each node, to see whether one leads. Returns the values that may have been stored.
     private mutating func surveyWrites() throws(Failure) -> Set<String> {
-        let requests = cluster.nodes.map { (ClientOperation.write("v\($0)"), key, $0) }
-        let writes = try loop.wait { cluster.client.call(requests, since: start, done: $0) }
+        let writes = try loop.wait {
+            cluster.client.callEverywhere({ [(.write("v\($0)"), key)] }, since: start, done: $0)
+        }
         hasLeader = writes.count > 1 && Set(writes.filter(\.isAcknowledged).map(\.node)).count == 1
         if hasLeader, !plan.isGossip,
             let write = writes.first(where: { $0.outcome == .unknown && $0.answer.isFromNode })
@@ -101,11 +102,25 @@ struct Survey {
     private mutating func surveyValues(_ written: Set<String>, after first: History) throws(Failure) {
         let showsNew = { (read: Call) in !written.isDisjoint(with: read.answer.values) }
         let reads = try readEverywhere(for: Waits.surveyTime) { $0.filter(\.isAcknowledged).allSatisfy(showsNew) }
-        let answers = reads.map(\.answer.values)
-        if answers.contains(where: { Set($0).count < $0.count }) { habits.insert(.repeatsValues) }
-        if !answers.joined().allSatisfy(ClientRequest.isValue) { habits.insert(.showsOtherWords) }
+        let needs = plan.keep.needs
+        if needs.writes == .replace, let read = reads.first(where: { $0.answer.values.count > 1 }) {
+            let advice =
+                "Tell read with `each` how to find the current value, or say `keep: acknowledged` if writes add up"
+            throw cluster.failure("a read of one key shows several values", shownBy: read, advice: advice)
+        }
+        if let read = reads.first(where: { Set($0.answer.values).count < $0.answer.values.count }) {
+            habits.insert(.repeatsValues)
+            notes.append(
+                "a read repeats values (\(read.answer.text)), so doubled writes go unnoticed; to check that, let `each` in hunt.yaml find each value once"
+            )
+        }
+        if let word = reads.flatMap(\.answer.values).first(where: { !ClientRequest.isValue($0) }) {
+            habits.insert(.showsOtherWords)
+            let finding = "`each` also finds \(ReadableText.onOneLine(word)), so some invented values go unnoticed"
+            if needs.lastingWrites { notes.append("\(finding); to check that, let it find only the values") }
+        }
         let current = reads.filter(showsNew).map(\.answer.values)
-        guard plan.keep.needs.lastingWrites, !plan.isGossip, !current.isEmpty,
+        guard needs.lastingWrites, !plan.isGossip, !current.isEmpty,
             current.allSatisfy(first.earlier.isDisjoint)
         else { return }
         habits.insert(.replacesValues)

@@ -37,13 +37,13 @@ final class WarmUp {
         self.waits = waits
         self.done = done
         start = cluster.loop.now
-        history.habits = habits
+        history.habits = habits.union(plan.writesKeys && !plan.readsKeys ? [.readsAllKeys] : [])
         guard plan.keep.needs.writes == .replace || habits.contains(.replacesValues) else {
             write()
             return
         }
         // The first write would hide an old value.
-        cluster.client.ask(.read, key: key, at: 1) { [unowned self] in
+        cluster.client.call(.read, key: key, trying: [1], since: start) { [unowned self] in
             if let failure = oldData(in: [$0]) { done(.failure(failure)) } else { write() }
         }
     }
@@ -74,13 +74,13 @@ final class WarmUp {
     private func read(after write: Call) {
         guard plan.canRead else { return judge(write, []) }
         cluster.client.readEverywhere([key], since: start) { [unowned self] reads in
-            if let failure = oldData(in: reads.map(\.answer)) { done(.failure(failure)) } else { judge(write, reads) }
+            if let failure = oldData(in: reads) { done(.failure(failure)) } else { judge(write, reads) }
         }
     }
 
     private func judge(_ write: Call, _ reads: [Call]) {
         guard let (problem, call) = flaw(write, reads) else {
-            (history.initial, history.firstLeader) = (write.operation.value, write.node)
+            (history.initial, history.firstLeader) = (write.answer.values.first ?? write.operation.value, write.node)
             let leader = NodeName.number(in: write.node) ?? 1
             return done(.success(Start(leader: leader, history: history, firstWriteDelay: firstWriteDelay ?? .zero)))
         }
@@ -116,15 +116,21 @@ final class WarmUp {
 
     /// Refuses values that this life has not written. They would stand in for lost ones, and the hunt may be writing to
     /// real data.
-    private func oldData(in answers: [NodeAnswer]) -> Failure? {
-        answers.flatMap(\.values).first { ClientRequest.isValue($0) && !history.earlier.contains($0) }.map {
-            Failure(
-                .configuration,
-                "a new cluster already holds \($0), so its data does not start empty",
-                advice:
-                    "Store all data in the node's folder or in ../data. Delete old data from ../data and from the template\n"
-                    + "If the program writes elsewhere, the hunt has added values such as v0 and v1 there"
-            )
+    private func oldData(in reads: [Call]) -> Failure? {
+        for read in reads {
+            guard
+                let old = read.answer.values.first(where: { ClientRequest.isValue($0) && !history.earlier.contains($0) }
+                )
+            else { continue }
+            let advice = [
+                "Store all data in the node's folder or in ../data. Delete old data from ../data and from the template",
+                "If the program writes elsewhere, the hunt has added values such as v0 and v1 there",
+                plan.isGossip
+                    ? nil : "If \(old) is no value here, tell read in hunt.yaml with `each` how to find the values",
+            ]
+            let problem = "a new cluster already holds \(old), so its data does not seem to start empty"
+            return cluster.failure(problem, shownBy: read, advice: advice.compactMap(\.self).joined(separator: "\n"))
         }
+        return nil
     }
 }

@@ -101,27 +101,35 @@ package final class WorkloadClient {
         attempt(order, refusal: nil)
     }
 
-    /// Sends requests at the same time, each to one node, and returns their calls in the same order.
-    package func call(
-        _ requests: [(operation: ClientOperation, key: String, node: Int)],
+    /// Sends requests to all nodes at the same time, and returns the calls by node.
+    ///
+    /// Each node gets its requests in turn, because a queue of them would outlast their timeout. It gets no more after one
+    /// that has failed.
+    package func callEverywhere(
+        _ requests: (_ node: Int) -> [(ClientOperation, key: String)],
         since origin: Instant,
         done: @escaping ([Call]) -> Void
     ) {
-        var calls = [Call?](repeating: nil, count: requests.count)
-        var missing = requests.count
-        for (index, (operation, key, node)) in requests.enumerated() {
-            call(operation, key: key, trying: [node], since: origin) {
-                calls[index] = $0
-                missing -= 1
-                if missing == 0 { done(calls.compactMap(\.self)) }
+        var calls = nodes.map { _ in [Call]() }
+        var busy = nodes.count
+        func send(_ rest: ArraySlice<(ClientOperation, key: String)>, to index: Int) {
+            guard let (operation, key) = rest.first else {
+                busy -= 1
+                if busy == 0 { done(calls.flatMap(\.self)) }
+                return
+            }
+            call(operation, key: key, trying: [nodes[index].number], since: origin) {
+                calls[index].append($0)
+                send($0.isAcknowledged || $0.answer.isMissingKey ? rest.dropFirst() : [], to: index)
             }
         }
+        for (index, node) in nodes.enumerated() { send(requests(node.number)[...], to: index) }
     }
 
     /// Reads keys at every node, and returns the calls by node, then by key.
     package func readEverywhere(_ keys: [String], since origin: Instant, done: @escaping ([Call]) -> Void) {
         let keys = plan.readsKeys ? keys : [ClientRequest.key(1)]
-        call(nodes.flatMap { node in keys.map { (.read, $0, node.number) } }, since: origin, done: done)
+        callEverywhere({ _ in keys.map { (.read, $0) } }, since: origin, done: done)
     }
 
     /// Returns the request of a call in one line, so that a user can try it by hand.
@@ -193,7 +201,8 @@ package final class WorkloadClient {
         let port = NodePort(node.port(named: request.port), of: node, book.loopback)
         let values = RequestText.values(of: operation, key: key, node: node, port: port.number)
         var request = request
-        if countsRepeats, request.rules.content == .distinctValues { request.rules.content = .values }
+        // A register holds one value, however often an answer shows it.
+        if countsRepeats, plan.keep.needs.writes == .add, operation == .read { request.rules.content = .values }
         let rules = request.rules
         exchange.limit(to: request.timeout)
         switch request.form {

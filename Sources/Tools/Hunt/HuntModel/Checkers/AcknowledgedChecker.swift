@@ -9,34 +9,34 @@ struct AcknowledgedChecker: Checker {
 
     func verdict(on observation: Observation) -> Verdict {
         let (history, reads) = (observation.history, FinalReads(observation.history))
-        return reads.obstacle
-            ?? Verdict(
-                lostWrites(history, reads) ?? lostFirstWrite(history, reads.holders)
-                    ?? strayValue(history, reads.holders) ?? reads.duplicate(breaking: name)
-            )
+        if let obstacle = reads.obstacle { return obstacle }
+        let breach =
+            lostWrites(history, reads) ?? lostFirstWrite(history, reads) ?? strayValue(history, reads)
+            ?? reads.duplicate(breaking: name)
+        return breach.map(Verdict.broken) ?? reads.withoutBreach
     }
 
     private func lostWrites(_ history: History, _ reads: FinalReads) -> Breach? {
-        let holders = reads.holders
-        let holdings = holders.map { Set($0.values) }
         let writes = history.calls.filter { !$0.isRead && $0.isAcknowledged }.sorted { $0.began < $1.began }
-        let lost = writes.compactMap { write -> (write: Call, value: String, lacking: [FinalReads.Holder])? in
+        let holdings = Dictionary(grouping: writes, by: \.key).mapValues { writes in
+            reads.holders.compactMap { $0.read(of: writes[0].key) }.map { (read: $0, values: Set($0.answer.values)) }
+        }
+        let lost = writes.compactMap { write -> (write: Call, value: String, lacking: [Call])? in
             guard let value = write.value else { return nil }
             let fine = [value] + successors(of: write.key, since: write.began, in: history)
-            let lacking = zip(holders, holdings).filter { $1.isDisjoint(with: fine) }.map(\.0)
+            let lacking = holdings[write.key, default: []].filter { $0.values.isDisjoint(with: fine) }.map(\.read)
             return lacking.isEmpty ? nil : (write, value, lacking)
         }
         guard let (write, value, lacking) = lost.first else { return nil }
         let verb = lacking.count == 1 ? "lacks" : "lack"
-        let isGone = lacking.count == holders.count && reads.isComplete
+        let isGone = lacking.count == reads.holders.count && reads.isComplete
         let subject = isGone ? "no node has" : "\(ReadableText.few(lacking.map(\.node))) \(verb)"
         var text = "\(subject) \(value), which \(write.node) had acknowledged"
         if lost.count > 1 {
-            text +=
-                "; \(lost.count) of \(writes.count) acknowledged writes are missing (\(ReadableText.few(lost.map(\.value))))"
+            let values = ReadableText.few(lost.map(\.value))
+            text += "; \(lost.count) of \(writes.count) acknowledged writes are missing (\(values))"
         }
-        let witnesses = [write] + lacking.flatMap { $0.reads(of: write.key) }
-        return Breach(of: name, .convergence, text, witnesses: witnesses, values: lost.map(\.value))
+        return Breach(of: name, .convergence, text, witnesses: [write] + lacking, values: lost.map(\.value))
     }
 
     /// Returns the values that may have taken the place of one that was written to a key at some time.
@@ -49,27 +49,30 @@ struct AcknowledgedChecker: Checker {
         return later.compactMap(\.value) + unconfirmed
     }
 
-    private func lostFirstWrite(_ history: History, _ holders: [FinalReads.Holder]) -> Breach? {
+    private func lostFirstWrite(_ history: History, _ reads: FinalReads) -> Breach? {
         guard let value = history.initial else { return nil }
         let key = ClientRequest.key(1)
-        let fine = [value] + successors(of: key, since: .zero, in: history)
-        guard let holder = holders.first(where: { Set($0.values).isDisjoint(with: fine) }) else { return nil }
-        let text = "\(holder.node) has lost \(value), which it had at the beginning"
-        return Breach(of: name, .convergence, text, witnesses: holder.reads(of: key), values: [value])
+        let fine = Set([value] + successors(of: key, since: .zero, in: history))
+        let lacking = reads.holders.compactMap { $0.read(of: key) }.first { fine.isDisjoint(with: $0.answer.values) }
+        return lacking.map {
+            let text = "\($0.node) has lost \(value), which it had at the beginning"
+            return Breach(of: name, .convergence, text, witnesses: [$0], values: [value])
+        }
     }
 
     /// Finds a value that no client has written, or whose write was refused.
-    private func strayValue(_ history: History, _ holders: [FinalReads.Holder]) -> Breach? {
+    private func strayValue(_ history: History, _ reads: FinalReads) -> Breach? {
         let written = history.earlier.union(history.calls.filter(\.mayHaveWritten).compactMap(\.value))
         let showsOtherWords = history.habits.contains(.showsOtherWords)
-        for holder in holders {
-            let stray = holder.values.first { !written.contains($0) && (!showsOtherWords || ClientRequest.isValue($0)) }
+        for read in reads.holders.flatMap(\.reads) {
+            let stray = read.answer.values.first {
+                !written.contains($0) && (!showsOtherWords || ClientRequest.isValue($0))
+            }
             guard let stray else { continue }
             let refused = history.calls.filter { $0.value == stray }
             let origin = refused.first.map { "although its write was refused (\($0.node): \($0.answer.text))" }
-            let text = "\(holder.node) has \(stray), \(origin ?? "which no client has written")"
-            let witnesses = refused + holder.reads(showing: stray)
-            return Breach(of: name, .convergence, text, witnesses: witnesses, values: [stray])
+            let text = "\(read.node) has \(stray), \(origin ?? "which no client has written")"
+            return Breach(of: name, .convergence, text, witnesses: refused + [read], values: [stray])
         }
         return nil
     }

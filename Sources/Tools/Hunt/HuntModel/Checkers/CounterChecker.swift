@@ -9,37 +9,37 @@ struct CounterChecker: Checker {
     func verdict(on observation: Observation) -> Verdict {
         let (history, reads) = (observation.history, FinalReads(observation.history))
         if let obstacle = reads.obstacle { return obstacle }
+        let amounts = history.calls.compactMap(\.value) + history.earlier
+        if let amount = amounts.first(where: { Int($0) == nil && Double($0) != nil }) {
+            return .unknown("\(amount) is not a whole number")
+        }
         for read in reads.holders.flatMap(\.reads) {
             guard let count = Int128(read.found ?? "0") else {
                 return .unknown("\(read.node) answers a read with \(read.found ?? ""), which is not one whole number")
             }
             let writes = history.calls.filter { $0.mayHaveWritten && $0.key == read.key }
-            let range = sums(of: writes, read.key, history)
+            let earlier = read.key == ClientRequest.key(1) ? history.earlier : []
+            let range = sums(
+                of: writes.map { ($0.value ?? "", $0.isAcknowledged) } + earlier.map { ($0, $0 == history.initial) }
+            )
             if range.contains(count) { continue }
             let reason =
                 count < range.lowerBound
                 ? "the acknowledged increments come to \(range.lowerBound)"
                 : "all increments come to at most \(range.upperBound)"
-            let isFirstIncluded = history.initial != nil && read.key == ClientRequest.key(1)
-            let text =
-                "\(read.node) counts \(count), although \(reason)"
-                + (isFirstIncluded ? ", with the one before the story" : "")
-            return .broken(Breach(of: name, .convergence, text, witnesses: writes + [read]))
+            let text = "\(read.node) counts \(count), although \(reason)"
+            let start = earlier.isEmpty ? "" : ", with what was there before"
+            return .broken(Breach(of: name, .convergence, text + start, witnesses: writes + [read]))
         }
-        return .kept
+        return reads.withoutBreach
     }
 
     /// Returns the smallest and the largest sum. A write adds its value if that is a number, and otherwise 1.
-    private func sums(of writes: [Call], _ key: String, _ history: History) -> ClosedRange<Int128> {
-        var (least, most): (Int128, Int128) = (0, 0)
-        if key == ClientRequest.key(1) {
-            (least, most) = (history.initial == nil ? 0 : 1, Int128(history.earlier.count))
+    private func sums(of writes: [(value: String, isCertain: Bool)]) -> ClosedRange<Int128> {
+        writes.reduce(0...0) { range, write in
+            let amount = Int128(Int(write.value) ?? 1)
+            let (least, most) = write.isCertain ? (amount, amount) : (min(amount, 0), max(amount, 0))
+            return range.lowerBound + least...range.upperBound + most
         }
-        for write in writes {
-            let amount = Int128(write.value.flatMap { Int($0) } ?? 1)
-            least += write.isAcknowledged ? amount : min(amount, 0)
-            most += write.isAcknowledged ? amount : max(amount, 0)
-        }
-        return least...max(least, most)
     }
 }

@@ -9,43 +9,38 @@ struct EqualChecker: Checker {
     func verdict(on observation: Observation) -> Verdict {
         let (history, reads) = (observation.history, FinalReads(observation.history))
         if let obstacle = reads.obstacle { return obstacle }
-        let first = reads.holders[0]
-        if reads.holders.count == 1, !reads.isComplete {
-            return .unknown("only \(first.node) answers reads, so there is nothing to compare")
+        let all = reads.holders.flatMap(\.reads)
+        let firsts = Dictionary(all.map { ($0.key, $0) }) { first, _ in first }
+        let pairs = all.compactMap { read in firsts[read.key].flatMap { $0.node == read.node ? nil : ($0, read) } }.lazy
+        let breach =
+            pairs.compactMap { otherValues($0, $1, history) }.first ?? reads.duplicate(breaking: name)
+            ?? (isOrdered ? pairs.compactMap { otherOrder($0, $1, history) }.first : nil)
+        if let breach { return .broken(breach) }
+        guard pairs.isEmpty, !reads.isComplete else { return reads.withoutBreach }
+        let subject = reads.holders.count == 1 ? "only \(all[0].node) answers reads" : "no two nodes answer for one key"
+        return .unknown("\(subject), so there is nothing to compare")
+    }
+
+    private func otherValues(_ one: Call, _ other: Call, _ history: History) -> Breach? {
+        let (ofOne, ofOther) = (one.answer.values.counted, other.answer.values.counted)
+        guard let value = (one.answer.values + other.answer.values).filter({ ofOne[$0] != ofOther[$0] }).min() else {
+            return nil
         }
-        let others = reads.holders.dropFirst().lazy
-        return Verdict(
-            others.compactMap { otherValues(first, $0, history) }.first ?? reads.duplicate(breaking: name)
-                ?? (isOrdered ? others.compactMap { otherOrder(first, $0, history) }.first : nil)
-        )
-    }
-
-    private func otherValues(_ one: FinalReads.Holder, _ other: FinalReads.Holder, _ history: History) -> Breach? {
-        let (ofOne, ofOther) = (one.values.counted, other.values.counted)
-        guard let value = (one.values + other.values).filter({ ofOne[$0] != ofOther[$0] }).min() else { return nil }
         let (more, fewer) = ofOne[value] ?? 0 > ofOther[value] ?? 0 ? (one, other) : (other, one)
-        let rest = fewer.values.contains(value) ? " more often than \(fewer.node)" : ", and \(fewer.node) has not"
-        return breach("\(more.node) has \(value)\(rest)", about: [value], more, fewer, history)
+        let rest =
+            fewer.answer.values.contains(value) ? " more often than \(fewer.node)" : ", and \(fewer.node) has not"
+        return breach("\(more.node) has \(value)\(rest)", about: [value], reads: [more, fewer], history)
     }
 
-    private func otherOrder(_ one: FinalReads.Holder, _ other: FinalReads.Holder, _ history: History) -> Breach? {
-        guard let place = one.values.indices.first(where: { one.values[$0] != other.values[$0] }) else { return nil }
-        let values = [one.values[place], other.values[place]]
-        let text = "\(one.node) has \(values[0]) in place \(place + 1), where \(other.node) has \(values[1])"
-        return breach(text, about: values, one, other, history)
+    private func otherOrder(_ one: Call, _ other: Call, _ history: History) -> Breach? {
+        let (ofOne, ofOther) = (one.answer.values, other.answer.values)
+        guard let place = ofOne.indices.first(where: { ofOne[$0] != ofOther[$0] }) else { return nil }
+        let text = "\(one.node) has \(ofOne[place]) in place \(place + 1), where \(other.node) has \(ofOther[place])"
+        return breach(text, about: [ofOne[place], ofOther[place]], reads: [one, other], history)
     }
 
-    /// - Parameter holder: has the first of the values.
-    private func breach(
-        _ text: String,
-        about values: [String],
-        _ holder: FinalReads.Holder,
-        _ other: FinalReads.Holder,
-        _ history: History
-    ) -> Breach {
-        let reads = holder.reads(showing: values[0])
+    private func breach(_ text: String, about values: [String], reads: [Call], _ history: History) -> Breach {
         let writes = history.calls.filter { $0.value.map(values.contains) == true }
-        let witnesses = writes + reads + reads.flatMap { other.reads(of: $0.key) }
-        return Breach(of: name, .convergence, text, witnesses: witnesses, values: values)
+        return Breach(of: name, .convergence, text, witnesses: writes + reads, values: values)
     }
 }

@@ -27,7 +27,9 @@ struct LinearizabilityChecker: Checker {
             }
         }
         if let breach = FinalReads(history).silence ?? lostKey(history) { return .broken(breach) }
-        let isObserved = calls.contains { $0.isAcknowledged && $0.isRead || $0.operation.expected != nil }
+        let isObserved = calls.contains {
+            $0.outcome == .mismatch || $0.isAcknowledged && ($0.isRead || $0.operation.expected != nil)
+        }
         return (doubt ?? (isObserved ? nil : "no read was answered")).map(Verdict.unknown) ?? .kept
     }
 
@@ -47,7 +49,7 @@ struct LinearizabilityChecker: Checker {
     ///
     /// - Parameter setters: the writes whose value the register may have held instead.
     private func breach(at call: Call, after setters: [Call], _ register: Register, _ history: History) -> Breach {
-        let claimed = call.isRead ? call.found : call.operation.expected
+        let claimed = call.isRead ? call.found : call.operation.expected.flatMap { $0.isEmpty ? nil : $0 }
         let before = register.calls.filter { $0 != call && $0.began <= call.ended }.sorted { $0.ended < $1.ended }
         let origin = before.last { $0.mayHaveWritten && $0.value == claimed }
         // A write that was still open, or was never answered, is known to have happened by the reads that saw it.
@@ -66,9 +68,10 @@ struct LinearizabilityChecker: Checker {
         if call.outcome == .mismatch {
             reason = "although it was there"
         } else if wasThere, !setters.isEmpty {
-            reason = "although \(held) had replaced it"
+            reason = "although \(held) had " + (claimed == nil ? "been written" : "replaced it")
         } else if origin != nil || claimed.map(register.unconfirmed.contains) == true {
-            reason = "although the key held \(setters.isEmpty ? history.name(of: register.initial) : held)"
+            reason =
+                "although the key held \(setters.isEmpty ? history.name(of: register.initial, at: call.key) : held)"
         } else if let refused = before.last(where: { claimed != nil && $0.value == claimed }) {
             (reason, witnesses) = ("although its write had failed (\(refused.node): \(refused.answer.text))", [refused])
         } else if claimed == nil, let initial = register.initial {
@@ -76,7 +79,7 @@ struct LinearizabilityChecker: Checker {
         } else {
             (reason, witnesses) = ("which no client had written", [])
         }
-        let text = "\(call.node) \(deed(of: call, with: history.name(of: claimed))), \(reason)"
+        let text = "\(call.node) \(deed(of: call, with: history.name(of: claimed, at: call.key))), \(reason)"
         let subjects = [claimed].compactMap(\.self) + values
         return Breach(of: name, .safety, text, witnesses: witnesses + [call], values: subjects)
     }

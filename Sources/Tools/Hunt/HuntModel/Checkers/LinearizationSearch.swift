@@ -30,7 +30,7 @@ struct LinearizationSearch {
     /// One bit for each call that is open.
     private typealias Slots = UInt128
 
-    /// What a call does. Values are numbered, and those that no call looks for share one number.
+    /// What a call does. Values are numbered: 0 is the empty one, and 1 stands for all that no call looks for.
     private enum Effect: Hashable {
         case see(Int)
         case seeOther(than: Int)
@@ -91,7 +91,7 @@ struct LinearizationSearch {
         let calls = register.calls
         let sought = calls.compactMap { $0.isRead ? $0.found : $0.operation.expected }
         let numbers = Dictionary(zip(sought, 2...)) { first, _ in first }
-        let number = { (value: String?) in value.map { numbers[$0] ?? 1 } ?? 0 }
+        let number = { (value: String?) in value.map { $0.isEmpty ? 0 : numbers[$0] ?? 1 } ?? 0 }
         let effects = calls.map { effect(of: $0, number) }
         var search = LinearizationSearch(
             states: [State(key: .init(value: number(register.initial)))],

@@ -9,6 +9,10 @@ struct UniqueChecker: Checker {
         var owners: [String: Call] = [:]
         for call in calls.sorted(by: { $0.ended < $1.ended }) {
             for id in call.answer.values {
+                if id == observation.history.initial {
+                    let text = "\(call.node) gives out the id \(id), which a client had got before the story"
+                    return .broken(Breach(of: name, .safety, text, witnesses: [call], values: [id]))
+                }
                 guard let first = owners.updateValue(call, forKey: id) else { continue }
                 let text = "\(call.node) gives out the id \(id), which \(first.node) had given out before"
                 return .broken(Breach(of: name, .safety, text, witnesses: [first, call], values: [id]))

@@ -5,13 +5,16 @@ struct FinalReads {
     /// A node that has answered every read.
     struct Holder {
         let node: String
+        /// One for each key.
         let reads: [Call]
-        /// The values of all keys, in the node's order.
-        let values: [String]
+        fileprivate let showsAllKeys: Bool
+
+        /// Returns the read that would show a value of the key; nil if the node was not asked for it.
+        func read(of key: String) -> Call? { showsAllKeys ? reads.first : reads.first { $0.key == key } }
     }
 
     let holders: [Holder]
-    /// Whether each node has answered for itself, and has neither refused nor redirected.
+    /// Whether all nodes were asked, and each has answered for itself.
     let isComplete: Bool
     private let unanswered: [Call]
     private let history: History
@@ -25,9 +28,9 @@ struct FinalReads {
             // Clients that were redirected have read the same key at one node, which counts once.
             var keys: Set<String> = []
             let reads = byNode[node, default: []].filter { keys.insert($0.key).inserted }
-            return Holder(node: node, reads: reads, values: reads.flatMap(\.answer.values))
+            return Holder(node: node, reads: reads, showsAllKeys: history.habits.contains(.readsAllKeys))
         }
-        isComplete = holders.reduce(0) { $0 + $1.reads.count } == reads.count
+        isComplete = !history.after.isEmpty && holders.reduce(0) { $0 + $1.reads.count } == reads.count
         (self.unanswered, self.history) = (unanswered, history)
     }
 
@@ -54,33 +57,35 @@ struct FinalReads {
         silence.map(Verdict.broken) ?? (holders.isEmpty ? .unknown("no read follows the last write") : nil)
     }
 
+    /// The verdict if no breach was found: unknown if a key with an acknowledged write was never read.
+    var withoutBreach: Verdict {
+        let keys = Set(history.calls.filter { !$0.isRead && $0.isAcknowledged }.map(\.key))
+        let unread = keys.filter { key in holders.allSatisfy { $0.read(of: key) == nil } }.min()
+        return unread.map { .unknown("no read of \($0) follows the last write") } ?? .kept
+    }
+
     /// Returns the breach of the first node that holds a value more often than clients have written it.
     func duplicate(breaking promise: String) -> Breach? {
         if history.habits.contains(.repeatsValues) { return nil }
         let writes = Dictionary(grouping: history.calls.filter(\.mayHaveWritten), by: \.value)
-        for holder in holders {
-            let copies = holder.values.counted
-            for value in holder.values {
+        for read in holders.flatMap(\.reads) {
+            let copies = read.answer.values.counted
+            for value in read.answer.values {
                 let written = writes[value, default: []].count + (history.earlier.contains(value) ? 1 : 0)
                 guard let count = copies[value], written > 0, count > written else { continue }
                 let text =
-                    "\(holder.node) has \(value) \(ReadableText.times(count)), "
+                    "\(read.node) has \(value) \(ReadableText.times(count)), "
                     + "although it was written \(ReadableText.times(written))"
-                let witnesses = writes[value, default: []] + holder.reads(showing: value)
-                return Breach(of: promise, .convergence, text, witnesses: witnesses, values: [value])
+                return Breach(
+                    of: promise,
+                    .convergence,
+                    text,
+                    witnesses: writes[value, default: []] + [read],
+                    values: [value]
+                )
             }
         }
         return nil
-    }
-}
-
-extension FinalReads.Holder {
-    func reads(showing value: String) -> [Call] { reads.filter { $0.answer.values.contains(value) } }
-
-    /// Returns the read that would show a value of the key. Some programs show all keys in one read.
-    func reads(of key: String) -> [Call] {
-        let own = reads.filter { $0.key == key }
-        return own.isEmpty ? reads : own
     }
 }
 

@@ -3,6 +3,8 @@
 package enum Habit: String, CaseIterable, Sendable {
     /// Followers answer each read with an error.
     case readsAtLeaderOnly = "reads_at_leader_only"
+    /// One read shows the values of all keys.
+    case readsAllKeys = "reads_all_keys"
     /// A write takes the place of the value that its key had.
     case replacesValues = "replaces_values"
     /// A read shows a value several times although it is stored once, as in `{"v1": "v1"}`.

@@ -26,14 +26,30 @@ extension History {
     }
 
     /// Reads what the checkers need, which is neither the faults nor the crashes.
-    package init(_ fields: FieldReader) throws(DocumentError) {
+    ///
+    /// - Parameter writes: only those that store values have to name one.
+    package init(_ fields: FieldReader, writes: CheckerNeeds.Writes) throws(DocumentError) {
         self.init()
-        calls = try fields.objects("calls").map(Call.init)
-        after = try fields.optional("after", fields.objects)?.map(Call.init) ?? []
-        earlier = Set(try fields.optional("earlier", fields.strings) ?? [])
+        earlier = Set(try fields.optional("earlier", fields.values) ?? [])
         // Releases before 0.6.0 wrote no such member.
         initial = try fields.optional("initial", fields.value) ?? (earlier.count == 1 ? earlier.first : nil)
-        habits = Set(try fields.optional("habits", fields.strings)?.compactMap(Habit.init) ?? [])
+        if let initial { earlier.insert(initial) }
+        for name in try fields.optional("habits", fields.strings) ?? [] {
+            guard let habit = Habit(rawValue: name) else {
+                throw fields.bad("habits", "some of \(Habit.allCases.map(\.rawValue).joined(separator: ", "))")
+            }
+            habits.insert(habit)
+        }
+        let (story, end) = (try fields.objects("calls"), try fields.optional("after", fields.objects) ?? [])
+        let written = earlier.union(
+            (story + end).filter { $0.json("kind") != "read" }.compactMap { $0.json("value")?.scalarText }
+        )
+        func call(_ fields: FieldReader) throws(DocumentError) -> Call { try Call(fields, writes, written: written) }
+        (calls, after) = (try story.map(call), try end.map(call))
+        // A write that the final reads can have seen belongs to the story.
+        let lastRead = after.filter(\.isRead).map(\.ended).max() ?? .seconds(-1)
+        calls += after.filter { !$0.isRead && $0.began < lastRead }
+        after.removeAll { !$0.isRead && $0.began < lastRead }
     }
 
     fileprivate static func time(_ name: String, in fields: FieldReader) throws(DocumentError) -> Duration {
@@ -55,12 +71,14 @@ extension Call {
         return .object(members)
     }
 
-    fileprivate init(_ fields: FieldReader) throws(DocumentError) {
+    /// - Parameter written: the values of all writes. One with blanks is not split when it is read.
+    fileprivate init(_ fields: FieldReader, _ writes: CheckerNeeds.Writes, written: Set<String>) throws(DocumentError) {
         let operation: ClientOperation =
             switch try fields.string("kind") {
             case "read": .read
-            case "write": .write(try fields.value("value"))
-            case "cas": .cas(from: try fields.value("from"), to: try fields.value("value"))
+            case "write": .write(writes.storesValues || fields.has("value") ? try fields.value("value") : "1")
+            case "cas":
+                .cas(from: fields.json("from") == .null ? "" : try fields.value("from"), to: try fields.value("value"))
             default: throw fields.bad("kind", "read, write or cas")
             }
         let outcomes = Outcome.allCases.filter { $0 != .mismatch || operation.expected != nil }
@@ -71,10 +89,17 @@ extension Call {
         // A client that has given up may not have noted when.
         let ended = outcome == .unknown && !fields.has("ended") ? began : try History.time("ended", in: fields)
         guard began <= ended else { throw fields.bad("ended", "a time that is not before `began`") }
-        let found = operation == .read ? try fields.optional("value", fields.value) : nil
-        let values = try fields.optional("values", fields.values) ?? found?.split(separator: " ").map(String.init)
+        let values: [String]
+        if operation != .read || outcome != .acknowledged || fields.has("values") {
+            values = try fields.optional("values", fields.values) ?? []
+        } else if fields.json("value")?.array != nil {
+            values = try fields.values("value")
+        } else {
+            let found = fields.json("value") == .null ? "" : try fields.value("value")
+            values = written.contains(found) ? [found] : found.split(separator: " ").map(String.init)
+        }
         let text = try fields.optional("answer", fields.string) ?? outcome.rawValue
-        var answer = NodeAnswer(outcome, text, values: values ?? [])
+        var answer = NodeAnswer(outcome, text, values: values)
         answer.isMissingKey = try fields.optional("missing", fields.bool) ?? false
         self.init(
             operation,
@@ -123,7 +148,7 @@ extension NodeMessage {
 }
 
 extension FieldReader {
-    /// Returns a text, or a number as it is written: other tools record both as values.
+    /// Returns a text, or a number as a text: other tools record both as values.
     fileprivate func value(_ name: String) throws(DocumentError) -> String {
         guard let text = json(name)?.scalarText else { throw bad(name, "a string or a number") }
         return text
@@ -142,5 +167,12 @@ extension JSONValue {
         .integer(time.attoseconds / 1_000_000_000_000)
     }
 
-    fileprivate var scalarText: String? { string ?? number?.text }
+    fileprivate var scalarText: String? {
+        // Some recorders write 1 as 1.0.
+        string
+            ?? number.map { number in
+                number.integer.map { "\($0)" } ?? number.double.flatMap(Int32.init(exactly:))?.description
+                    ?? number.text
+            }
+    }
 }

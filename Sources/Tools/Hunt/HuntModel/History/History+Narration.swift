@@ -65,10 +65,11 @@ extension History {
             case .unknown: "does not acknowledge \(object)"
             }
         switch (call.operation, writes) {
-        case (.read, _): return "reads \(call.isAcknowledged ? name(of: call.found) : "in vain") at \(call.node)"
+        case (.read, _):
+            return "reads \(call.isAcknowledged ? name(of: call.found, at: call.key) : "in vain") at \(call.node)"
         case (.cas(let from, let to), _):
             return
-                "\(call.isAcknowledged ? "changes" : "tries to change") \(name(of: from)) to \(to) at \(call.node), which \(answer)"
+                "\(call.isAcknowledged ? "changes" : "tries to change") \(name(of: from, at: call.key)) to \(to) at \(call.node), which \(answer)"
         case (.write, .count):
             return "sends \(ReadableText.count(calls.count, "increment")) to \(call.node), which \(answer)"
         case (.write, .identify):

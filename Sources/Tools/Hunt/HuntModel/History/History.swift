@@ -31,7 +31,8 @@ package struct History: Sendable {
     package var habits: Set<Habit> = []
     /// The values that were written to the first key before the story, to see whether the cluster works.
     package var earlier: Set<String> = []
-    /// The last of them, which every node had when the story began. The others may arrive at any time, or never.
+    /// The last of them, which every node had when the story began. The others may arrive at any time, or never. Where
+    /// writes ask for ids, this is the id that the last one has got.
     package var initial: String?
     /// The node that has acknowledged ``initial``.
     package var firstLeader: String?
@@ -57,8 +58,9 @@ package struct History: Sendable {
     }
 
     /// Returns a value of a register in words.
-    func name(of value: String?) -> String {
-        value.map { $0 == initial ? "the initial value" : $0 } ?? "an empty value"
+    func name(of value: String?, at key: String) -> String {
+        guard let value, !value.isEmpty else { return "an empty value" }
+        return value == initial && key == ClientRequest.key(1) ? "the initial value" : value
     }
 }
 

@@ -35,9 +35,9 @@ import Testing
         ("register", [""], "node-1 answers a read with an empty value, although v0 was there at the beginning"),
         (
             "counter", ["2", "1"],
-            "node-2 counts 1, although the acknowledged increments come to 2, with the one before the story"
+            "node-2 counts 1, although the acknowledged increments come to 2, with what was there before"
         ),
-        ("counter", ["3"], "node-1 counts 3, although all increments come to at most 2, with the one before the story"),
+        ("counter", ["3"], "node-1 counts 3, although all increments come to at most 2, with what was there before"),
     ])
     func aBreachIsNamed(promise: String, holdings: [String], text: String) {
         let calls = [call(0...1, write: "v1"), call(2...3, write: "v2", .refused)]
@@ -75,6 +75,18 @@ import Testing
         let checker = try #require(Checkers.named.first { $0.name == promise })
         let verdict = checker.verdict(on: observation([call(0...1, write: "v1")]))
         #expect(verdict != .kept && verdict.breach == nil)
+    }
+
+    @Test(arguments: ["acknowledged", "equal"])
+    func aValueUnderAnotherKeyDoesNotCount(_ promise: String) {
+        var seen = observation([call(0...1, write: "v1"), call(0...1, write: "v1", key: "k2")], holding: ["v1", "v1"])
+        let checker = Checkers.named.first { $0.name == promise }
+        #expect(checker?.verdict(on: seen) == .unknown("no read of k2 follows the last write"))
+        var pooled = seen
+        pooled.history.habits = [.readsAllKeys]
+        #expect(checker?.verdict(on: pooled) == .kept)
+        seen.history.after += [call(1_000...2_000, found: "v1", key: "k2"), call(1_000...2_000, key: "k2", at: 2)]
+        #expect(breach(promise, seen)?.witnesses.last == seen.history.after.last)
     }
 
     @Test func oneNodeIsNotEqualToOthersThatServeNoReads() {
@@ -147,6 +159,7 @@ import Testing
         let breach = breach("unique", observation(calls))
         #expect(breach?.text == "node-2 gives out the id 17, which node-1 had given out before")
         #expect(breach?.witnesses == calls)
+        #expect(self.breach("unique", observation([calls[0]], initial: "17"))?.witnesses == [calls[0]])
     }
 
     @Test func twoSendersInOneTermAreFound() {

@@ -5,7 +5,9 @@ import Testing
 @testable import HuntModel
 
 @Suite struct HistoryFileTests {
-    private func read(_ text: String) throws(DocumentError) -> History { try History(FieldReader(parsing: text.utf8)) }
+    private func read(_ text: String) throws(DocumentError) -> History {
+        try History(FieldReader(parsing: text.utf8), writes: .add)
+    }
 
     @Test func aSavedHistoryHasItsWitnessesAndReadsBack() throws {
         let calls = [call(0...1, write: "v1"), call(2...3, write: "v2", from: "v0", .mismatch)]

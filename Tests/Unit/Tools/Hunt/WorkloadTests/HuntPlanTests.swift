@@ -79,7 +79,7 @@ struct HuntPlanTests {
 
     @Test(arguments: [
         (#"v\d+"#, ["v1", "v22"]), (#"(?:a|b)=([\w\-]+)"#, ["v1", "v22-x"]), (#"^\w"#, ["a", "b"]),
-        (#"{([^\]]*)\]"#, ["c"]), ("z*", []),
+        (#"{([^\]]*)\]"#, ["c"]), ("z*", []), (#"v2{,1}"#, ["v", "v2"]),
     ])
     func expressionsCapture(expression: String, found: [String]) throws {
         #expect(try RegularExpression(perlStyle: expression).captures(in: "aa=v1\nb=v22-x {c]") == found)

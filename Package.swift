@@ -20,7 +20,7 @@ let executables: [Target] = [
 let tools: [Target] = [
     .library("Tools/Hunt/HuntRunner", on: ["Inspect", "Workload"], .unoptimised),
     .library("Tools/Hunt/Workload", on: ["HuntModel", "Transport", "WireCalls"]),
-    .library("Tools/Hunt/HuntModel", on: ["ClusterConfig", "ControlAPI"], .unoptimised),
+    .library("Tools/Hunt/HuntModel", on: ["ClusterConfig", "ControlAPI"]),
     // `check` sends the transactions of `bench`.
     .library("Tools/Check", on: ["Bench"], .unoptimised),
     .library("Tools/Bench", on: ["CommandKit", "Transport"]),

@@ -28,7 +28,9 @@ struct PerlNotation {
             case "{" where rest.first?.isNumber != true: extended += "\\{"
             default: extended.append(character)
             }
-            if !isExclusion, extended.utf8.dropFirst(start).contains(where: "\r\n".utf8.contains) { namesLineEnd = true }
+            if !isExclusion, extended.utf8.dropFirst(start).contains(where: "\r\n".utf8.contains) {
+                namesLineEnd = true
+            }
         }
     }
 

@@ -144,9 +144,14 @@ final class HuntedCluster {
             ? "If the program speaks HANDSHAKE and TRANSACTION, begin with: supervisor check\n"
                 + "Otherwise say in hunt.yaml how to write and read; see: supervisor hunt --help"
             : "Try the request by hand, after: supervisor up"
-        if let wait, error == nil, !plan.isGossip {
-            usual +=
-                "\nIf the nodes need more than \(ReadableText.duration(seconds: wait.seconds)), raise `settle` in hunt.yaml"
+        if !plan.isGossip, call.isRead, call.answer.text.hasPrefix("HTTP 404"),
+            let line = HuntPlan.line("no", matching: call.answer)
+        {
+            usual += "\nA 404 counts as no value. If this one is a refusal, add `\(line)` to read in hunt.yaml"
+        }
+        if let wait, !plan.isGossip {
+            let time = ReadableText.duration(seconds: wait.seconds)
+            usual += "\nThe hunt has waited \(time); if the nodes need longer, raise `settle` in hunt.yaml"
         }
         return Failure(.configuration, lines.compactMap(\.self).joined(separator: "\n"), advice: advice ?? usual)
     }
@@ -156,13 +161,18 @@ final class HuntedCluster {
         // If the daemon does not answer, the log is still there.
         let crashes = (try? crashes(origin: 0)) ?? []
         if let crash = crashes.last(where: { $0.node == node }) ?? crashes.last {
-            return "\(crash.node) has crashed: \(crash.reason)"
+            let last = lastLines(of: crash.node).last.flatMap { crash.reason.hasPrefix("exit code") ? $0 : nil }
+            return "\(crash.node) has crashed: \(crash.reason)" + (last.map { "; its log ends with: \($0)" } ?? "")
         }
-        let log = LogFile(of: node, at: mesh.layout.logPath(of: node), timeout: .zero)
-        let line = log.tail(lines: Self.searchedLogLines).map(\.text).last { line in
-            ["error", "exception", "panic", "fatal"].contains(where: line.lowercased().contains)
+        let line = lastLines(of: node).last {
+            ["error", "exception", "panic", "fatal"].contains(where: $0.lowercased().contains)
         }
-        return line.map { "the last error in its log: \(relative(String($0.prefix(NodeAnswer.maxTextLength))))" }
+        return line.map { "the last error in its log: \($0)" }
+    }
+
+    private func lastLines(of node: String) -> [String] {
+        LogFile(of: node, at: mesh.layout.logPath(of: node), timeout: .zero).tail(lines: Self.searchedLogLines)
+            .map { relative(String($0.text.prefix(NodeAnswer.maxTextLength))) }
     }
 
     private func relative(_ text: String) -> String {

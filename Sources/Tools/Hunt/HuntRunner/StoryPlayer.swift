@@ -199,6 +199,8 @@ final class StoryPlayer {
             act(.start)
             // A new process has the right time.
             if !faults(.clock, on: nodes).isEmpty { set(.clock, on: nodes, from: []) {} }
+        // A node that the story has killed gets its clock when it starts.
+        case .clock where !faults(.kill, on: nodes).isEmpty: break
         case .pause where before.isEmpty: act(.pause)
         case .pause where now.isEmpty: act(.resume)
         case .clock: act(.clock, ["seconds": amount])
@@ -206,8 +208,6 @@ final class StoryPlayer {
             act(.disk, ["delay": Double(amount) / 1_000]) { [unowned self] answer throws(DocumentError) in
                 if try FieldReader(parsing: answer).integer("delayed") > 0 { met.formUnion(before) }
             }
-        // A node that is dead already cannot be killed again.
-        case .kill where now.count > before.count: refused()
         default: break
         }
     }

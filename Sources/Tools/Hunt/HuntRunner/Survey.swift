@@ -88,6 +88,7 @@ struct Survey {
             cluster.client.callEverywhere({ [(.write("v\($0)"), key)] }, since: start, done: $0)
         }
         hasLeader = writes.count > 1 && Set(writes.filter(\.isAcknowledged).map(\.node)).count == 1
+        if let id = writes.lazy.flatMap(\.answer.values).first { surveyID(id) }
         if hasLeader, !plan.isGossip,
             let write = writes.first(where: { $0.outcome == .unknown && $0.answer.isFromNode })
         {
@@ -96,6 +97,13 @@ struct Survey {
             note(finding, "if it never does", "no", write)
         }
         return Set(writes.filter { $0.outcome != .refused }.compactMap(\.operation.value))
+    }
+
+    /// Notes an id with several numbers. If one of them is a time, no id ever repeats.
+    private mutating func surveyID(_ id: String) {
+        guard NodeAnswer.words(of: id).count(where: { $0.contains(where: \.isNumber) }) > 1 else { return }
+        let quote = ReadableText.onOneLine(String(id.prefix(NodeAnswer.maxTextLength)))
+        notes.append("all of \"\(quote)\" counts as one id; if only a part is, add `each` to write in hunt.yaml")
     }
 
     /// Finds out how a read shows the values of several writes.
@@ -132,8 +140,10 @@ struct Survey {
     }
 
     private mutating func note(_ finding: String, _ condition: String, _ key: String, _ call: Call) {
-        let line = HuntPlan.line(key, matching: call.answer)
-        notes.append("\(finding); \(condition), add `\(line)` to \(call.operation.name) in hunt.yaml")
+        let remedy = HuntPlan.line(key, matching: call.answer).map {
+            "; \(condition), add `\($0)` to \(call.operation.name) in hunt.yaml"
+        }
+        notes.append(finding + (remedy ?? ""))
     }
 
     private func call(_ operation: ClientOperation, key: String, at node: Int) throws(Failure) -> Call {

@@ -246,7 +246,12 @@ package final class WorkloadClient {
             if result.isTruncated { return NodeAnswer(.unknown, "the output of \(command[0]) is too long") }
             let output = AnswerText(result.lines.map { $0 + "\n" }.joined().utf8, isLines: true)
             let quote = result.complaint ?? (output.plain.isEmpty ? "exit code 0 and no output" : output.plain)
-            return request.rules.answer(output, presuming: code == 0 ? .acknowledged : .unknown, quote: quote)
+            return request.rules.answer(
+                output,
+                status: Int(code),
+                presuming: code == 0 ? .acknowledged : .unknown,
+                quote: quote
+            )
         }
     }
 

@@ -15,7 +15,9 @@ struct CounterChecker: Checker {
         }
         for read in reads.holders.flatMap(\.reads) {
             guard let count = Int128(read.found ?? "0") else {
-                return .unknown("\(read.node) answers a read with \(read.found ?? ""), which is not one whole number")
+                return .unknown(
+                    "an answer of \(read.node) is not one whole number (found: \(ReadableText.few(read.answer.values)))"
+                )
             }
             let writes = history.calls.filter { $0.mayHaveWritten && $0.key == read.key }
             let earlier = read.key == ClientRequest.key(1) ? history.earlier : []

@@ -13,8 +13,16 @@ extension History {
         let calls = calls.filter { $0.outcome != .refused || witnesses.contains($0) }.sorted { $0.began < $1.began }
         let lastStart = (calls.map(\.began) + faults.map(\.time.lowerBound)).max() ?? .zero
         var sentences: [Sentence] = faults.map { ($0.time.lowerBound, $0.active.beginning) }
-        // An end is worth a sentence only if something follows it.
-        sentences += faults.filter { $0.time.upperBound < lastStart }.map { ($0.time.upperBound, $0.active.ending) }
+        // An end is worth a sentence only if something follows it, and no fault like it goes on.
+        let ends = faults.filter { fault in
+            let end = fault.time.upperBound
+            return end < lastStart
+                && !faults.contains {
+                    ($0.kind, $0.active.nodes) == (fault.kind, fault.active.nodes) && $0.kind != .hold
+                        && $0.time.contains(end) && $0.time.upperBound > end
+                }
+        }
+        sentences += ends.map { ($0.time.upperBound, $0.active.ending) }
         var told: Set<[String]> = []
         sentences += crashes.filter { told.insert([$0.node, $0.reason]).inserted }.map {
             ($0.at, "\($0.node) crashes: \($0.reason)")

@@ -37,13 +37,17 @@ package struct NodeAnswer: Equatable, Sendable {
 
     package var isAcknowledged: Bool { outcome == .acknowledged }
 
-    /// Returns whether two answers differ at most in their numbers, such as keys, ports and times. The status of an HTTP
-    /// response counts.
-    package func resembles(_ other: NodeAnswer) -> Bool {
-        func form(_ text: String) -> String {
-            let status = text.prefix(text.hasPrefix("HTTP ") ? "HTTP 500".count : 0)
-            return status + text.dropFirst(status.count).filter { !$0.isNumber }
-        }
-        return outcome == other.outcome && form(text) == form(other.text)
+    package static func words(of text: String) -> [Substring] {
+        text.split { !$0.isLetter && !$0.isNumber && $0 != "-" }
     }
+
+    /// The words of the text, without those that have a digit, such as keys, times and ids of requests. The status of an
+    /// HTTP response stays.
+    private var steadyWords: [Substring] {
+        let words = Self.words(of: text)
+        let status = words.prefix(words.first == "HTTP" ? 2 : 0)
+        return status + words.dropFirst(status.count).filter { !$0.contains(where: \.isNumber) }
+    }
+
+    package func resembles(_ other: NodeAnswer) -> Bool { outcome == other.outcome && steadyWords == other.steadyWords }
 }

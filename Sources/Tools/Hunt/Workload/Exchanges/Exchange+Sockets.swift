@@ -48,7 +48,7 @@ extension Exchange {
         func giveUp(_ reason: String) {
             finish(NodeAnswer(isUndone ? .refused : .unknown, "HTTP \(status) to \(location), \(reason)"))
         }
-        guard let (port, target) = nodes.resolve(location, from: request.port) else {
+        guard let (port, target) = nodes.resolve(location, from: request) else {
             return giveUp("which is no node of the cluster")
         }
         guard isUndone || port.node != request.port.node else { return giveUp("on the same node") }

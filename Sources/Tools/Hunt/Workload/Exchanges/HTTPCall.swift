@@ -44,11 +44,15 @@ struct RedirectionTargets {
     let loopback: Loopback
 
     /// Returns where a `Location` leads; nil if that is no node.
-    func resolve(_ location: String, from origin: NodePort) -> (NodePort, target: String)? {
+    func resolve(_ location: String, from origin: HTTPCall) -> (NodePort, target: String)? {
         guard location.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else { return nil }
         let reference = location.prefix { $0 != "#" }
         guard let scheme = ["http://", "//"].first(where: reference.lowercased().hasPrefix) else {
-            return reference.hasPrefix("/") ? (origin, String(reference)) : nil
+            if reference.hasPrefix("/") { return (origin.port, String(reference)) }
+            if reference.prefix(while: { $0 != "/" && $0 != "?" }).contains(":") { return nil }
+            let path = origin.target.prefix { $0 != "?" }
+            let folder = reference.hasPrefix("?") ? path : path[...(path.lastIndex(of: "/") ?? path.startIndex)]
+            return (origin.port, String(folder + reference.trimmingPrefix("./")))
         }
         let authority = reference.dropFirst(scheme.count).prefix { $0 != "/" && $0 != "?" }
         let target = reference[authority.endIndex...]
@@ -60,7 +64,8 @@ struct RedirectionTargets {
         let node = nodes.first { node in
             // With separate hosts, `localhost` is the node that has answered.
             let isAtHost =
-                isLocal ? loopback.hosts == nil || node.number == origin.node : [node.host, node.name].contains(host)
+                isLocal
+                ? loopback.hosts == nil || node.number == origin.port.node : [node.host, node.name].contains(host)
             return isAtHost && node.listeningPorts.contains(port)
         }
         return node.map { (NodePort(port, of: $0, loopback), (target.hasPrefix("/") ? "" : "/") + target) }

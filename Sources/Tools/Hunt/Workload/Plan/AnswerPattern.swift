@@ -31,9 +31,9 @@ struct AnswerText {
 /// The value of `yes`, `no`, `missing` or `mismatch`.
 enum AnswerPattern {
     case expression(RegularExpression)
+    /// Statuses of HTTP, or exit codes of a command.
     case statuses([Int])
 
-    /// - Parameter status: that of an HTTP response.
     func matches(_ text: AnswerText, status: Int?) -> Bool {
         switch self {
         case .expression(let expression): text.matches(expression)

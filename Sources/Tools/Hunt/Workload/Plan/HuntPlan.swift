@@ -47,17 +47,23 @@ package struct HuntPlan {
         }
     }
 
-    /// Returns the line that tells the hunt what an answer means, for a user to add to a request.
+    /// Returns the line that tells the hunt what an answer means, for a user to add to a request; nil if the answer has
+    /// nothing to tell it by.
     ///
     /// - Parameter key: `no`, `missing` or `mismatch`.
-    package static func line(_ key: String, matching answer: NodeAnswer) -> String {
-        let parts = answer.text.split(separator: " ", maxSplits: 2)
-        let status = parts.count > 1 && parts[0] == "HTTP" ? Int(parts[1]) : nil
-        // A text may begin with our own words, up to a colon. Digits and punctuation would need care in an expression.
-        let said = status == nil ? answer.text.split(separator: ": ").last : parts.dropFirst(2).first
-        let phrases = (said ?? "").split { !$0.isLetter && $0 != " " }.map { $0.split(separator: " ") }
-        let phrase = phrases.map { $0.prefix(4).joined(separator: " ") }.max { $0.count < $1.count } ?? ""
-        return "\(key): " + (phrase.isEmpty ? status.map { "[\($0)]" } ?? "'…'" : "'\(phrase)'")
+    package static func line(_ key: String, matching answer: NodeAnswer) -> String? {
+        let words = answer.text.split(separator: " ")
+        let codeAt = answer.text.hasPrefix("HTTP ") ? 1 : answer.text.hasPrefix("exit code ") ? 2 : nil
+        let code = codeAt.flatMap { words.dropFirst($0).first }.flatMap { Int($0.prefix(while: \.isNumber)) }
+        // Other texts begin with our own words, up to a colon.
+        let said =
+            codeAt == 1
+            ? words.dropFirst(2) : answer.text.split(separator: ": ").dropFirst().last?.split(separator: " ")[...]
+        // Signs would need care in an expression, and words with digits change.
+        let plain = (said ?? []).map { $0.contains(where: \.isNumber) ? "0" : $0 }.joined(separator: " ")
+        let phrases = plain.split { !$0.isLetter && $0 != " " }.map { $0.split(separator: " ").prefix(4) }
+        let phrase = phrases.max { $0.count < $1.count }?.joined(separator: " ") ?? ""
+        return phrase.isEmpty ? code.map { "\(key): [\($0)]" } : "\(key): '\(phrase)'"
     }
 }
 

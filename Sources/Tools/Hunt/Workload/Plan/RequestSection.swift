@@ -110,12 +110,14 @@ struct RequestSection {
         return template
     }
 
-    /// Returns an expression, or the statuses in a list of numbers.
+    /// Returns an expression, or the statuses or exit codes in a list of numbers.
     private func pattern(_ key: String) -> AnswerPattern? {
-        guard section.has("http"), key != "yes", section.node(key)?.items?.isEmpty == false else {
+        guard section.has("http") || section.has("command"), key != "yes", section.node(key)?.items?.isEmpty == false
+        else {
             return expression(key).map(AnswerPattern.expression)
         }
-        return .statuses(section.list(key, of: .integer(300...599), example: "[503]", default: []))
+        let range = section.has("http") ? 300...599 : 1...255
+        return .statuses(section.list(key, of: .integer(range), example: "[503]", default: []))
     }
 
     private func expression(_ key: String) -> RegularExpression? {

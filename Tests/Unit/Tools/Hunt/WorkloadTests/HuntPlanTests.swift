@@ -119,7 +119,8 @@ struct HuntPlanTests {
     }
 
     @Test(arguments: [
-        ("HTTP 503 not the leader", "no: 'not the leader'"), ("HTTP 503", "no: [503]"),
+        ("HTTP 503 not the leader", "no: 'not the leader'"), ("HTTP 503", "no: [503]"), ("exit code 22", "no: [22]"),
+        ("HTTP 500 k3 not found (request ac2ef)", "no: 'not found'"),
         (#"HTTP 500 {"error": "node 2 is a follower"}"#, "no: 'is a follower'"),
         ("exit code 1; last output: READONLY replica", "no: 'READONLY replica'"),
     ])
@@ -129,7 +130,8 @@ struct HuntPlanTests {
 
     @Test(arguments: [
         ("http://localhost:4002/a?b#c", "2 /a?b"), ("HTTP://127.0.0.1:4003", "3 /"), ("http://[::1]:4002?x", "2 /?x"),
-        ("/other", "1 /other"), ("//node-2:4002/", "2 /"), ("http://localhost:4009/", nil), ("http://localhost/", nil),
+        ("/other", "1 /other"), ("./k2", "1 /kv/k2"), ("?b", "1 /kv/k1?b"), ("//node-2:4002/", "2 /"),
+        ("http://localhost:4009/", nil), ("http://localhost/", nil),
         ("http://other.invalid:4002/", nil), ("http://localhost:4002@other.invalid/", nil),
         ("https://localhost:4002/", nil),
         ("http://localhost:4002/a b", nil),
@@ -137,7 +139,10 @@ struct HuntPlanTests {
     func aRedirectionLeadsOnlyToNodes(location: String, place: String?) {
         let nodes = (1...3).map { ClusterPlan().node($0) }
         let targets = RedirectionTargets(nodes: nodes, loopback: Loopback())
-        let found = targets.resolve(location, from: NodePort(4_001, of: nodes[0], Loopback()))
+        let found = targets.resolve(
+            location,
+            from: HTTPCall(method: "GET", target: "/kv/k1?a", body: "", port: NodePort(4_001, of: nodes[0], Loopback()))
+        )
         #expect(found.map { "\($0.node) \($1)" } == place)
     }
 

@@ -14,25 +14,10 @@ import pytest
 from cluster import REPOSITORY, SUPERVISOR, SUPPORT
 from eventually import eventually
 from learner import Learner
-from processes import processes_of
 
 PROGRAMS = SUPPORT / "programs"
 
-
-@pytest.fixture(autouse=True)
-def scratch(tmp_path, monkeypatch):
-    """Where the hunt keeps its clusters; nothing may stay there."""
-    folder = tmp_path / "scratch"
-    folder.mkdir()
-    monkeypatch.setenv("TMPDIR", str(folder))
-    yield folder
-    eventually(lambda: not list(folder.iterdir()) and not processes_of(folder), "the clusters are gone")
-
-
-@pytest.fixture
-def folder(tmp_path):
-    (tmp_path / "project").mkdir()
-    return tmp_path / "project"
+pytestmark = pytest.mark.usefixtures("scratch")
 
 
 def run(folder, *arguments, bug=""):

@@ -38,6 +38,8 @@ enum Candidates: Equatable, Sendable {
     case nodes(besides: [String])
     case files
     case folders
+    /// One of these words directly after the verb, and files after that.
+    case wordThenFiles([String])
 }
 
 extension CommandOption {
@@ -61,7 +63,7 @@ extension Verb {
     var candidates: Candidates {
         if takesNodes { return .nodes(besides: takesOneNode ? [] : ["all"]) }
         if operands.contains("GROUP") { return .nodes(besides: []) }
-        if operands.contains("FILE") { return .files }
+        if operands.contains("FILE") { return literalOperands.isEmpty ? .files : .wordThenFiles(literalOperands) }
         if operands.contains("VERB") { return .words(Verb.all.filter { !$0.isHidden }.map(\.name)) }
         return .words(literalOperands)
     }
@@ -157,6 +159,8 @@ struct CompletionScript {
         case .nodes(let besides): "choices=(\(besides.joined(separator: " "))); _supervisor_nodes"
         case .files: "_supervisor_paths -f; return"
         case .folders: "_supervisor_paths -d; return"
+        case .wordThenFiles(let words):
+            "if ((COMP_CWORD == index + 1)) || [[ $current == -* ]]; then \(choice(.words(words))); else \(choice(.files)); fi"
         }
     }
 
@@ -203,14 +207,14 @@ struct FishCompletions {
     /// Returns the arguments that describe an option's value.
     private func value(_ candidates: Candidates) -> String {
         switch candidates {
-        case .files: " -r -F"
+        case .files, .wordThenFiles: " -r -F"
         case .words, .nodes, .folders: " -x" + (list(candidates).map { " -a \($0)" } ?? "")
         }
     }
 
     private func list(_ candidates: Candidates) -> String? {
         switch candidates {
-        case .words(let words): words.isEmpty ? nil : quoted(words.joined(separator: " "))
+        case .words(let words), .wordThenFiles(let words): words.isEmpty ? nil : quoted(words.joined(separator: " "))
         case .nodes(let besides): quoted((besides + ["(__supervisor_nodes)"]).joined(separator: " "))
         case .folders: quoted("(__fish_complete_directories)")
         case .files: nil
@@ -218,8 +222,8 @@ struct FishCompletions {
     }
 
     private func operands(of verb: Verb) -> [String] {
-        if verb.candidates == .files { return ["complete -c supervisor\(condition(verb)) -F"] }
-        return list(verb.candidates).map { ["complete -c supervisor\(condition(verb)) -a \($0)"] } ?? []
+        let arguments = [verb.operands.contains("FILE") ? "-F" : nil, list(verb.candidates).map { "-a \($0)" }]
+        return arguments.compactMap(\.self).map { "complete -c supervisor\(condition(verb)) \($0)" }
     }
 
     private func condition(_ verb: Verb?) -> String {

@@ -6,12 +6,15 @@ struct SupervisionOptions {
     let killsUnresponsiveNodes: Bool
     /// Whether a program has to wait for events before it counts as ready. Otherwise it only has to listen.
     let probeWaitsForIdle: Bool
+    /// Whether `start: in turn` also holds for restarts. Then a dead node keeps those after it from coming back.
+    let restartsInTurn: Bool
 
     /// The options with which every daemon starts.
     static let standard = SupervisionOptions(
         savesEachChange: true,
         killsUnresponsiveNodes: true,
-        probeWaitsForIdle: true
+        probeWaitsForIdle: true,
+        restartsInTurn: true
     )
 
     /// The options of a temporary copy from its first reset on. A hunt resets its copy before each life, lives have to
@@ -19,7 +22,8 @@ struct SupervisionOptions {
     static let hunt = SupervisionOptions(
         savesEachChange: false,
         killsUnresponsiveNodes: false,
-        probeWaitsForIdle: false
+        probeWaitsForIdle: false,
+        restartsInTurn: false
     )
 
     static func afterReset(isTemporaryCopy: Bool) -> SupervisionOptions { isTemporaryCopy ? .hunt : .standard }

@@ -56,6 +56,7 @@ final class StartGate {
         if cluster.shutdown != nil { return false }
         if cluster.hooks.holdsBack(node) || node.driver.startCondition == .freePort { return true }
         if cluster.setup.plan.mesh.start == .inTurn {
+            guard cluster.options.restartsInTurn || node.exitedAt == nil else { return false }
             return cluster.nodes.prefix { $0 !== node }.contains { isComing($0) || $0.lifecycle.state == .backoff }
         }
         guard node.driver.startCondition == .knownPeer else { return false }

@@ -57,8 +57,9 @@ package struct Coverage: Sendable {
     package mutating func count(_ history: History) {
         lives += 1
         let met = history.faults.filter(\.hasMet)
-        for fault in history.faults {
-            if fault.hasMet { faults[fault.kind, default: 0] += 1 } else { idleFaults[fault.kind, default: 0] += 1 }
+        for fault in met { faults[fault.kind, default: 0] += 1 }
+        for kind in history.faults.filter({ !$0.hasMet }).map(\.kind) + history.omittedFaults {
+            idleFaults[kind, default: 0] += 1
         }
         for call in history.calls where !call.isRead {
             writes[call.outcome, default: 0] += 1

@@ -19,9 +19,14 @@ extension Hunt {
         let start = MonotonicClock.now()
         for (file, story) in try files.map({ file throws(Failure) in (file, try file.load()) }) {
             line.draw("running \(file.path) \(ReadableText.count(lives, "time"))")
-            let trial = try trial(of: story, in: file, lives: lives)
+            let earlier = report.stories.count
+            let result = Result { () throws(Failure) in try self.trial(of: story, in: file, lives: lives) }
             report.duration = MonotonicClock.now() - start
-            try show(trial, of: file)
+            // A breach is shown and saved even if Ctrl-C has come before the last life.
+            let broken = report.stories.dropFirst(earlier).first { $0.trial.breaches > 0 }?.trial
+            if let broken { try show(broken, of: file) }
+            let trial = try result.get()
+            if broken == nil { try show(trial, of: file) }
         }
     }
 

@@ -12,8 +12,9 @@ extension Hunt {
         try Hunter.with(setup) { hunter throws(Failure) in
             try noteObstacles(hunter)
             report.coverage.hasLeader = hunter.generator.hasLeader
-            while let (story, evidence) = try firstBreach(hunter, until: .seconds(seconds)) {
-                if try follow(story, evidence, hunter) { break }
+            while let (life, evidence) = try firstBreach(hunter, until: .seconds(seconds)) {
+                if try follow(life.story, evidence, hunter) { break }
+                count(life.history, hunter)
             }
         }
     }
@@ -32,16 +33,16 @@ extension Hunt {
     }
 
     /// Searches until the report's duration reaches a limit.
-    private func firstBreach(_ hunter: Hunter, until limit: Duration) throws(Failure) -> (Story, Evidence)? {
+    private func firstBreach(_ hunter: Hunter, until limit: Duration) throws(Failure) -> (Life, Evidence)? {
         let (start, before) = (MonotonicClock.now(), report.duration)
         var elapsed: Duration { before + (MonotonicClock.now() - start) }
-        var found: (Story, Evidence)?
+        var found: (Life, Evidence)?
         let stories = AnyIterator { elapsed < limit ? hunter.generator.next(within: limit - elapsed) : nil }
         try hunter.run(stories, waiting: hunter.fullWaits) { life, breach throws(Failure) in
             report.duration = elapsed
             report.count(life.verdicts, of: setup.plan.checkers)
             if let breach {
-                found = (life.story, try Evidence(of: breach, in: life, setup))
+                found = (life, try Evidence(of: breach, in: life, setup))
                 hunter.giveSecondChance(to: life, accusedOf: breach)
             } else {
                 count(life.history, hunter)

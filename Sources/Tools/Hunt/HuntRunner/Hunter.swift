@@ -54,6 +54,7 @@ final class Hunter {
         generator = StoryGenerator(seed: setup.seed, nodes: setup.cluster.nodes)
         (generator.keys, generator.reads) = (setup.plan.keys, setup.plan.keep.needs.readsDuringFaults)
         (settle, generator.compares, generator.canTrigger) = (setup.plan.settle, setup.plan.canCompare, false)
+        generator.hasSeenMessages = false
         generator.maxClockLead = setup.plan.settle / 2
         loop = try HuntLoop(until: setup.invocation.deadline)
     }
@@ -183,7 +184,9 @@ final class Hunter {
         let isCensus =
             generator.canTrigger && (lives < Self.censusInterval || lives.isMultiple(of: Self.censusInterval))
         guard isCensus || setup.plan.needsMessages else { return }
-        for type in try life.messages().compactMap(\.type) { generator.saw(type: type) }
+        let messages = try life.messages()
+        if !messages.isEmpty { generator.hasSeenMessages = true }
+        for type in messages.compactMap(\.type) { generator.saw(type: type) }
     }
 
     /// Looks for a refused write in the first life, and in each that has gone wrong. Otherwise a program that could not

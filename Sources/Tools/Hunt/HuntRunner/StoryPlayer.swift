@@ -85,6 +85,7 @@ final class StoryPlayer {
         history.faults = past.sorted { $0.value.time.upperBound < $1.value.time.upperBound }.map { index, fault in
             History.PastFault(fault.fault, time: fault.time, hasMet: met.contains(index))
         }
+        history.omittedFaults = story.faults.indices.filter { past[$0] == nil }.map { story.faults[$0].kind }
         done.take()?(.success((history, leader)))
     }
 

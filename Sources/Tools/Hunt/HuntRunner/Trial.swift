@@ -18,7 +18,7 @@ struct Trial {
 
     mutating func count(_ life: Life) {
         lives += 1
-        if life.history.faults.count == story.faults.count { wasComplete = true }
+        if life.history.omittedFaults.isEmpty { wasComplete = true }
         if story.faults.isEmpty || life.history.faults.contains(where: \.hasMet) { wasTouched = true }
     }
 

@@ -86,7 +86,7 @@ final class WarmUp {
         }
         let delay = write.time.upperBound
         if waits.isStartOverdue(after: elapsed) {
-            done(.failure(overdue(problem, call)))
+            done(.failure(overdue(problem, call, advice: advice(on: reads))))
         } else if waits.isFirstWriteLost(age: elapsed - delay, delay: delay) {
             self.write()
         } else {
@@ -94,8 +94,17 @@ final class WarmUp {
         }
     }
 
-    private func overdue(_ problem: String, _ call: Call) -> Failure {
-        cluster.failure(problem, shownBy: call, afterWaiting: waits.recovery)
+    private func overdue(_ problem: String, _ call: Call, advice: String? = nil) -> Failure {
+        cluster.failure(problem, shownBy: call, afterWaiting: waits.recovery, advice: advice)
+    }
+
+    /// Returns what to do if the promise compares the nodes, and they leave all reads to one.
+    private func advice(on reads: [Call]) -> String? {
+        guard plan.keep.needs.severalReaders, reads.count > 1,
+            reads.allSatisfy({ $0.isAcknowledged || $0.answer.isFromNode }),
+            Set(reads.filter(\.isAcknowledged).map(\.node)).count == 1
+        else { return nil }
+        return "Give read a request that each node answers from its own data, or say `keep: acknowledged` in hunt.yaml"
     }
 
     /// Returns what is wrong with a life of this one write, and the call that shows it.

@@ -2,6 +2,7 @@
 struct EqualChecker: Checker {
     /// Whether the order of the values counts, as in a log.
     let isOrdered: Bool
+    let needs = CheckerNeeds(severalReaders: true)
 
     var name: String { isOrdered ? "ordered" : "equal" }
     var promise: String { "all nodes come to hold the same" + (isOrdered ? ", in the same order" : "") }
@@ -18,7 +19,8 @@ struct EqualChecker: Checker {
         if let breach { return .broken(breach) }
         guard pairs.isEmpty, !reads.isComplete else { return reads.withoutBreach }
         let subject = reads.holders.count == 1 ? "only \(all[0].node) answers reads" : "no two nodes answer for one key"
-        return .unknown("\(subject), so there is nothing to compare")
+        let cause = history.after.contains { $0.answer.redirectedTo != nil } ? " (the others redirect)" : ""
+        return .unknown("\(subject)\(cause), so there is nothing to compare")
     }
 
     private func otherValues(_ one: Call, _ other: Call, _ history: History) -> Breach? {

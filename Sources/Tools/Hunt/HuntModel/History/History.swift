@@ -40,6 +40,8 @@ package struct History: Sendable {
     /// The requests of the story.
     package var calls: [Call] = []
     package var faults: [PastFault] = []
+    /// The faults that have not happened, as when their message has not come.
+    package var omittedFaults: [Fault.Kind] = []
     package var crashes: [Crash] = []
 
     /// When all faults were over, and all requests of the story were answered.

@@ -25,6 +25,8 @@ package struct StoryGenerator: Sendable {
     /// Whether one node at a time accepts writes.
     package var hasLeader = false
     package var canTrigger = true
+    /// Whether the nodes have sent each other anything. Otherwise a fault that waits for a message would be wasted.
+    package var hasSeenMessages = true
     package var tempo = Self.tempos[0]
     /// Whether the user has chosen the tempo.
     package var isTempoFixed = false
@@ -141,7 +143,7 @@ package struct StoryGenerator: Sendable {
         var fault = Fault(kind: kind, at: number(in: 0...span / 3), length: number(in: 1 + span / 5...1 + span))
         var cast = roles.shuffled(using: &random)
         if hasLeader, pick([true, false]) { cast = [.leader] + cast.filter { $0 != .leader } }
-        if kind.needsTrigger || canTrigger && pick([true, false, false]) {
+        if kind.needsTrigger || canTrigger && pick([true, false, false]) && hasSeenMessages {
             let sender: Role? = hasLeader ? pick([.leader, nil]) : nil
             fault.trigger = Fault.Trigger(type: rareType(), nth: pick([1, 1, 1, 2, 3]), from: sender)
             cast = [.sender, .receiver].shuffled(using: &random)

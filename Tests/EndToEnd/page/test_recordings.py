@@ -149,19 +149,18 @@ class TestInABrowser:
         mesh.do("record", file)
         run = recorded(file)
         stop = next(event["time"] for event in run["events"] if event.get("state") == "stopping")
-        steps = [(stop, HOSTILE, False), (stop, "node-3 stops", False), (run["saved"], "v1 is lost", True)]
-        written = json.dumps([dict(zip(["time", "text", "breach"], step)) for step in steps]).replace("<", "\\u003c")
+        steps = [(stop, HOSTILE), (stop, "node-3 stops"), (run["saved"], "the others go on")]
+        written = json.dumps([dict(zip(["time", "text"], step)) for step in steps]).replace("<", "\\u003c")
         file.write_text(file.read_text().replace('"steps":[]', f'"steps":{written}'))
         with tab(tmp_path / "profile") as page:
             def stands_after(number: int, state: str) -> None:
                 page.wait(f"document.querySelector('#caption small')?.textContent === '{number} of 3' && !player.playing")
                 page.wait(f"document.querySelector('[data-node=node-3][data-state={state}]')")
-                assert (page.text("#caption span"), page.count("#caption.bad") == 1) == steps[number - 1][1:]
+                assert page.text("#caption span") == steps[number - 1][1]
 
-            page.open(file.as_uri())
-            stands_after(3, "stopped")
-            assert [page.count(part) for part in ["#steps li", "#timeline i", "#timeline .bad"]] == [3, 3, 1]
-            page.open(file.as_uri() + "?speed=5#steps")
+            page.open(file.as_uri() + "?speed=5")
+            page.click("#caption .primary")
+            assert [page.count(part) for part in ["#steps li", "#timeline i"]] == [3, 3]
             stands_after(1, "ready")
             page.press("ArrowRight")
             stands_after(2, "stopped")

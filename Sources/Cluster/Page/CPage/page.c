@@ -5,12 +5,14 @@
 // Clang supports #embed in all versions of C, but warns about it in those before C23.
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
-// A file that is missing here, or that mesh.html does not name, fails PageFileTests.
+// A file that is missing here, or that no page names, fails PageFileTests.
 #define FOLDER "files"
 static const struct page_file files[] = {
 #define EMBEDDED "files/mesh.html"
 #include "entry.h"
 #define EMBEDDED "files/mesh.css"
+#include "entry.h"
+#define EMBEDDED "files/palette.css"
 #include "entry.h"
 #define EMBEDDED "files/agreement.js"
 #include "entry.h"
@@ -65,6 +67,28 @@ static const struct page_file files[] = {
 #define EMBEDDED "files/stream.js"
 #include "entry.h"
 #define EMBEDDED "files/tables.js"
+#include "entry.h"
+#define EMBEDDED "files/finding.html"
+#include "entry.h"
+#define EMBEDDED "files/finding.css"
+#include "entry.h"
+#define EMBEDDED "files/finding.js"
+#include "entry.h"
+#define EMBEDDED "files/findingdetails.js"
+#include "entry.h"
+#define EMBEDDED "files/findingholdings.js"
+#include "entry.h"
+#define EMBEDDED "files/findinglayout.js"
+#include "entry.h"
+#define EMBEDDED "files/findingmain.js"
+#include "entry.h"
+#define EMBEDDED "files/findingmessages.js"
+#include "entry.h"
+#define EMBEDDED "files/findingstory.js"
+#include "entry.h"
+#define EMBEDDED "files/findingtimeline.js"
+#include "entry.h"
+#define EMBEDDED "files/findingwords.js"
 #include "entry.h"
 };
 

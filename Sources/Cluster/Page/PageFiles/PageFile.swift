@@ -1,6 +1,6 @@
 import CPage
 
-/// A file of the page that shows a mesh, compiled into the program from `Sources/Cluster/Page/CPage/files`.
+/// A file of the pages that show a mesh or a finding, compiled into the program from `Sources/Cluster/Page/CPage/files`.
 package struct PageFile {
     /// Such as `graph.js`.
     package let name: String
@@ -18,7 +18,7 @@ package struct PageFile {
         all.first { $0.name == name }
     }
 
-    /// All files. The first is the page itself, `mesh.html`, which names the others.
+    /// All files. Each ``SavedPage`` is one of them, and names the others that it needs.
     package static var all: [PageFile] {
         var files: [PageFile] = []
         while let file = page_file(UInt(files.count))?.pointee {

@@ -1,21 +1,26 @@
 import Hashing
 
-/// The page that shows a mesh, with its styles, its scripts and a saved run in one file. It opens without a server.
-package enum SavedPage {
+/// A page with its styles, its scripts and a saved run in one file. It opens without a server.
+package enum SavedPage: String, CaseIterable, Sendable {
+    /// Plays what has happened in a mesh.
+    case mesh = "mesh.html"
+    /// Shows a life in which a hunt has found a promise broken.
+    case finding = "finding.html"
+
     /// The name under which the daemon serves ``template``.
     package static let name = "saved.html"
-    /// The page without a run, which the live page fills in to save one. Made only once, because anybody may ask for it.
-    package static let template = html(of: [])
+    /// The mesh's page without a run, which the live page fills in to save one. Made once, because anybody may ask for it.
+    package static let template = mesh.html(of: [])
 
     /// Returns the HTML of the page.
     ///
     /// - Parameter run: a JSON document without any `<`; empty to leave its element empty.
-    package static func html(of run: [UInt8]) -> [UInt8] {
+    package func html(of run: [UInt8]) -> [UInt8] {
         precondition(!run.contains(UInt8(ascii: "<")), "the document could end its element")
-        let files = PageFile.all
+        let (files, markup) = (PageFile.all, PageFile.named(rawValue)?.text ?? "")
         var lines: [Substring] = []
         var (styles, scripts) = ("", "")
-        for line in (files.first?.text ?? "").split(separator: "\n", omittingEmptySubsequences: false) {
+        for line in markup.split(separator: "\n", omittingEmptySubsequences: false) {
             if let file = files.first(where: { line.contains("\"\($0.name)\"") }) {
                 if file.name.hasSuffix(".css") { styles += file.text } else { scripts += file.text }
             } else {
@@ -37,7 +42,7 @@ package enum SavedPage {
 
     /// Returns the element that forbids the browser everything but these styles and scripts: no request to any server, and
     /// no script in the text of a node.
-    private static func policy(styles: String, scripts: String) -> String {
+    private func policy(styles: String, scripts: String) -> String {
         let rules = [
             "default-src 'none'", "script-src \(source(scripts))", "style-src \(source(styles))", "img-src data:",
             "base-uri 'none'", "form-action 'none'",
@@ -45,17 +50,17 @@ package enum SavedPage {
         return "<meta http-equiv=\"Content-Security-Policy\" content=\"\(rules.joined(separator: "; "))\">"
     }
 
-    private static func source(_ text: String) -> String {
+    private func source(_ text: String) -> String {
         "'sha256-\(Base64.encode(SHA256.hash(Array(text.utf8)).bytes))'"
     }
 
-    private static func split(_ text: String, behind mark: String) -> (String, String) {
+    private func split(_ text: String, behind mark: String) -> (String, String) {
         let (start, end) = split(text, before: mark)
         return (start + mark, String(end.dropFirst(mark.count)))
     }
 
-    private static func split(_ text: String, before mark: String) -> (String, String) {
-        guard let range = text.firstRange(of: mark) else { preconditionFailure("mesh.html has no \(mark)") }
+    private func split(_ text: String, before mark: String) -> (String, String) {
+        guard let range = text.firstRange(of: mark) else { preconditionFailure("\(rawValue) has no \(mark)") }
         return (String(text[..<range.lowerBound]), String(text[range.lowerBound...]))
     }
 }

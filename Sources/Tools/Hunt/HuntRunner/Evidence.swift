@@ -27,7 +27,7 @@ struct Evidence {
         let start = Timestamp(milliseconds: life.storyStart / 1_000)
         var (run, status) = try Record.recorded(since: start, layout, setup.invocation)
         for (time, text) in steps { run.add(step: text, atMicroseconds: life.storyStart + time.nanoseconds / 1_000) }
-        run.add(step: ending, atMicroseconds: Timestamp.microsecondsNow(), isBreach: true)
+        run.add(step: ending, atMicroseconds: Timestamp.microsecondsNow())
         let promise = (plan.checkers + [WritesChecker()]).first { $0.name == breach.promise }?.promise
         run.tell(finding: [
             "start": .string(Timestamp.text(microseconds: life.storyStart)),

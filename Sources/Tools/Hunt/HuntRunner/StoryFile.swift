@@ -80,6 +80,6 @@ struct StoryFile {
     func save(_ evidence: Evidence) throws(Failure) {
         try reporting(Directory.createParents(of: historyPath))
         try reporting(File.replace(historyPath, with: evidence.history.bytes(.pretty)))
-        try RunFile.replace(pagePath, with: evidence.run)
+        try RunFile.replace(pagePath, withFinding: evidence.run)
     }
 }

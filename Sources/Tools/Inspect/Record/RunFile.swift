@@ -27,13 +27,13 @@ package struct RunFile {
     ///
     /// - Returns: the size of the file.
     package func write(_ run: [UInt8]) throws(Failure) -> Int {
-        let page = SavedPage.html(of: run)
+        let page = SavedPage.mesh.html(of: run)
         try file.write(page, mode: Self.mode)
         return page.count
     }
 
-    /// Writes the page at a path that the supervisor has chosen itself. A link there is replaced, not followed.
-    package static func replace(_ path: String, with run: [UInt8]) throws(Failure) {
-        try reporting(File.replace(path, with: SavedPage.html(of: run), mode: mode))
+    /// Writes the page of a finding at a path that the hunt has chosen. A link there is replaced, not followed.
+    package static func replace(_ path: String, withFinding run: [UInt8]) throws(Failure) {
+        try reporting(File.replace(path, with: SavedPage.finding.html(of: run), mode: mode))
     }
 }

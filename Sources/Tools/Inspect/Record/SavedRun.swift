@@ -75,12 +75,10 @@ package struct SavedRun {
 
     /// Adds a sentence to the story that the page tells. A step lasts until the next one, in the order of these calls.
     ///
-    /// - Parameters:
-    ///   - time: when the step begins, before any of its effects.
-    ///   - isBreach: whether the step shows a broken promise. The page opens there.
-    package mutating func add(step text: String, atMicroseconds time: Int64, isBreach: Bool = false) {
+    /// - Parameter time: when the step begins, before any of its effects.
+    package mutating func add(step text: String, atMicroseconds time: Int64) {
         let time = Timestamp.text(microseconds: time)
-        let step: JSONObject = ["time": .string(time), "text": .string(text), "breach": .bool(isBreach)]
+        let step: JSONObject = ["time": .string(time), "text": .string(text)]
         steps.append(JSONValue.object(step).bytes())
     }
 
@@ -88,7 +86,7 @@ package struct SavedRun {
     package mutating func tell(finding: JSONValue) {
         self.finding = finding
         earlier[ClusterEvent.Kind.faults.rawValue] = nil
-        notes = notes.map { $0 == Self.unwatched ? "No messages were recorded" : $0 }
+        notes.removeAll { $0 == Self.unwatched }
     }
 
     /// Returns whether something happened before the recording begins. Times in RFC 3339 compare as texts, whether they

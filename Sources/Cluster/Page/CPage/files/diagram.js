@@ -138,16 +138,11 @@ class Diagram {
     }
   }
 
-  // A line where each step begins, and a tint over the breach.
+  // A line where each step begins.
   #paintSteps() {
     const { lower: c, film, palette } = this, height = this.height - RULER - MARGIN;
-    for (const { from, to, isBreach } of film.steps) {
-      c.fillStyle = isBreach ? palette.bad : palette.soft;
-      c.fillRect(Math.round(this.x(from)), RULER, 1, height);
-      c.globalAlpha = 0.12;
-      if (isBreach) c.fillRect(this.x(from), RULER, (to - from) * this.scale, height);
-      c.globalAlpha = 1;
-    }
+    c.fillStyle = palette.soft;
+    for (const { from } of film.steps) c.fillRect(Math.round(this.x(from)), RULER, 1, height);
   }
 
   // The ruler of a story: the number of each step, and how long it really took.
@@ -159,7 +154,7 @@ class Diagram {
     for (const step of film.steps) {
       const x = Math.max(this.gutter, this.x(step.from)), room = this.x(step.to) - x - 3 * STEP_RADIUS;
       if (room < 0) continue;
-      disc(c, { x, y: 12 }, STEP_RADIUS, step.isBreach ? palette.bad : palette.ink);
+      disc(c, { x, y: 12 }, STEP_RADIUS, palette.ink);
       c.textAlign = 'center';
       c.fillStyle = palette.ground;
       c.fillText(step.number, x, 13);

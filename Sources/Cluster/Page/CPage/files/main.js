@@ -43,7 +43,7 @@ if (!source.isLive) {
   document.documentElement.classList.toggle('lesson', 'lesson' in source.run);
   player.seek(film.knots[0].position);
 }
-const story = hasStory ? new Story({ film, player, view, waits: 'lesson' in source.run }) : null;
+const story = hasStory ? new Story({ film, player, view }) : null;
 const controls = new Controls({ projector, mesh, film, player, view, source, story, lesson, ...hands });
 
 document.documentElement.style.colorScheme = parameters.get('theme') ?? '';

@@ -36,7 +36,7 @@ class Recording {
 // Gives each step a time of its own. Of steps that share a millisecond the last one gets its events, so that
 // no effect is seen before the sentence that tells of it.
 function readSteps(written) {
-  const steps = written.map(({ time, text, breach }) => ({ time: timeOf(time), text, isBreach: breach }));
+  const steps = written.map(({ time, text }) => ({ time: timeOf(time), text }));
   for (let i = steps.length - 2; i >= 0; i--) steps[i].time = Math.min(steps[i].time, steps[i + 1].time - STEP_APART_MS);
   return steps;
 }

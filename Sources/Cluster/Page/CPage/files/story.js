@@ -1,21 +1,21 @@
 'use strict';
 
-// Tells a saved run step by step: the caption, the list of all steps, and their marks on the slider.
+// Tells a saved lesson step by step: the caption, the list of all steps, and their marks on the slider.
 
 const INTO_STEP_SECONDS = 0.001;         // the very beginning of a step is still the end of the one before
 
 class Story {
-  // With `waits`, the first step plays only when the viewer asks for it.
-  constructor({ film, player, view, waits }) {
-    Object.assign(this, { film, player, view, waits });
+  // The first step plays only when the viewer asks for it.
+  constructor({ film, player, view }) {
+    Object.assign(this, { film, player, view });
     this.caption = new Caption(byId('caption'), (direction) => this.turn(direction));
     this.rows = film.steps.map((step) => this.#createRow(step));
     byId('panel').prepend(element('ol', { id: 'steps', 'aria-label': 'Steps' }, ...this.rows));
     byId('timeline').prepend(...film.steps.map((step) => this.#createMark(step)));
     document.body.classList.add('story');
     player.stops = film.steps.map(({ to }) => to);
-    addEventListener('hashchange', () => this.#open());
-    this.#open();
+    player.pause();
+    player.seek(film.steps[0].from);
   }
 
   // Plays the next step, with -1 the one before, with 0 the same again.
@@ -25,19 +25,12 @@ class Story {
   }
 
   show({ position }) {
-    const { number = 0, text = this.waits ? LESSON_OPENING : 'Before the first step', isBreach } = this.film.stepAt(position) ?? {};
+    const { number = 0, text = LESSON_OPENING } = this.film.stepAt(position) ?? {};
     if (number === this.shown) return;
     this.shown = number;
-    this.caption.show({ text, number, total: this.rows.length, isBad: isBreach });
+    this.caption.show({ text, number, total: this.rows.length });
     this.rows.forEach((row, i) => row.setAttribute('aria-current', i + 1 === number && 'step'));
     this.rows[number - 1]?.scrollIntoView({ block: 'nearest' });
-  }
-
-  #open() {
-    const { film: { steps }, player } = this, breach = steps.find(({ isBreach }) => isBreach);
-    if (location.hash === '#steps' || !(breach || this.waits)) { this.#play(steps[0]); return; }
-    player.pause();
-    player.seek(breach?.to ?? steps[0].from);
   }
 
   #play({ from }) {
@@ -47,12 +40,12 @@ class Story {
   }
 
   #createRow(step) {
-    return element('li', { class: step.isBreach ? 'bad' : '' },
+    return element('li', {},
       element('button', { onclick: () => this.#play(step) }, element('b', {}, step.number), element('span', {}, step.text)));
   }
 
-  #createMark({ from, isBreach }) {
-    const mark = element('i', { class: isBreach ? 'bad' : '' });
+  #createMark({ from }) {
+    const mark = element('i');
     mark.style.setProperty('--share', from / this.film.end);
     return mark;
   }

@@ -14,14 +14,14 @@ import Testing
         }
     }
 
-    @Test func thePageNamesEveryOtherFile() throws {
-        let page = try #require(PageFile.all.first)
-        #expect(page.name == "mesh.html")
-        for file in PageFile.all.dropFirst() { #expect(page.text.contains("\"\(file.name)\""), "\(file.name)") }
+    @Test func everyFileBelongsToAPage() throws {
+        let used = try SavedPage.allCases.flatMap(files).map(\.name)
+        #expect(Set(used) == Set(PageFile.all.map(\.name)))
     }
 
-    @Test func itTakesLessThan200KB() {
-        #expect(PageFile.all.reduce(0) { $0 + $1.text.utf8.count } < 200_000)
+    @Test(arguments: [(SavedPage.mesh, 200_000), (.finding, 90_000)])
+    func aPageStaysSmall(page: SavedPage, maxBytes: Int) throws {
+        #expect(try files(of: page).reduce(0) { $0 + $1.text.utf8.count } < maxBytes)
     }
 
     @Test func browsersLearnTheTypeOfAFile() {
@@ -29,5 +29,11 @@ import Testing
         #expect(PageFile.named("mesh.css")?.contentType == "text/css; charset=utf-8")
         #expect(PageFile.named("main.js")?.contentType == "text/javascript; charset=utf-8")
         #expect(PageFile.named("../page.c") == nil)
+    }
+
+    /// Returns the page's own file, and those that it names.
+    private func files(of page: SavedPage) throws -> [PageFile] {
+        let markup = try #require(PageFile.named(page.rawValue))
+        return [markup] + PageFile.all.filter { markup.text.contains("\"\($0.name)\"") }
     }
 }

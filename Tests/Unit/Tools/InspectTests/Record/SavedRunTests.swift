@@ -46,10 +46,9 @@ import Testing
     @Test func stepsKeepTheirOrder() throws {
         var run = SavedRun()
         run.add(step: "node-1 is killed", atMicroseconds: 7_000)
-        run.add(step: "v1 is lost", atMicroseconds: 7_000, isBreach: true)
+        run.add(step: "v1 is lost", atMicroseconds: 7_000)
         let steps = try #require(try document(run)["steps"]?.array)
         #expect(steps.map { $0["text"]?.string } == ["node-1 is killed", "v1 is lost"])
-        #expect(steps.map { $0["breach"]?.bool } == [false, true])
         #expect(steps.first?["time"]?.string == "1970-01-01T00:00:00.007000Z")
     }
 
@@ -79,7 +78,7 @@ import Testing
     @Test func aFileHasAtMost20MB() {
         typealias Limits = SavedRun.Limits
         let documents = Limits.messages + Limits.events + Limits.logs + Limits.status + Limits.configuration
-        #expect(documents + SavedPage.html(of: []).count < 20_000_000)
+        #expect(documents + SavedPage.mesh.html(of: []).count < 20_000_000)
     }
 
     @Test func eventsBeforeTheStartSayHowThingsWereThen() throws {
@@ -99,8 +98,8 @@ import Testing
 
     // MARK: The page
 
-    @Test func thePageNeedsNothingElse() {
-        let page = String(decoding: SavedPage.html(of: Array(#"{"version":1}"#.utf8)), as: UTF8.self)
+    @Test(arguments: SavedPage.allCases) func aPageNeedsNothingElse(kind: SavedPage) {
+        let page = String(decoding: kind.html(of: Array(#"{"version":1}"#.utf8)), as: UTF8.self)
         #expect(page.contains(#"<script type="application/json" id="run">{"version":1}</script>"#))
         #expect(!page.contains("\n<script defer src="))
         #expect(!page.contains("\n<link rel=\"stylesheet\""))

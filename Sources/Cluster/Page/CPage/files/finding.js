@@ -1,0 +1,185 @@
+'use strict';
+
+// The page of a finding shows one life in which a hunt has found a promise broken. docs/internals/finding-page.md has its rules.
+//
+//     finding.js           reads the saved run: calls, faults, messages and steps on one clock
+//     findingwords.js      labels them
+//     findingmessages.js   says what the faults did to each message, and chooses those that are worth an arrow
+//     findinglayout.js     gives everything its lane and its height
+//     findingholdings.js   shows what each node held in the end
+//     findingtimeline.js   draws the picture
+//     findingdetails.js    shows one item in full, with the logs of its moment
+//     findingstory.js      lists the steps and the witnesses
+//     findingmain.js       connects the parts
+//
+// Times are microseconds from the beginning of the story. docs/reference/histories.md explains most of the members below.
+
+/**
+ * @typedef {object} PastCall
+ * @property {'call'} is
+ * @property {'read' | 'write' | 'cas'} kind
+ * @property {'acknowledged' | 'refused' | 'mismatch' | 'unknown'} outcome
+ * @property {string} key
+ * @property {string} node
+ * @property {string | null} value
+ * @property {string} [from]
+ * @property {string[]} [values]
+ * @property {string} answer
+ * @property {boolean} [missing]
+ * @property {boolean} [witness]
+ * @property {number} began
+ * @property {number} ended
+ * @property {boolean} isFinal whether the request was made after healing
+ * @property {string[]} [lacked] the values of the breach that a final read should have returned
+ * @property {string} [letter] the mark of a witness
+ *
+ * @typedef {object} PastFault
+ * @property {'fault'} is
+ * @property {string} kind
+ * @property {string[]} nodes
+ * @property {string} text
+ * @property {boolean} met
+ * @property {{from: string, to: string, name: string}} [message]
+ * @property {number} began
+ * @property {number} ended
+ *
+ * @typedef {{is: 'crash', node: string, reason: string, began: number, ended: number}} PastCrash
+ *
+ * @typedef {object} PastMessage
+ * @property {'message'} is
+ * @property {string} from
+ * @property {string} to
+ * @property {string | null} type
+ * @property {string | null} text
+ * @property {string} [hex]
+ * @property {number} [bytes] missing if only a fault names the message
+ * @property {number} [count]
+ * @property {boolean} [datagram]
+ * @property {boolean} [lost]
+ * @property {boolean} [duplicated]
+ * @property {boolean} [reordered]
+ * @property {number} [delay_seconds]
+ * @property {number} began when it was sent
+ * @property {number} ended when a fault let it go on; otherwise the same
+ * @property {'lost' | 'torn' | 'held' | 'stalled' | 'queued' | 'delayed' | 'caught'} [fate]
+ * @property {PastFault} [fault] the fault that began at this message
+ * @property {string} [letter]
+ *
+ * @typedef {PastCall | PastFault | PastCrash | PastMessage} PastItem
+ * @typedef {PastCall | PastMessage} Witness
+ * @typedef {{number: number, at: number, text: string, witnesses: Witness[], item?: PastItem}} ToldStep
+ */
+
+class Finding {
+  /** @param {any} run the document that SavedRun.swift writes */
+  constructor(run) {
+    const { history, start, promise, story } = run.finding;
+    const origin = microsecondsOf(start);
+    /** @type {(documents: any[], more: (document: any) => object) => any[]} */
+    const read = (documents, more) => documents.map((one) => ({ ...one, ...more(one) })).sort(byBeginning);
+    /** @param {{time: string}} document */
+    const moment = ({ time }) => ({ began: microsecondsOf(time) - origin, ended: microsecondsOf(time) - origin });
+
+    /** @type {{name: string, start: string, promise: string, story: string, notes: string[]}} */
+    this.about = { name: run.name, start, promise, story, notes: run.notes };
+    /** @type {{keep: string, habits: string[], initial: string | null, healed: number | null}} */
+    this.history = history;
+    /** @type {{promise: string, text: string, values: string[], messages?: {cursor: number}[]}} */
+    this.breach = history.breach;
+    /** @type {PastCall[]} */
+    this.calls = [
+      ...read(history.calls, () => ({ is: 'call', isFinal: false })),
+      ...read(history.after, () => ({ is: 'call', isFinal: true })),
+    ];
+    this.finalReads = this.calls.filter(({ isFinal, kind }) => isFinal && kind === 'read');
+    for (const call of this.finalReads) call.lacked = lackedValues(call, this);
+    /** @type {PastFault[]} */
+    this.faults = read(history.faults, () => ({ is: 'fault' }));
+    /** @type {PastCrash[]} */
+    this.crashes = read(history.crashes, ({ at }) => ({ is: 'crash', began: at, ended: at }));
+    /** @type {{node: string, line: string, began: number}[]} */
+    this.logs = read(run.logs.filter((/** @type {any} */ line) => line.time), moment);
+
+    // A message that shows the breach may be older than the recording.
+    const cited = new Map((this.breach.messages ?? []).map((message) => [message.cursor, message]));
+    const recorded = run.messages.filter((/** @type {any} */ one) => one.from);
+    const known = new Map([...cited.values(), ...recorded].map((message) => [message.cursor, message]));
+    const messages = read([...known.values()], (message) => ({ is: 'message', ...moment(message) }));
+    /** @type {PastMessage[]} */
+    this.messages = withFates(messages, this.faults);
+
+    /** @type {Witness[]} */
+    this.witnesses = [...this.calls.filter((call) => call.witness), ...messages.filter(({ cursor }) => cited.has(cursor))];
+    this.witnesses.forEach((witness, index) => { witness.letter = letterOf(index); });
+
+    /** @type {string[]} */
+    this.nodes = [...new Set([
+      ...run.status.nodes.map((/** @type {{name: string}} */ node) => node.name),
+      ...[...this.calls, ...this.crashes].map(({ node }) => node),
+      ...this.messages.flatMap(({ from, to }) => [from, to]),
+    ])];
+    this.hasKeys = new Set(this.calls.map(({ key }) => key)).size > 1;
+    this.steps = this.#linkSteps(run.steps.map((/** @type {any} */ step) => ({ text: step.text, at: moment(step).began })));
+  }
+
+  /**
+   * Finds what each sentence tells of. A sentence has the time of its item, and may tell further calls that follow it.
+   * @param {{at: number, text: string}[]} sentences the last one is the breach
+   * @returns {ToldStep[]}
+   */
+  #linkSteps(sentences) {
+    const calls = this.calls.filter(({ isFinal }) => !isFinal);
+    const items = new Map([...this.faults, ...this.crashes, ...calls].map((item) => [item.began, item]));
+    /** @type {ToldStep[]} */
+    const steps = sentences.map((step, index) => ({ ...step, number: index + 1, witnesses: [], item: items.get(step.at) }));
+    const breach = steps[steps.length - 1], ofCalls = steps.filter(({ item }) => item?.is === 'call').reverse();
+    for (const witness of this.witnesses) {
+      const step = witness.is === 'call' && !witness.isFinal ? ofCalls.find(({ at }) => at <= witness.began) : breach;
+      step?.witnesses.push(witness);
+    }
+    // The last sentence has the time at which the page was made. The breach has shown itself earlier.
+    const final = this.calls.find(({ isFinal }) => isFinal);
+    if (breach.witnesses.some(({ is }) => is === 'call') && final) breach.at = final.began;
+    else if (this.witnesses.length) breach.at = Math.max(...this.witnesses.map(({ ended }) => ended));
+    return steps;
+  }
+}
+
+/**
+ * Returns the values of the breach that a read should have shown, and has not.
+ * @param {PastCall} read
+ * @param {Finding} finding
+ */
+function lackedValues(read, { breach, calls, finalReads, history }) {
+  if (read.outcome !== 'acknowledged' && !read.missing) return [];
+  const absent = breach.values.filter((value) => !read.values?.includes(value));
+  if (breach.promise === 'equal' || breach.promise === 'ordered') {
+    return absent.filter((value) => finalReads.some(({ key, values }) => key === read.key && values?.includes(value)));
+  }
+  // Where writes replace each other, only the checker knows whether a value is absent with good reason.
+  if (breach.promise !== 'acknowledged' || (history.habits.includes('replaces_values') && !read.witness)) return [];
+  const shows = (/** @type {string} */ key) => key === read.key || history.habits.includes('reads_all_keys');
+  const due = new Set(calls.filter(({ kind, outcome, key }) => kind !== 'read' && outcome === 'acknowledged' && shows(key)).map(({ value }) => value));
+  return absent.filter((value) => due.has(value) || (value === history.initial && shows('k1')));
+}
+
+/** @type {(one: {began: number}, other: {began: number}) => number} */
+const byBeginning = (one, other) => one.began - other.began;
+
+/**
+ * Returns the microseconds since 1970. `Date` alone would drop the last three digits.
+ * @param {string} time RFC 3339 in UTC
+ */
+function microsecondsOf(time) {
+  const [seconds, fraction = ''] = time.slice(0, -1).split('.');
+  return Date.parse(`${seconds}Z`) * 1000 + Number(fraction.padEnd(6, '0').slice(0, 6));
+}
+
+/**
+ * Returns A for 0, Z for 25, AA for 26.
+ * @param {number} index
+ * @returns {string}
+ */
+function letterOf(index) {
+  return (index < 26 ? '' : letterOf(Math.floor(index / 26) - 1)) + String.fromCharCode(65 + (index % 26));
+}

@@ -1,0 +1,86 @@
+'use strict';
+
+// All that is known of one item, and what the nodes have logged around its time.
+
+/** How many lines of each node's log are shown before, during and after an item, and how much of each line. */
+const LOG_LIMITS = { before: 2, during: 8, after: 2, characters: 400 };
+
+const OUTCOME_MEANINGS = {
+  acknowledged: 'acknowledged',
+  refused: 'refused: the request had no effect',
+  mismatch: 'the key had another value, so nothing changed',
+  unknown: 'unknown: the request may take effect at any later time, or never',
+};
+
+const FATE_MEANINGS = {
+  lost: 'a fault has discarded it',
+  torn: 'the link was cut after half of it',
+  held: 'a fault has held it back',
+  delayed: 'a fault has delayed it',
+  stalled: 'nothing passed in this direction, so it had to wait',
+  queued: 'it has waited behind the held message, if it took the same connection',
+  caught: 'it was on its way when a fault began; its arrival is not recorded',
+};
+
+/**
+ * Returns the elements that describe an item.
+ * @param {PastItem} item
+ * @param {Finding} finding
+ */
+function detailsOf(item, finding) {
+  const rows = factsOf(item).flatMap(([name, text]) => (text ? [element('dt', {}, name), element('dd', {}, text)] : []));
+  return [element('dl', {}, ...rows), element('h3', {}, 'The logs at that moment'), ...logsAround(item, finding)];
+}
+
+/**
+ * @param {PastItem} item
+ * @returns {[string, string | null | undefined | false][]} those without a text are left out
+ */
+function factsOf(item) {
+  const period = `${exactTime(item.began)} to ${exactTime(item.ended)}`;
+  if (item.is === 'crash') return [['time', exactTime(item.began)], ['cause', 'the story has not asked for this exit']];
+  if (item.is === 'call') {
+    const outcome = item.kind !== 'read' && OUTCOME_MEANINGS[item.outcome];
+    return [['time', period], ['key', item.key], ['outcome', outcome], ['answer', item.answer], ['values', item.values?.join(', ')]];
+  }
+  if (item.is === 'fault') {
+    const isCut = ['cut', 'silence', 'tear'].includes(item.kind);
+    return [
+      ['time', period], ['kind', item.kind],
+      ['effect', item.met ? 'it has met a message, a connection or a process' : 'it has met no message and no process'],
+      ['unseen', isCut && 'what a node writes into a cut connection is not recorded, and has no arrow'],
+    ];
+  }
+  const isRecorded = item.bytes !== undefined;
+  return [
+    [isRecorded ? 'sent' : 'caught', exactTime(item.began)],
+    ['fate', item.fate ? FATE_MEANINGS[item.fate] : 'its arrival is not recorded'],
+    ['fault', item.fault?.text],
+    ['match', item.fault && isRecorded && 'this is the last such message on the link before the fault began'],
+    ['size', isRecorded && count(item.bytes, 'byte') + (item.count ? ` in ${count(item.count, 'message')}` : '')],
+    ['text', item.text], ['first bytes', item.hex],
+  ];
+}
+
+/**
+ * Returns an excerpt of each node's log. Lines from outside the item's time are pale.
+ * @param {PastItem} item
+ * @param {Finding} finding
+ * @returns {HTMLElement[]}
+ */
+function logsAround({ began, ended }, { nodes, logs }) {
+  const excerpts = nodes.flatMap((node) => {
+    const own = logs.filter((line) => line.node === node), during = own.filter((line) => began <= line.began && line.began <= ended);
+    /** @type {(lines: typeof logs, kind: string) => HTMLElement[]} */
+    const rows = (lines, kind) => lines.map(({ began: at, line }) =>
+      element('li', { class: kind }, element('small', {}, spanText(at)), element('samp', {}, line.slice(0, LOG_LIMITS.characters))));
+    const more = during.length - LOG_LIMITS.during;
+    return own.length ? [element('h4', {}, node), element('ul', { class: 'log' },
+      ...rows(own.filter((line) => line.began < began).slice(-LOG_LIMITS.before), 'soft'),
+      ...rows(during.slice(0, LOG_LIMITS.during), ''),
+      ...(more > 0 ? [element('li', { class: 'soft' }, element('small'), count(more, 'more line'))] : []),
+      ...rows(own.filter((line) => line.began > ended).slice(0, LOG_LIMITS.after), 'soft'))] : [];
+  });
+  const remark = excerpts.length ? 'The times of log lines are approximate.' : 'No line of a log was recorded during the story.';
+  return [...excerpts, element('p', { class: 'soft' }, remark)];
+}

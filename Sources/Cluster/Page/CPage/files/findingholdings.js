@@ -1,0 +1,49 @@
+'use strict';
+
+// The cards that show what each node held at its last read.
+
+/** Of more values, a card names only those of the breach. Of its keys, those of witnesses come first. */
+const CARD_LIMITS = { values: 5, keys: 3 };
+
+/**
+ * Returns a card for each node; none if the promise needs no final reads.
+ * @param {Finding} finding
+ * @returns {HTMLElement[]}
+ */
+function holdingCards(finding) {
+  const reads = finding.finalReads;
+  if (!reads.length) return [];
+  return finding.nodes.map((node) => {
+    // Clients that were redirected have read one key several times at one node.
+    const own = reads.filter((read) => read.node === node).sort((one, other) => Number(!one.witness) - Number(!other.witness))
+      .filter((read, index, all) => all.findIndex(({ key }) => key === read.key) === index);
+    const rows = own.slice(0, CARD_LIMITS.keys).map((read) => holdingRow(read, finding));
+    if (own.length > rows.length) rows.push(element('p', { class: 'soft' }, `and ${count(own.length - rows.length, 'more key')}`));
+    if (!own.length) rows.push(element('p', { class: 'soft' }, 'unknown: no read ended here'));
+    const title = element('h3', {}, element('span', { class: 'unseen' }, `${node} `), 'at the last read');
+    return element('div', { class: own.some(({ witness }) => witness) ? 'card witness' : 'card', 'data-node': node }, title, ...rows);
+  });
+}
+
+/**
+ * @param {PastCall} read
+ * @param {Finding} finding
+ */
+function holdingRow(read, { breach, hasKeys, history }) {
+  const { values = [], lacked = [] } = read, soft = (/** @type {string} */ text) => element('span', { class: 'soft' }, text);
+  const parts = hasKeys && !history.habits.includes('reads_all_keys') ? [soft(`${read.key}:`)] : [];
+  if (read.outcome !== 'acknowledged' && !read.missing) parts.push(soft(`unknown: ${clipped(read.answer)}`));
+  else if (!values.length) parts.push(soft('nothing'));
+
+  const subjects = new Set(breach.promise === 'register' && !read.witness ? [] : breach.values);
+  const chip = (/** @type {string} */ value, place = '') =>
+    element('span', { class: subjects.has(value) ? 'value subject' : 'value' }, clipped(value) + place);
+  if (values.length <= CARD_LIMITS.values) parts.push(...values.map((value) => chip(value)));
+  else {
+    const named = values.flatMap((value, index) => (subjects.has(value) ? [{ value, index }] : [])).slice(0, LABEL_VALUES);
+    parts.push(soft(count(values.length, 'value') + (named.length ? ', with' : '')));
+    parts.push(...named.map(({ value, index }) => chip(value, breach.promise === 'ordered' ? ` in place ${index + 1}` : '')));
+  }
+  if (lacked.length) parts.push(element('span', { class: 'value lacked' }, `lacks ${fewValues(lacked)}`));
+  return element('p', {}, ...parts.flatMap((part) => [part, ' ']));
+}

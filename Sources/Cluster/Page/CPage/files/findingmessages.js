@@ -1,0 +1,131 @@
+'use strict';
+
+// What the faults did to the messages, and which messages are worth an arrow.
+
+const ARROW_LIMITS = {
+  /** So many messages are all drawn. */
+  few: 24,
+  /** A type that a link has carried more often is routine, like a heartbeat. */
+  rare: 4,
+  /** The most arrows at first, apart from witnesses and the messages at which faults began. */
+  chosen: 150,
+  /** The most arrows when the reader asks for all, so that the browser stays quick. */
+  all: 3000,
+};
+
+/**
+ * Marks each message with its fate, and returns them in order of time, with those that only a fault names.
+ * @param {PastMessage[]} recorded in order of time
+ * @param {PastFault[]} faults
+ */
+function withFates(recorded, faults) {
+  const messages = [...recorded];
+  for (const message of messages) Object.assign(message, fateUnder(faults, message));
+  for (const fault of faults) {
+    if (!fault.message) continue;
+    const { from, to, name } = fault.message;
+    let message = trappedBy(fault, fault.message, recorded);
+    if (!message) {
+      message = { is: 'message', from, to, type: name, text: null, began: fault.began, ended: fault.began };
+      messages.push(message);
+    }
+    // Several faults can begin at one message. The one that destroys it counts.
+    if (message.fate !== 'lost' && message.fate !== 'torn') Object.assign(message, { fault }, fateAt(fault, message, faults));
+  }
+  return messages.sort(byBeginning);
+}
+
+/**
+ * Returns what became of a message by its record, and by the faults that were on its link.
+ * @param {PastFault[]} faults
+ * @param {PastMessage} message
+ * @returns {Partial<PastMessage>}
+ */
+function fateUnder(faults, message) {
+  const { from, to, began, lost, datagram, delay_seconds: delay } = message;
+  if (lost) return { fate: 'lost' };
+  // The record does not say that a message has waited in a blocked direction, or behind a held one.
+  const active = faults.filter((fault) => fault.began < began && began < fault.ended && fault.nodes[0] === from && fault.nodes[1] === to);
+  if (active.some(({ kind }) => kind === 'oneway')) return { fate: 'stalled' };
+  if (active.some(({ kind }) => kind === 'hold') && !datagram) return { fate: 'queued' };
+  if (!delay) return {};
+  const ended = began + delay * 1e6;
+  return isCutBetween(began, ended, message, faults) ? { fate: 'caught' } : { fate: 'delayed', ended };
+}
+
+/**
+ * Returns whether a fault began to cut the link of a message within a time.
+ * @type {(began: number, ended: number, message: PastMessage, faults: PastFault[]) => boolean}
+ */
+function isCutBetween(began, ended, { from, to }, faults) {
+  return faults.filter((fault) => began <= fault.began && fault.began <= ended).some(({ kind, nodes }) => (kind === 'tear'
+    ? nodes.includes(from) && nodes.includes(to)
+    : (kind === 'cut' || kind === 'silence') && nodes.includes(from) !== nodes.includes(to)));
+}
+
+/**
+ * Returns the latest message that fits a fault's description when the fault began. A trap does not report a cursor.
+ * @param {PastFault} fault
+ * @param {{from: string, to: string, name: string}} description
+ * @param {PastMessage[]} messages
+ */
+function trappedBy(fault, { from, to, name }, messages) {
+  const size = Number(/^(?:message|datagram) of (\d+) byte/.exec(name)?.[1]);
+  return messages
+    .filter((one) => one.from === from && one.to === to && one.began <= fault.began && !one.lost)
+    .filter(({ type, bytes }) => (type ? type === name : bytes === size))
+    .pop();
+}
+
+/**
+ * Returns what became of the message at which a fault began. The wire discards a held message when its link is cut.
+ * @param {PastFault} fault
+ * @param {PastMessage} message
+ * @param {PastFault[]} faults
+ * @returns {Partial<PastMessage>}
+ */
+function fateAt(fault, message, faults) {
+  const isHold = fault.kind === 'hold', ended = message.began;
+  if (fault.kind === 'tear' && !message.datagram) return { fate: 'torn', ended };
+  if (isCutBetween(fault.began, isHold ? fault.ended : fault.began, message, faults)) return { fate: 'lost', ended };
+  return isHold ? { fate: 'held', ended: fault.ended } : { fate: 'caught', ended };
+}
+
+/**
+ * Returns the messages to draw.
+ * @param {Finding} finding
+ * @param {boolean} wantsAll
+ */
+function chooseArrows({ messages, faults, breach, witnesses }, wantsAll) {
+  const isEssential = (/** @type {PastMessage} */ message) => Boolean(message.letter || message.fault);
+  if (wantsAll || messages.length <= ARROW_LIMITS.few) {
+    return messages.filter((message, index) => index < ARROW_LIMITS.all || isEssential(message));
+  }
+  const kindOf = (/** @type {PastMessage} */ { from, to, type }) => `${from} ${to} ${type}`;
+  /** @type {Map<string, number>} */
+  const totals = new Map();
+  for (const message of messages) totals.set(kindOf(message), (totals.get(kindOf(message)) ?? 0) + 1);
+
+  const borders = faults.flatMap(({ began, ended }) => [began, ended]), subjects = new Set(breach.values), seen = new Set();
+  // The most telling messages have the rank 0. A repeat has the kind and the values of an earlier one under the same faults.
+  const rankOf = (/** @type {PastMessage} */ message) => {
+    const kind = kindOf(message), phase = borders.filter((time) => time <= message.began).length;
+    const subject = valuesIn(message).filter((value) => subjects.has(value)).join();
+    const key = [kind, phase, subject, message.fate === 'lost'].join('\n'), isRepeat = seen.has(key);
+    seen.add(key);
+    if (isEssential(message)) return 0;
+    const isRare = (totals.get(kind) ?? 0) <= ARROW_LIMITS.rare;
+    if (isRepeat) return isRare ? 3 : Infinity;
+    if (subject) return 1;
+    if (message.fate === 'lost' || witnesses.some(({ began, ended }) => began <= message.began && message.began <= ended)) return 2;
+    return isRare ? 3 : 4;
+  };
+  const ranked = messages.map((message) => ({ message, rank: rankOf(message) })).filter(({ rank }) => rank < Infinity);
+  // Routine messages are drawn only while the picture is small, and then all their firsts or none.
+  const worthy = ranked.length <= ARROW_LIMITS.few ? ranked : ranked.filter(({ rank }) => rank < 4);
+  return (worthy.length ? worthy : ranked.slice(0, ARROW_LIMITS.few))
+    .sort((one, other) => one.rank - other.rank)
+    .filter(({ rank }, index) => rank === 0 || index < ARROW_LIMITS.chosen)
+    .map(({ message }) => message)
+    .sort(byBeginning);
+}

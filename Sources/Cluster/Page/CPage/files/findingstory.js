@@ -1,0 +1,100 @@
+'use strict';
+
+// The story in words, and the list of the witnesses.
+
+const STORY_LIMITS = {
+  /** A longer story is folded, except for the steps with a witness and the faults around them. */
+  steps: 12,
+  /** So many faults are never folded. */
+  faults: 6,
+  /** Of more witnesses, only the first and the last ones are listed. */
+  witnesses: 8,
+  letters: 4,
+};
+
+class StoryInWords {
+  /**
+   * @param {Finding} finding
+   * @param {(item: PastItem) => void} select
+   * @param {(step: ToldStep) => void} visit
+   */
+  constructor(finding, select, visit) {
+    this.finding = finding;
+    this.visit = visit;
+    const { steps, witnesses } = finding, listed = listedWitnesses(witnesses);
+    const calls = listed.filter((witness) => witness.is === 'message' || !witness.isFinal);
+    /** @type {(one: PastItem, other: PastItem) => boolean} */
+    const meet = (one, other) => one.began <= other.ended && other.began <= one.ended;
+    /** @param {ToldStep} step */
+    const matters = ({ number, item, witnesses: own }) => number === steps.length || own.some((one) => listed.includes(one))
+      || item?.is === 'crash' || (item?.is === 'fault' && (finding.faults.length <= STORY_LIMITS.faults || calls.some((call) => meet(item, call))));
+    this.folded = new Set(steps.length > STORY_LIMITS.steps ? steps.filter((step) => !matters(step)) : []);
+    // A button for one step would take as much room as the step.
+    for (const step of [...this.folded]) {
+      if (!this.folded.has(steps[step.number - 2]) && !this.folded.has(steps[step.number])) this.folded.delete(step);
+    }
+
+    byId('witnesses')?.append(...listed.flatMap((witness, index) => {
+      const skipped = witnesses.indexOf(witness) - witnesses.indexOf(listed[index - 1]) - 1;
+      const words = element('span', {}, ...unbroken(itemText(witness, finding)), element('small', {}, timingText(witness, listed[index - 1])));
+      const row = element('li', {}, element('button', { onclick: () => select(witness) }, letterMark(witness.letter ?? ''), words));
+      return skipped > 0 ? [element('li', { class: 'soft' }, `and ${skipped} more, marked in the timeline`), row] : [row];
+    }));
+  }
+
+  /** @param {number | null} current the number of the last step to show; null for the whole story */
+  show(current) {
+    const { steps } = this.finding, rows = [];
+    for (let index = 0; index < (current ?? steps.length); index++) {
+      const start = index;
+      if (current !== null || !this.folded.has(steps[index])) { rows.push(this.#row(steps[index], current)); continue; }
+      while (this.folded.has(steps[index + 1])) index++;
+      rows.push(this.#fold(steps.slice(start, index + 1)));
+    }
+    byId('steps')?.replaceChildren(...rows);
+    byId('proof')?.toggleAttribute('hidden', !this.finding.witnesses.length || (current ?? steps.length) < steps.length);
+  }
+
+  /** @type {(step: ToldStep, current: number | null) => HTMLElement} */
+  #row(step, current) {
+    const isBreach = step.number === this.finding.steps.length, { witnesses } = step;
+    const letters = witnesses.slice(0, STORY_LIMITS.letters).flatMap(({ letter = '' }) => [' ', letterMark(letter)]);
+    const marks = element('span', { class: 'whole' }, ...letters, witnesses.length > STORY_LIMITS.letters ? ' …' : '');
+    const words = element('span', {}, element('bdi', {}, ...unbroken(step.text)), ' ', marks);
+    const number = element('b', { class: isBreach ? 'number bad' : 'number' }, step.number);
+    return element('li', { class: isBreach ? 'bad' : '', 'data-step': step.number, 'aria-current': step.number === current && 'step' },
+      element('button', { onclick: () => this.visit(step) }, number, words));
+  }
+
+  /** @param {ToldStep[]} steps */
+  #fold(steps) {
+    const unfold = () => {
+      for (const step of steps) this.folded.delete(step);
+      this.show(null);
+      /** @type {HTMLElement | null} */ (document.querySelector(`[data-step="${steps[0].number}"] button`))?.focus();
+    };
+    const faults = steps.filter(({ item }) => item?.is === 'fault').length;
+    const text = `Show steps ${steps[0].number} to ${steps[steps.length - 1].number}${faults ? `, with ${count(faults, 'fault')}` : ''}`;
+    return element('li', { class: 'fold' }, element('button', { onclick: unfold }, text));
+  }
+}
+
+/** @param {Witness[]} witnesses */
+function listedWitnesses(witnesses) {
+  const half = STORY_LIMITS.witnesses / 2;
+  return witnesses.filter((_, index) => index < half || index >= witnesses.length - half);
+}
+
+/**
+ * Returns how a witness lies in time to the one before it, because that is what many breaches are about.
+ * @param {Witness} witness
+ * @param {Witness | undefined} before
+ */
+function timingText(witness, before) {
+  if (witness.is === 'message') return `sent at ${spanText(witness.began)}`;
+  if (witness.isFinal) return `after the story, at ${spanText(witness.began)}`;
+  if (before?.is !== 'call') return `from ${spanText(witness.began)} to ${spanText(witness.ended)}`;
+  if (witness.began <= before.ended) return `began while ${before.letter} was still open`;
+  const end = before.outcome === 'unknown' ? `the client of ${before.letter} had stopped waiting` : `${before.letter} was answered`;
+  return `began ${spanText(witness.began - before.ended)} after ${end}`;
+}

@@ -1,0 +1,123 @@
+'use strict';
+
+// The labels of calls, messages and times.
+
+/** How many values a label lists, and how many characters of a text it shows. The details have the rest. */
+const LABEL_VALUES = 3, LABEL_CHARACTERS = 28;
+
+/** @type {Record<string, string>} the fates whose label is not their name */
+const FATE_LABELS = { caught: 'meets a fault', queued: 'may wait' };
+
+/** @param {string} text */
+const clipped = (text) => (text.length > LABEL_CHARACTERS ? `${text.slice(0, LABEL_CHARACTERS)}…` : text);
+
+/** @param {string[]} values */
+function fewValues(values) {
+  const rest = values.length - LABEL_VALUES;
+  return values.slice(0, LABEL_VALUES).map(clipped).join(', ') + (rest > 0 ? ` and ${rest} more` : '');
+}
+
+/**
+ * Returns the pieces of a sentence, so that no line ends inside `node-1`, `200 ms` or `v1 → v2`.
+ * @param {string} text
+ */
+const unbroken = (text) =>
+  text.split(/(\bnode-\d{1,4}\b|\b\d{1,6} m?s\b|\bv\d{1,6} → v\d{1,6}\b)/).map((piece, index) => (index % 2 ? element('span', { class: 'whole' }, piece) : piece));
+
+/** @param {number} time microseconds */
+function spanText(time) {
+  if (time < 0) return `−${milliseconds(-time / 1000)}`;
+  return time < 999_500 ? milliseconds(time / 1000) : `${(time / 1e6).toFixed(2)} s`;
+}
+
+/** @param {number} time microseconds */
+const exactTime = (time) => `${(time / 1000).toFixed(1)} ms`;
+
+/** @type {(letter: string) => HTMLElement} */
+const letterMark = (letter) => element('b', { class: 'letter' }, letter);
+
+/**
+ * Returns what a client has asked.
+ * @param {PastCall} call
+ * @param {Finding} finding
+ */
+function askedText({ kind, key, value, from }, { history, hasKeys }) {
+  const place = hasKeys ? `${key}: ` : '';
+  if (kind === 'read') return hasKeys && !history.habits.includes('reads_all_keys') ? `read ${key}` : 'read';
+  if (kind === 'cas') return `${place}cas ${from || 'nothing'} → ${value}`;
+  if (history.keep === 'unique') return 'ask for an id';
+  return place + (history.keep === 'counter' ? 'add 1' : `write ${value}`);
+}
+
+/**
+ * Returns what a client was told.
+ * @param {PastCall} call
+ */
+function toldText({ kind, outcome, missing, values = [], lacked = [] }) {
+  if (missing) return 'no such key';
+  if (outcome === 'refused') return kind === 'read' ? 'failed' : 'refused';
+  if (outcome === 'mismatch') return 'found another value';
+  if (outcome === 'unknown') return kind === 'read' ? 'failed' : 'outcome unknown';
+  const gap = lacked.length ? `, but not ${fewValues(lacked)}` : '';
+  if (values.length) return `got ${values.length > LABEL_VALUES ? count(values.length, 'value') : fewValues(values)}${gap}`;
+  return kind === 'read' ? 'got nothing' : 'acknowledged';
+}
+
+/**
+ * Returns the words in a message that look like the values which the hunt writes.
+ * @param {PastMessage} message
+ */
+const valuesIn = ({ text }) => [...new Set(text?.match(/\bv\d+\b/g))];
+
+/**
+ * Returns the type of a message and the values in it, or else its first characters or its size.
+ * @param {PastMessage} message
+ */
+function messageName(message) {
+  const { type, text, bytes } = message, values = valuesIn(message);
+  if (!type) return text?.trim() ? `“${clipped(text.trim())}”` : count(bytes, 'byte');
+  return [clipped(type), ...(values.length > LABEL_VALUES ? [] : values)].join(' ');
+}
+
+/**
+ * Returns what faults have done to a message; empty if nothing is known.
+ * @param {PastMessage} message
+ */
+function fateText({ fate, began, ended, duplicated, reordered }) {
+  const length = fate === 'held' || fate === 'delayed' ? ` ${spanText(ended - began)}` : '';
+  return [fate && (FATE_LABELS[fate] ?? fate) + length, duplicated && 'doubled', reordered && 'reordered'].filter(Boolean).join(', ');
+}
+
+/**
+ * Returns an item as one sentence, which needs no picture around it.
+ * @param {PastItem} item
+ * @param {Finding} finding
+ */
+function itemText(item, finding) {
+  if (item.is === 'call') return `${askedText(item, finding)} at ${item.node}: ${toldText(item)}`;
+  if (item.is === 'crash') return `${item.node} crashes: ${item.reason}`;
+  if (item.is === 'fault') return item.text;
+  return [`${messageName(item)} from ${item.from} to ${item.to}`, fateText(item)].filter(Boolean).join(': ');
+}
+
+/**
+ * Returns what a client had done before the story; empty if nothing.
+ * @param {Finding} finding
+ */
+function openingText({ history: { keep, initial }, hasKeys }) {
+  if (initial === null) return '';
+  if (keep === 'unique') return `before the story, a client got the id ${clipped(initial)}`;
+  const place = hasKeys ? ' to k1' : '';
+  if (keep === 'counter') return `before the story, a client added 1${place}`;
+  if (keep === 'register') return `the initial value${hasKeys ? ' of k1' : ''} is ${initial}`;
+  return `before the story, a client wrote ${initial}${place}`;
+}
+
+/**
+ * Returns the promise. That of a register names only reads, which would not explain a breach by a compare-and-set.
+ * @param {Finding} finding
+ */
+function promiseText({ about, breach, witnesses }) {
+  const hasCas = breach.promise === 'register' && witnesses.some((one) => one.is === 'call' && one.kind === 'cas');
+  return about.promise + (hasCas ? ', and every compare-and-set (cas) compares with it' : '');
+}

@@ -1,0 +1,274 @@
+"""The page of a finding: one from a real hunt, and the same page with other lives in it."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+from collections.abc import Callable, Iterator
+from datetime import datetime, timedelta
+from pathlib import Path
+
+import pytest
+
+from browser import CHROMIUM
+from cluster import SUPERVISOR
+from tab import DESKTOP, PHONE, Tab, tab
+
+pytestmark = pytest.mark.skipif(CHROMIUM is None, reason="no Chromium here: apt-get install chromium, or set CHROMIUM")
+
+RUN = re.compile(r'(?<=<script type="application/json" id="run">)[^<]*')
+START = datetime(2026, 1, 1)
+#: What would run, end the file's own script, turn the writing or widen the page, if it could.
+HOSTILE = "</script><script>document.title = 'caught'</script><img src=x onerror=alert(1)><!-- \u202e" + "W" * 150
+
+
+@pytest.fixture(scope="module")
+def found(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The page of a write that the example loses, because its copy to one backup is torn."""
+    folder = tmp_path_factory.mktemp("project")
+    environment = os.environ | {"TMPDIR": str(tmp_path_factory.mktemp("scratch"))}
+    subprocess.run([SUPERVISOR, "init", "--example", "backup"], cwd=folder, check=True, capture_output=True)
+    (folder / "hunt").mkdir()
+    (folder / "hunt/1.story").write_text("nodes 3\n0ms tear for 1000ms on 1 COPY from leader\n50ms write v1 at leader\n")
+    command = [SUPERVISOR, "hunt", "again", "1", "--slow", "--times", "3", "--clusters", "1"]
+    result = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
+    assert result.returncode == 1, result.stdout + result.stderr
+    return folder / "hunt/1.html"
+
+
+@pytest.fixture(scope="module")
+def browser(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Tab]:
+    with tab(tmp_path_factory.mktemp("profile")) as opened:
+        yield opened
+
+
+@pytest.fixture
+def page(browser: Tab) -> Iterator[Tab]:
+    browser.problems.clear()
+    yield browser
+    assert browser.problems == []
+
+
+def load(page: Tab, url: str, device: tuple[int, int, float] = DESKTOP) -> None:
+    page.open("about:blank")
+    page.wait("location.href === 'about:blank'")
+    page.open(url, device)
+    page.wait("document.querySelector('#steps li')")
+
+
+@pytest.fixture
+def show(found: Path, page: Tab, tmp_path: Path) -> Callable[..., None]:
+    """Opens the page with another life in it. Times are milliseconds."""
+
+    def show(promise, text="it is broken", values=(), *, nodes=3, messages=(), logs=(), cited=(), device=DESKTOP, **members):
+        breach = {"promise": promise, "text": text, "values": values, "messages": cited}
+        history = {"keep": promise, "habits": [], "initial": "v0", "healed": None, "breach": breach}
+        history |= {"calls": [], "after": [], "faults": [], "crashes": []} | members
+        told = sorted(history["calls"] + history["faults"], key=lambda item: item["began"])
+        steps = [{"time": date(item["began"] / 1000), "text": item.get("text", "a client asks")} for item in told]
+        run = {
+            "name": "made up", "notes": [], "messages": messages, "logs": logs,
+            "status": {"nodes": [{"name": f"node-{number + 1}"} for number in range(nodes)]},
+            "steps": [*steps, {"time": date(60_000), "text": text}],
+            "finding": {"start": date(0), "promise": "a promise", "story": f"nodes {nodes}", "history": history},
+        }
+        file = tmp_path / "other.html"
+        file.write_text(RUN.sub(lambda _: json.dumps(run).replace("<", "\\u003c"), found.read_text()))
+        load(page, file.as_uri(), device)
+
+    return show
+
+
+def date(time: float) -> str:
+    return (START + timedelta(milliseconds=time)).isoformat(timespec="microseconds") + "Z"
+
+
+def call(kind, node, began, ended, value=None, **members) -> dict:
+    usual = {"kind": kind, "key": "k1", "node": f"node-{node}", "value": value, "outcome": "acknowledged", "answer": "ok"}
+    return usual | {"began": began * 1000, "ended": ended * 1000} | members
+
+
+def read(node, values, began=9000, **members) -> dict:
+    return call("read", node, began, began + 1, values=values.split(), **members)
+
+
+def fault(kind, nodes, began, ended, **members) -> dict:
+    names = [f"node-{node}" for node in nodes]
+    return {"kind": kind, "nodes": names, "began": began * 1000, "ended": ended * 1000, "met": True, "text": kind} | members
+
+
+def message(time, sender, receiver, kind, text="", **members) -> dict:
+    ends = {"from": f"node-{sender}", "to": f"node-{receiver}"}
+    return {"cursor": round(time * 1000), "time": date(time), "type": kind, "bytes": 4, "text": text} | ends | members
+
+
+def texts(page: Tab, selector: str) -> list[str]:
+    """The texts of the elements that can be seen."""
+    return page.value(
+        f"[...document.querySelectorAll({json.dumps(selector)})].filter((one) => one.checkVisibility({{visibilityProperty: true}}))"
+        ".map((one) => one.textContent.replace(/\\s+/g, ' ').trim())"
+    )
+
+
+def boxes(page: Tab, selector: str) -> list[dict]:
+    return page.value(f"[...document.querySelectorAll({json.dumps(selector)})].map((one) => one.getBoundingClientRect().toJSON())")
+
+
+def overflows(page: Tab) -> bool:
+    return page.value("document.documentElement.scrollWidth > document.documentElement.clientWidth")
+
+
+class TestARealFinding:
+    def test_it_opens_with_the_breach_and_its_witnesses(self, found: Path, page: Tab) -> None:
+        load(page, found.as_uri())
+        victim = re.fullmatch(r"(node-[23]) lacks v1, which node-1 had acknowledged", page.text("h1"))[1]
+        assert page.text("#promise") == "every acknowledged write reaches every node"
+        assert texts(page, ".call.witness .asked") == ["A write v1", "B read"]
+        assert texts(page, ".call.witness .told") == ["acknowledged", "got v0, but not v1"]
+        assert texts(page, "#steps .letter") == texts(page, "#witnesses .letter") == ["A", "B"]
+        assert texts(page, ".lacked") == texts(page, f"[data-node={victim}] .lacked") == ["lacks v1"]
+        assert texts(page, ".card .subject") == ["v1", "v1"]
+        assert texts(page, ".message.torn") == ["COPY v1 torn"]
+        assert page.count("button.fault") == 1
+        assert "record --follow" not in page.value("document.body.innerText")
+
+    def test_pointer_and_keyboard_open_details_with_the_logs(self, found: Path, page: Tab) -> None:
+        load(page, found.as_uri())
+        page.click(".message.torn")
+        assert '"value": "v1"' in page.text("#details dl")
+        page.press("Escape")
+        assert texts(page, "#details") == [] and page.value("document.activeElement.matches('.torn')")
+        page.value("document.querySelector('.call.witness').focus()")
+        page.press(" ")
+        assert 'HTTP 200 "stored"' in page.text("#details dl")
+        assert "PUT /values/v1" in page.text("#details .log")
+
+    def test_each_step_uncovers_more(self, found: Path, page: Tab) -> None:
+        load(page, found.as_uri() + "#steps")
+        parts = ["#steps li", ".call .asked", "button.fault", ".card"]
+        assert [len(texts(page, part)) for part in parts] == [1, 1, 0, 0]
+        page.press("ArrowRight")
+        assert [len(texts(page, part)) for part in parts] == [2, 1, 1, 0]
+        page.click("#next")
+        page.press("ArrowRight")
+        assert [len(texts(page, part)) for part in parts] == [3, 4, 1, 3]
+        page.press("ArrowLeft")
+        assert page.text("#spoken").startswith("Step 2 of 3") and texts(page, "#witnesses") == []
+
+    def test_three_nodes_fit_a_phone(self, found: Path, page: Tab) -> None:
+        load(page, found.as_uri(), PHONE)
+        assert not overflows(page)
+        assert max(box["right"] for box in boxes(page, ".card")) <= PHONE[0]
+
+
+def test_calls_that_overlap_stand_side_by_side_and_later_ones_lower(show, page: Tab) -> None:
+    changes = [call("cas", 1, began, began + 20, value, witness=True, **{"from": "v0"}) for began, value in [(0, "v1"), (5, "v2")]]
+    show("register", values=["v0", "v1"], calls=[*changes, read(2, "v2", began=26, witness=True)])
+    first, second, third = boxes(page, ".call")
+    assert first["right"] <= second["left"]
+    assert first["top"] < second["top"] < first["bottom"] < second["bottom"] < third["top"]
+    assert texts(page, ".asked") == ["A cas v0 → v1", "B cas v0 → v2", "C read"]
+    assert texts(page, "#witnesses small")[1:] == ["began while A was still open", "began 1.0 ms after B was answered"]
+    assert "compare-and-set" in page.text("#promise")
+    assert "No message between nodes was recorded" in page.text("#omissions")
+
+
+WRITE = call("write", 1, 0, 1, "v1", witness=True)
+LOG = " ".join(f"v{number}" for number in range(3, 12))
+
+#: For each case: the promise, the values of the breach, the history, and what the cards say.
+HOLDINGS = {
+    "refused value": ("acknowledged", ["v1"], {
+        "calls": [WRITE | {"outcome": "refused"}], "after": [read(1, "v0 v1", witness=True), read(2, "v0")],
+    }, ["v0 v1", "v0"]),
+    "other key": ("acknowledged", ["v1"], {
+        "calls": [WRITE | {"key": "k2"}], "after": [read(1, "v0"), read(1, "", 9002, key="k2", witness=True)],
+    }, ["k2: nothing lacks v1", "k1: v0", "unknown: no read ended here"]),
+    "replaced value": ("acknowledged", ["v1"], {
+        "habits": ["replaces_values"], "calls": [WRITE], "after": [read(1, "v0", witness=True), read(2, "v2")],
+    }, ["v0 lacks v1", "v2"]),
+    "equal": ("equal", ["v1"], {"after": [read(1, "v1", witness=True), read(2, "", witness=True)]}, ["v1", "nothing lacks v1"]),
+    "ordered": ("ordered", ["v1", "v2"], {"after": [read(1, f"{LOG} v1 v2"), read(2, f"{LOG} v2 v1")]}, [
+        "11 values, with v1 in place 10 v2 in place 11", "11 values, with v2 in place 10 v1 in place 11",
+    ]),
+    "counter": ("counter", [], {"calls": [WRITE], "after": [read(1, "1", witness=True), read(2, "2")]}, ["1", "2"]),
+    "answers": ("answers", [], {
+        "after": [read(1, "v0"), read(2, "", outcome="unknown", answer="no answer", witness=True)],
+    }, ["v0", "unknown: no answer"]),
+    "unique": ("unique", ["7"], {"calls": [WRITE | {"values": ["7"]}]}, []),
+    "writes": ("writes", [], {"after": [WRITE | {"outcome": "unknown"}]}, []),
+    "command": ("command", [], {"initial": None}, []),
+}
+
+
+@pytest.mark.parametrize("case", HOLDINGS)
+def test_cards_say_only_what_the_reads_have_shown(show, page: Tab, case: str) -> None:
+    promise, values, history, expected = HOLDINGS[case]
+    show(promise, values=values, nodes=2, **history)
+    assert texts(page, ".card p") == expected
+
+
+def test_messages_can_be_the_witnesses(show, page: Tab) -> None:
+    cited = [message(-50, 1, 2, "APPEND"), message(10, 3, 2, "APPEND")]
+    show("one_sender", cited=cited, messages=[cited[1], {"cursor": 3, "skipped": 2}])
+    assert texts(page, ".message") == texts(page, ".message.witness") == ["A APPEND", "B APPEND"]
+
+
+def test_an_arrow_says_what_faults_did_to_its_message(show, page: Tab) -> None:
+    def at(name: str) -> dict:
+        return {"from": "node-1", "to": "node-2", "name": name}
+
+    faults = [
+        fault("hold", [1, 2], 11, 30, message=at("A")), fault("oneway", [1, 2], 40, 50),
+        fault("cut", [2], 61, 70, message=at("message of 4 bytes (00 ff 01 fe)")), fault("cut", [3], 81, 90, message=at("E")),
+        fault("hold", [1, 2], 100, 120, message=at("piece of a request")), fault("cut", [1], 110, 130),
+    ]
+    messages = [
+        message(5, 1, 2, "A"), message(10, 1, 2, "A"), message(15, 1, 2, "B"), message(45, 1, 2, "C"), message(46, 2, 1, "D"),
+        message(60, 1, 2, None, None), message(80, 1, 2, "E"), message(140, 1, 2, "F", lost=True),
+        message(150, 1, 2, "G", delay_seconds=0.04),
+    ]
+    show("command", faults=faults, messages=messages)
+    assert texts(page, ".message") == [
+        "A", "A held 20 ms", "B may wait", "C stalled", "D", "4 bytes lost", "E meets a fault", "piece of a request lost",
+        "F lost", "G delayed 40 ms",
+    ]
+
+
+@pytest.mark.parametrize("device", [DESKTOP, PHONE], ids=["desktop", "phone"])
+def test_a_large_life_opens_at_its_witness_without_the_heartbeats(show, page: Tab, device) -> None:
+    calls = [call("write", 1 + n % 5, n * 10, n * 10 + 200, f"v{n}", witness=n == 222) for n in range(1, 400)]
+    messages = [message(n + 0.5, 1, 2 + n % 4, "BEAT") for n in range(4000)] + [message(2221, 3, 1, "COPY", "v222")]
+    after = [read(node, "v0", witness=node == 1) for node in range(1, 6)]
+    show("acknowledged", values=["v222"], nodes=5, calls=calls, after=after, messages=messages, device=device)
+    arrows = texts(page, ".message")
+    assert "COPY v222" in arrows and len(arrows) < 20
+    assert f"{4001 - len(arrows)} of 4001 messages are left out" in page.text("#omissions")
+    [frame], witness = boxes(page, "#scroller"), boxes(page, ".call.witness")[0]
+    assert frame["top"] < witness["bottom"] < frame["bottom"] and witness["width"] > 80
+    assert frame["left"] <= witness["left"] and witness["right"] <= frame["right"]
+    assert not overflows(page)
+    assert page.count("#steps li") == 4
+    if device == DESKTOP:
+        page.click(".fold button")
+        assert page.count("#steps li") == 224
+        page.click("#all")
+        assert page.count(".message") == 3000
+
+
+def test_texts_of_nodes_stay_texts(show, page: Tab) -> None:
+    show(
+        "acknowledged", HOSTILE, [HOSTILE], device=PHONE,
+        calls=[call("write", 1, 0, 9, "v1", answer=HOSTILE, witness=True)],
+        after=[read(1, "") | {"values": [HOSTILE, "__proto__"]}],
+        faults=[fault("cut", [1], 1, 2, text=HOSTILE)], crashes=[{"node": "node-2", "at": 3000, "reason": HOSTILE}],
+        messages=[message(4, 1, 2, HOSTILE, HOSTILE), message(5, 1, 2, "constructor")],
+        logs=[{"node": "node-1", "time": date(5), "line": HOSTILE}],
+    )
+    for selector in [".call", ".message", "button.fault", ".crash"]:
+        page.value(f"document.querySelector({json.dumps(selector)}).click()")
+        assert HOSTILE in page.text("#details .log") and not overflows(page)
+    assert page.text("h1") == HOSTILE
+    assert page.count("img") == 0 and page.value("document.title") != "caught"

@@ -12,7 +12,14 @@ from cluster import SUPERVISOR, Cluster, MakeCluster
 from processes import untouched_base_port
 
 #: Files that take long although they have few tests.
-SLOW_FILES = {"test_several_hosts.py", "test_example_nodes.py", "test_naive_node.py", "test_hunt.py", "test_lesson.py"}
+SLOW_FILES = {
+    "test_several_hosts.py",
+    "test_example_nodes.py",
+    "test_naive_node.py",
+    "test_hunt.py",
+    "test_verdicts.py",
+    "test_lesson.py",
+}
 
 
 def pytest_sessionstart() -> None:

@@ -52,6 +52,13 @@ def test_followers_may_refuse_reads_and_writes_with_503(store):
     assert "node-1 lacks v10, which node-1 had acknowledged" in store.finding(WRITES[0])["steps"][-1]
 
 
+def test_equal_needs_nodes_that_answer_for_themselves(store):
+    store.runs("redirects")
+    store.promises("equal", settle="200ms")
+    said = store.run("hunt", code=WRONG_FILE).stderr
+    assert "only node-1 answers reads (the others redirect)" in said and "say `keep: acknowledged`" in said
+
+
 def test_an_error_for_a_missing_key_is_no_silence(store):
     steps = ["0ms write v1 at node-2", "1ms read at node-3 key k2"]
     store.runs("fails-if-missing")

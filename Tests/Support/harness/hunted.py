@@ -60,7 +60,9 @@ class Store:
 
     def promises(self, keep: str = "acknowledged", requests: str = "", settle: str | None = "20s", more: str = "") -> None:
         """Writes hunt.yaml. A right program needs the long `settle` on a busy machine; a wrong one would wait it out."""
-        self.write("hunt.yaml", f"{requests or REQUESTS[keep]}keep: {keep}\n" + (f"settle: {settle}\n" if settle else "") + more)
+        # A measured `life` would grow with the load of the machine.
+        times = "life: 50ms\n" + (f"settle: {settle}\n" if settle else "")
+        self.write("hunt.yaml", f"{requests or REQUESTS[keep]}keep: {keep}\n{times}{more}")
 
     def story(self, *steps: str, nodes: int = 3, number: int = 1) -> None:
         self.write(f"hunt/{number}.story", "\n".join([f"nodes {nodes}", *steps, ""]))

@@ -1,0 +1,222 @@
+"""The three answers of a hunt, what they rest on, and how CI reads them."""
+
+import re
+import signal
+
+import pytest
+
+from eventually import eventually
+from hunted import AGAIN, BROKEN, UNKNOWN, WRONG_FILE
+
+#: Each cluster gets one life however busy the machine is. With this seed the first fault waits for no message.
+SEARCH = ["hunt", "--seed", 2, "--seconds", 1]
+RESTART = "0ms kill node-1 for 1ms"
+JUNIT = ["--junit", "result.xml"]
+
+
+def read_until(process, words):
+    """Returns the output of a command up to the line that contains the words."""
+    text = ""
+    while words not in text:
+        line = process.stdout.readline()
+        assert line, f"the command has ended without saying {words!r}:\n{text}"
+        text += line
+    return text
+
+
+def unknown(store, *arguments):
+    """Returns the report of a search without a verdict, whose reasons have to be in the JUnit file too."""
+    report = store.report(*SEARCH, *JUNIT, *arguments, code=UNKNOWN)
+    assert (report["verdict"], report["broken"], report["stories"]) == ("unknown", False, [])
+    assert store.junit() == {"hunt": ("error", "; ".join(report["reasons"]))}
+    return report
+
+
+# Not broken
+
+
+def test_the_report_says_how_the_program_was_shaken(store):
+    report = store.report(*SEARCH, *JUNIT, "--faults", "kill", "--clusters", 2)
+    assert (report["verdict"], report["broken"], report["reasons"], report["crashes"]) == ("not_broken", False, [], [])
+    assert report["lives"] >= 2 and report["writes"] and list(report["faults"]) == ["kill"]
+    shaken = report["shaken"]
+    assert (shaken["restarts"], shaken["leader_changes"], shaken["idle_faults"]) == (report["faults"]["kill"], None, 0)
+    assert shaken["longest_fault_seconds"] > 0
+    assert store.junit() == {"hunt": ("passed", "")}
+
+
+def test_the_summary_says_it_in_words(store):
+    store.runs("redirects")
+    first, second = store.run(*SEARCH, "--faults", "pause", "--clusters", 2).stdout.splitlines()
+    assert re.fullmatch(r"no promise broken in \d+ lives \(.*\), with \d+ acknowledged writes and \d+ pauses?", first)
+    assert re.fullmatch(r"  the leader never changed; 0 restarts; 0 writes refused, 0 left open; the longest fault took .*s", second)
+
+
+def test_a_crash_breaks_no_promise_but_is_reported(store):
+    store.runs("trips")
+    store.story("0ms write v5 at node-1", nodes=1)
+    report = store.report(*AGAIN)
+    [crash] = report["crashes"]
+    assert report["verdict"] == "not_broken" and crash["count"] == 1
+    assert "RuntimeError: the journal is torn" in crash["reason"]
+    assert report["notes"] == [f"node-1 has crashed without being killed: {crash['reason']}"]
+
+
+# Unknown
+
+
+def test_faults_that_touch_no_traffic_do_not_count(store):
+    store.runs("redirects")
+    report = unknown(store, "--faults", "cut", "--clusters", 2)
+    assert report["reasons"] == ["no fault has touched any traffic between the nodes"]
+    assert report["faults"] == {} and report["shaken"]["idle_faults"] >= report["lives"] >= 2
+
+
+def test_without_an_acknowledged_write_there_is_no_verdict(store):
+    store.runs("declines")
+    result = store.run(*SEARCH, "--faults", "pause", "--nodes", 1, "--clusters", 1, code=UNKNOWN)
+    assert re.match(r"\? no verdict after .*, with 0 acknowledged writes .*\n  0 restarts; [1-9]\d* writes refused", result.stdout)
+    assert "it is unknown whether the promise holds: no write was acknowledged under faults" in result.stderr
+
+
+def test_nodes_that_keep_crashing_get_no_verdict(store):
+    store.runs("trips")
+    report = unknown(store, "--faults", "pause", "--nodes", 1, "--clusters", 3)
+    assert report["reasons"][-1].startswith("the nodes kept crashing, in ")
+    assert report["crashes"][0]["count"] >= 3 and report["shaken"]["writes_open"] >= 3
+
+
+def test_faults_that_are_shorter_than_an_election_give_no_verdict(store):
+    store.runs("elects", "redirects")
+    report = unknown(store, "--faults", "pause", "--clusters", 1)
+    assert report["reasons"][-1].startswith("the faults were too short for this program, which takes ")
+    assert report["shaken"]["leader_changes"] == 0
+
+
+def test_a_promise_that_no_life_could_break_is_unknown(store):
+    store.promises(more="one_sender: [{type: APPEND, per: term}]\n")
+    store.story("0ms write v1 at node-2")
+    result = store.run(*AGAIN, *JUNIT, code=UNKNOWN)
+    assert result.stdout.startswith("? hunt/1.story") and "one_sender was not checked" in result.stderr
+    assert store.junit()["hunt/1.story"][0] == "error"
+
+
+def test_each_story_gets_its_own_answer(store):
+    store.story("0ms oneway node-2 node-3 for 10ms", "1ms write v1 at node-3")
+    store.story("0ms cut node-3 for 2s", "1ms write v1 at node-3", number=2)
+    result = store.run(*AGAIN, *JUNIT)
+    assert [line[:14] for line in result.stdout.splitlines()] == ["? hunt/1.story", "✓ hunt/2.story"]
+    assert "hunt/1.story: no fault has met a message or a process" in result.stderr
+    assert store.junit() == {"hunt/1.story": ("skipped", "no fault has met a message or a process"), "hunt/2.story": ("passed", "")}
+
+
+# Broken
+
+
+def test_a_cluster_has_to_take_writes_after_healing(store):
+    store.runs("freezes")
+    store.promises(settle="200ms")
+    story = store.finding(RESTART)
+    assert story["promise"] == "writes"
+    assert story["steps"][-1].endswith("HTTP 403 read-only)") and "no node takes a write again" in story["steps"][-1]
+    assert {call["node"] for call in store.witnesses()} == {"node-1", "node-2", "node-3"}
+
+
+def test_a_finding_tells_the_crash_that_led_to_it(store):
+    store.runs("trips", "replays")
+    store.promises(settle="200ms")
+    steps = store.finding("0ms write v5 at node-1", nodes=1)["steps"]
+    assert any(re.match("node-1 crashes: .*the journal is torn", step) for step in steps), steps
+    assert [crash["node"] for crash in store.history()["crashes"]] == ["node-1"]
+
+
+@pytest.fixture
+def obstacle(store, tmp_path):
+    """A file that keeps a restarted node behind, in a store whose hunt.yaml has no `settle`."""
+    path = tmp_path / "obstacle"
+    path.touch()
+    store.environment["OBSTACLE"] = str(path)
+    store.runs("lags")
+    store.promises(settle=None)
+    return path
+
+
+def test_the_finding_in_a_slow_program_is_withdrawn(store, obstacle):
+    with store.start(*SEARCH, *JUNIT, "--faults", "kill", "--nodes", 1, "--clusters", 1) as hunt:
+        said = read_until(hunt, "the whole story is in hunt/1.story")
+        assert (store.folder / "hunt/1.story").exists()
+        obstacle.unlink()
+        said += hunt.stdout.read()
+        # The only life may have sent all its writes to the dead node.
+        assert hunt.wait() in (0, UNKNOWN), said
+    assert re.search(r"1 life .* and 1 kill\n", said), said
+    assert re.search(r"withdrawn: the nodes were only slow, and kept the promise .* going on with `settle: \d+s`", said), said
+    assert list(store.folder.glob("hunt/*")) == [] and store.junit()["hunt"][0] != "failure"
+
+
+@pytest.mark.parametrize("recovers", [True, False], ids=["recovers", "interrupted"])
+def test_a_story_gets_another_minute_too(store, obstacle, recovers):
+    store.story(RESTART, nodes=1)
+    with store.start(*AGAIN) as hunt:
+        read_until(hunt, "in case it is only slow")
+        if recovers:
+            obstacle.unlink()
+        else:
+            hunt.send_signal(signal.SIGINT)
+        said = hunt.stdout.read()
+        assert hunt.wait() == (0 if recovers else BROKEN), said
+    assert ("withdrawn" in said and "✓ hunt/1.story" in said) == recovers, said
+    assert ("so they may only be slow" in said) != recovers, said
+    assert (store.folder / "hunt/1.html").exists() != recovers, said
+
+
+def test_a_settle_of_the_user_is_final(store, obstacle):
+    store.promises(settle="200ms")
+    store.story(RESTART, nodes=1)
+    result = store.run(*AGAIN, code=BROKEN)
+    assert "0.2 s after all is healed, node-1 has lost v0" in result.stdout
+    assert "only slow" not in result.stdout + result.stderr
+
+
+def test_a_story_with_too_many_faults_at_messages_is_refused(store):
+    store.story(*["0ms hold for 1ms on 1 NOTHING"] * 250)
+    assert "a fault never happened" in store.run(*AGAIN).stderr
+    store.story(*["0ms hold for 1ms on 1 NOTHING"] * 251)
+    assert re.search(r"hunt/1.story.*250", store.run(*AGAIN, code=WRONG_FILE).stderr)
+
+
+# JUnit files
+
+
+def test_the_junit_file_is_xml_whatever_a_judge_says(store):
+    store.write("judge.sh", r"""! grep -q v77 "$HUNT_HISTORY" || { printf 'a\001<b> & "\357\277\277\377z\n'; exit 1; }""")
+    store.write("cluster.yaml", "")
+    store.write("hunt.yaml", "keep: [sh, judge.sh]\nsettle: 100ms\n")
+    store.story("0ms write v77 at node-1", nodes=1)
+    store.run(*AGAIN, *JUNIT, code=BROKEN)
+    result, message = store.junit()["hunt/1.story"]
+    assert result == "failure" and re.search('a.*<b> & ".*z', message), message
+
+
+@pytest.mark.parametrize(
+    ("file", "text", "code"),
+    [("store.py", "raise SystemExit('no start')", 1), ("hunt.yaml", "keep: nothing", WRONG_FILE)],
+    ids=["nodes", "configuration"],
+)
+def test_a_failed_start_leaves_no_green_junit_file(store, file, text, code):
+    store.write("result.xml", '<testsuite name="old" tests="0" failures="0" errors="0" skipped="0"/>')
+    store.write(file, text)
+    store.run("hunt", "--nodes", 1, *JUNIT, code=code)
+    result, message = store.junit()["hunt"]
+    assert result == "error" and ("no start" if code == 1 else "hunt.yaml:1") in message
+
+
+def test_a_killed_hunt_leaves_no_green_junit_file(store, scratch):
+    with store.start("hunt", "--nodes", 1, "--clusters", 1, *JUNIT):
+        eventually(lambda: list(scratch.glob(f"*/mesh{store.folder}/node-1/node.log")), "the cluster runs")
+    assert store.junit() == {"hunt": ("error", "the hunt has not come to its end")}
+
+
+def test_a_missing_folder_for_the_junit_file_is_named_before_the_hunt(store):
+    result = store.run("hunt", "--junit", "reports/result.xml", code=1)
+    assert "there is no folder" in result.stderr and result.stdout == ""

@@ -234,6 +234,7 @@ def test_without_the_wire_a_copy_moves_and_warns(project, verb):
 
 def test_datagrams_are_duplicated_and_reordered(project):
     project.configure("udp")
+    project.write("hunt.yaml", LINE_CLIENTS + "life: 1s\n")  # a fault counts only if it lasts until a datagram meets it
     report = project.hunt("hunt", "--seconds", 2, "--seed", 1, "--faults", "duplicate,reorder", "--clusters", 2, "--json")
     assert report["faults"] and set(report["faults"]) <= {"duplicate", "reorder"}, report
     assert not any("not tried" in note for note in report["notes"])
@@ -242,6 +243,6 @@ def test_datagrams_are_duplicated_and_reordered(project):
 
 def test_connections_are_neither_duplicated_nor_reordered(project):
     project.configure("tcp")
-    report = project.hunt("hunt", "--seconds", 1, "--faults", "kill,duplicate,reorder", "--clusters", 2, "--json")
+    report = project.hunt("hunt", "--seconds", 1, "--seed", 2, "--faults", "kill,duplicate,reorder", "--clusters", 2, "--json")
     assert set(report["faults"]) <= {"kill"}
     assert "not tried: duplicate, reorder (the nodes have sent no datagrams)" in report["notes"]

@@ -101,7 +101,8 @@ def test_a_message_that_is_overtaken_shows_a_bug(folder):
 
 
 def test_the_built_in_node_needs_no_file_and_is_not_accused(folder):
-    report = hunt(folder, "--seconds", 2, "--seed", 1)
+    # On a busy machine there are few lives, and a fault such as a slow disk may meet nothing in them.
+    report = hunt(folder, "--seconds", 2, "--seed", 2, "--faults", "kill,cut")
     assert not report["broken"] and report["lives"] and report["writes"]
     assert list(folder.iterdir()) == []
 

@@ -211,6 +211,12 @@ def test_a_failed_start_leaves_no_green_junit_file(store, file, text, code):
     assert result == "error" and ("no start" if code == 1 else "hunt.yaml:1") in message
 
 
+def test_a_node_comes_back_while_an_earlier_one_is_dead(store):
+    store.write("cluster.yaml", "mesh: {start: in turn}\n")
+    store.write("hunt.yaml", "settle: 20s\n")
+    store.passes("0ms kill node-1 for 500ms", "10ms kill node-2 for 100ms")
+
+
 def test_a_killed_hunt_leaves_no_green_junit_file(store, scratch):
     with store.start("hunt", "--nodes", 1, "--clusters", 1, *JUNIT):
         eventually(lambda: list(scratch.glob(f"*/mesh{store.folder}/node-1/node.log")), "the cluster runs")

@@ -55,7 +55,7 @@ package struct Judge: Sendable {
     /// - Parameter time: from the end of the story to when the write was sent.
     package mutating func wrote(_ observation: Observation, at time: Duration) -> Ruling {
         writes += 1
-        breach = WritesChecker().verdict(on: observation).breach
+        breach = Checkers.afterHealing.verdict(on: observation).breach
         // Each attempt begins at another node, and only one of them may lead.
         return breach != nil && writes < nodes ? next : ruling(at: time)
     }

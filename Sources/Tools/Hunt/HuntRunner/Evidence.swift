@@ -28,7 +28,7 @@ struct Evidence {
         var (run, status) = try Record.recorded(since: start, layout, setup.invocation)
         for (time, text) in steps { run.add(step: text, atMicroseconds: life.storyStart + time.nanoseconds / 1_000) }
         run.add(step: ending, atMicroseconds: Timestamp.microsecondsNow())
-        let promise = (plan.checkers + [WritesChecker()]).first { $0.name == breach.promise }?.promise
+        let promise = (plan.checkers + [Checkers.afterHealing]).first { $0.name == breach.promise }?.promise
         run.tell(finding: [
             "start": .string(Timestamp.text(microseconds: life.storyStart)),
             "promise": .string(promise ?? "every node answers reads again after healing"),

@@ -107,7 +107,7 @@ struct HistoryFiles {
         }
         let history = try reading { () throws(DocumentError) in try History(fields, writes: checker.needs.writes) }
         let observation = Observation(history)
-        let (own, ofWrites) = (checker.verdict(on: observation), WritesChecker().verdict(on: observation))
+        let (own, ofWrites) = (checker.verdict(on: observation), Checkers.afterHealing.verdict(on: observation))
         let verdict = own.breach == nil && ofWrites != .kept ? ofWrites : own
         return Judged(name: name, checker: checker, calls: history.calls.count + history.after.count, verdict: verdict)
     }

@@ -78,7 +78,7 @@ final class Hunter {
             if let breach, breach.isUsersVerdict {
                 throw Failure(.configuration, "\(plan.places["keep"] ?? "keep"): even without faults, \(breach.text)")
             }
-            if let breach, breach.promise == WritesChecker().name, let write = breach.witnesses.first {
+            if let breach, breach.promise == Checkers.afterHealing.name, let write = breach.witnesses.first {
                 throw cluster.failure("the nodes stop taking writes", shownBy: write)
             }
             try lookForDatagrams(in: life)

@@ -54,4 +54,6 @@ package enum Checkers {
         AcknowledgedChecker(), EqualChecker(isOrdered: false), EqualChecker(isOrdered: true), LinearizabilityChecker(),
         CounterChecker(), UniqueChecker(),
     ]
+    /// The checker that every life has to pass last, whatever `keep` says.
+    package static let afterHealing: any Checker = WritesChecker()
 }

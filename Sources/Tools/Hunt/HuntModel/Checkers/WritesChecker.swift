@@ -1,11 +1,9 @@
-/// Checks that the cluster takes a write again after healing. Every hunt does, whatever `keep` says.
-package struct WritesChecker: Checker {
-    package let name = "writes"
-    package let promise = "the cluster takes writes again after healing"
+/// Checks that the cluster takes a write again after healing.
+struct WritesChecker: Checker {
+    let name = "writes"
+    let promise = "the cluster takes writes again after healing"
 
-    package init() {}
-
-    package func verdict(on observation: Observation) -> Verdict {
+    func verdict(on observation: Observation) -> Verdict {
         let writes = observation.history.after.filter { !$0.isRead }
         // A follower refuses in any case, so the answer of a node that has tried says more.
         let telling = writes.first { $0.outcome == .unknown } ?? writes.first

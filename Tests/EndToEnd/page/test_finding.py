@@ -227,13 +227,13 @@ def test_an_arrow_says_what_faults_did_to_its_message(show, page: Tab) -> None:
     ]
     messages = [
         message(5, 1, 2, "A"), message(10, 1, 2, "A"), message(15, 1, 2, "B"), message(45, 1, 2, "C"), message(46, 2, 1, "D"),
-        message(60, 1, 2, None, None), message(80, 1, 2, "E"), message(140, 1, 2, "F", lost=True),
-        message(150, 1, 2, "G", delay_seconds=0.04),
+        message(60, 1, 2, None, None), message(62, 2, 3, "H"), message(80, 1, 2, "E"), message(140, 1, 2, "F", lost=True),
+        message(150, 1, 2, "G", delay_seconds=0.04), message(200, 1, 2, "PUT", "PUT /v1/keys v7"),
     ]
     show("command", faults=faults, messages=messages)
     assert texts(page, ".message") == [
-        "A", "A held 20 ms", "B may wait", "C stalled", "D", "4 bytes lost", "E meets a fault", "piece of a request lost",
-        "F lost", "G delayed 40 ms",
+        "A", "A held", "B may wait", "C may wait", "D", "4 bytes lost", "H may be lost", "E meets a fault",
+        "piece of a request lost", "F lost", "G delayed 40 ms", "PUT v7",
     ]
 
 

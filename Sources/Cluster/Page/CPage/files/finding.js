@@ -61,7 +61,7 @@
  * @property {number} [delay_seconds]
  * @property {number} began when it was sent
  * @property {number} ended when a fault let it go on; otherwise the same
- * @property {'lost' | 'torn' | 'held' | 'stalled' | 'queued' | 'delayed' | 'caught'} [fate]
+ * @property {'lost' | 'torn' | 'held' | 'stalled' | 'queued' | 'endangered' | 'delayed' | 'caught'} [fate]
  * @property {PastFault} [fault] the fault that began at this message
  * @property {string} [letter]
  *

@@ -17,8 +17,9 @@ const FATE_MEANINGS = {
   torn: 'the link was cut after half of it',
   held: 'a fault has held it back',
   delayed: 'a fault has delayed it',
-  stalled: 'nothing passed in this direction, so it had to wait',
+  stalled: 'it has waited until this direction was open again, unless it passed before the fault took effect',
   queued: 'it has waited behind the held message, if it took the same connection',
+  endangered: 'it was sent before the cut of its link had taken effect; its arrival is not recorded',
   caught: 'it was on its way when a fault began; its arrival is not recorded',
 };
 
@@ -44,11 +45,10 @@ function factsOf(item) {
     return [['time', period], ['key', item.key], ['outcome', outcome], ['answer', item.answer], ['values', item.values?.join(', ')]];
   }
   if (item.is === 'fault') {
-    const isCut = ['cut', 'silence', 'tear'].includes(item.kind);
     return [
-      ['time', period], ['kind', item.kind],
+      ['time', `${period}, as the hunt has asked; both ends take effect a little later`], ['kind', item.kind],
       ['effect', item.met ? 'it has met a message, a connection or a process' : 'it has met no message and no process'],
-      ['unseen', isCut && 'what a node writes into a cut connection is not recorded, and has no arrow'],
+      ['unseen', closesConnections(item) && 'what a node writes into a cut connection is not recorded, and has no arrow'],
     ];
   }
   const isRecorded = item.bytes !== undefined;

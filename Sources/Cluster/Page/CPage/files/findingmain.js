@@ -48,7 +48,7 @@ class FindingPage {
   #draw() {
     const { finding, timeline } = this, arrows = chooseArrows(finding, this.wantsAll);
     const total = finding.messages.length, hidden = total - arrows.length, reads = finding.calls.length - timeline.calls.length;
-    const hasCut = finding.faults.some(({ kind }) => ['cut', 'silence', 'tear'].includes(kind));
+    const hasCut = finding.faults.some(closesConnections);
     const sentences = [
       !total && 'No message between nodes was recorded during the story',
       total && 'An arrow shows when a message was sent, not that it arrived',

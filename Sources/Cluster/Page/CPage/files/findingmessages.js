@@ -13,6 +13,9 @@ const ARROW_LIMITS = {
   all: 3000,
 };
 
+/** @param {PastFault} fault */
+const closesConnections = ({ kind }) => ['cut', 'silence', 'tear', 'kill'].includes(kind);
+
 /**
  * Marks each message with its fate, and returns them in order of time, with those that only a fault names.
  * @param {PastMessage[]} recorded in order of time
@@ -44,8 +47,10 @@ function withFates(recorded, faults) {
 function fateUnder(faults, message) {
   const { from, to, began, lost, datagram, delay_seconds: delay } = message;
   if (lost) return { fate: 'lost' };
+  const current = faults.filter((fault) => fault.began < began && began < fault.ended);
+  if (isCutBetween(-Infinity, began, message, current)) return { fate: 'endangered' };
   // The record does not say that a message has waited in a blocked direction, or behind a held one.
-  const active = faults.filter((fault) => fault.began < began && began < fault.ended && fault.nodes[0] === from && fault.nodes[1] === to);
+  const active = current.filter(({ nodes }) => nodes[0] === from && nodes[1] === to);
   if (active.some(({ kind }) => kind === 'oneway')) return { fate: 'stalled' };
   if (active.some(({ kind }) => kind === 'hold') && !datagram) return { fate: 'queued' };
   if (!delay) return {};

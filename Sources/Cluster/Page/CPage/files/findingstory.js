@@ -91,9 +91,9 @@ function listedWitnesses(witnesses) {
  * @param {Witness | undefined} before
  */
 function timingText(witness, before) {
-  if (witness.is === 'message') return `sent at ${spanText(witness.began)}`;
+  if (witness.is === 'message') return witness.began < 0 ? 'sent before the story' : `sent at ${spanText(witness.began)}`;
   if (witness.isFinal) return `after the story, at ${spanText(witness.began)}`;
-  if (before?.is !== 'call') return `from ${spanText(witness.began)} to ${spanText(witness.ended)}`;
+  if (before?.is !== 'call') return `began at ${spanText(witness.began)}, and took ${spanText(witness.ended - witness.began)}`;
   if (witness.began <= before.ended) return `began while ${before.letter} was still open`;
   const end = before.outcome === 'unknown' ? `the client of ${before.letter} had stopped waiting` : `${before.letter} was answered`;
   return `began ${spanText(witness.began - before.ended)} after ${end}`;

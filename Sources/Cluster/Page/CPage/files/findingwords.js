@@ -6,7 +6,7 @@
 const LABEL_VALUES = 3, LABEL_CHARACTERS = 28;
 
 /** @type {Record<string, string>} the fates whose label is not their name */
-const FATE_LABELS = { caught: 'meets a fault', queued: 'may wait' };
+const FATE_LABELS = { caught: 'meets a fault', queued: 'may wait', stalled: 'may wait', endangered: 'may be lost' };
 
 /** @param {string} text */
 const clipped = (text) => (text.length > LABEL_CHARACTERS ? `${text.slice(0, LABEL_CHARACTERS)}…` : text);
@@ -64,10 +64,10 @@ function toldText({ kind, outcome, missing, values = [], lacked = [] }) {
 }
 
 /**
- * Returns the words in a message that look like the values which the hunt writes.
+ * Returns the words in a message that look like the values which the hunt writes, unlike those in `/v1/keys` and `v1.2`.
  * @param {PastMessage} message
  */
-const valuesIn = ({ text }) => [...new Set(text?.match(/\bv\d+\b/g))];
+const valuesIn = ({ text }) => [...new Set(text?.match(/\bv\d+\b(?!\/|\.\d)/g))];
 
 /**
  * Returns the type of a message and the values in it, or else its first characters or its size.
@@ -84,7 +84,7 @@ function messageName(message) {
  * @param {PastMessage} message
  */
 function fateText({ fate, began, ended, duplicated, reordered }) {
-  const length = fate === 'held' || fate === 'delayed' ? ` ${spanText(ended - began)}` : '';
+  const length = fate === 'delayed' ? ` ${spanText(ended - began)}` : '';
   return [fate && (FATE_LABELS[fate] ?? fate) + length, duplicated && 'doubled', reordered && 'reordered'].filter(Boolean).join(', ');
 }
 

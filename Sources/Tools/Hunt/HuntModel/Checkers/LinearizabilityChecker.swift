@@ -67,6 +67,8 @@ struct LinearizabilityChecker: Checker {
         let reason: String
         if call.outcome == .mismatch {
             reason = "although it was there"
+        } else if let rival = setters.first(where: { $0.isRival(of: call) })?.value {
+            reason = "although \(rival) replaces it at the same time"
         } else if wasThere, !setters.isEmpty {
             reason = "although \(held) had " + (claimed == nil ? "been written" : "replaced it")
         } else if origin != nil || claimed.map(register.unconfirmed.contains) == true {
@@ -87,5 +89,13 @@ struct LinearizabilityChecker: Checker {
     private func deed(of call: Call, with claimed: String) -> String {
         guard let value = call.value else { return "answers a read with \(claimed)" }
         return call.outcome == .mismatch ? "does not find \(claimed) for a change" : "lets \(value) replace \(claimed)"
+    }
+}
+
+extension Call {
+    /// Returns whether both calls change the same value, and their times do not show which came first.
+    fileprivate func isRival(of other: Call) -> Bool {
+        isAcknowledged && ended >= other.began && operation.expected != nil
+            && operation.expected == other.operation.expected
     }
 }

@@ -45,6 +45,7 @@ extension History {
         for (index, call) in calls.enumerated() {
             guard let last = groups.last, case let before = calls[index - 1], call.isLike(before),
                 !calls[..<index].contains(where: { $0.overlaps(call) }),
+                !calls[..<last.lowerBound].contains(where: { $0.overlaps(calls[last.lowerBound]) }),
                 !borders.contains(where: { before.began < $0 && $0 <= call.began })
             else {
                 groups.append(index..<index + 1)

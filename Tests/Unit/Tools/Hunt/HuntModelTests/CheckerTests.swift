@@ -120,8 +120,11 @@ import Testing
         let first = call(0...5, write: "v1", from: "v0")
         let both = observation([first, call(1...6, write: "v2", from: "v0", at: 2)], initial: "v0")
         #expect(
-            breach("register", both)?.text == "node-2 lets v2 replace the initial value, although v1 had replaced it"
+            breach("register", both)?.text
+                == "node-2 lets v2 replace the initial value, although v1 replaces it at the same time"
         )
+        let late = observation([first, call(6...7, write: "v2", from: "v0", at: 2)], initial: "v0")
+        #expect(breach("register", late)?.text.hasSuffix("although v1 had replaced it") == true)
         let neither = observation([call(0...5, write: "v1", from: "v0", .mismatch)], initial: "v0")
         #expect(
             breach("register", neither)?.text

@@ -36,6 +36,11 @@ import Testing
         )
     }
 
+    @Test func aLaterWriteIsNotToldAsOverlapping() {
+        let calls = [call(0...5, write: "v1"), call(1...6, write: "v2"), call(7...8, write: "v3")]
+        #expect(history(calls).sentences().last?.text == "a client writes v3 to node-1, which acknowledges it")
+    }
+
     @Test func aRefusedWriteIsToldOnlyAsAWitness() {
         let refused = call(0...1, write: "v1", .refused)
         #expect(history([refused]).sentences().isEmpty)

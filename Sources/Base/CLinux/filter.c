@@ -7,7 +7,9 @@
 #include <linux/audit.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
+#include <sys/mman.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #if defined(__x86_64__)
@@ -41,8 +43,12 @@ enum condition {
     IF_ADDRESSED = 9,
     IF_FAST_OPEN = 11,
     IF_WATCHED = 13,
-    ALWAYS = 16,
-    NEVER = 17,
+    IF_WRITING = 16,
+    IF_WRITING_AT = 18,
+    IF_AWAITING_PAGES = 20,
+    IF_SYNCHRONOUS = 22,
+    ALWAYS = 24,
+    NEVER = 25,
 };
 
 static const struct rule {
@@ -68,6 +74,22 @@ static const struct rule {
     {__NR_getsockname, LINUX_CALL_OWN_ADDRESS, ALWAYS},
     {__NR_fsync, LINUX_CALL_SYNC, ALWAYS},
     {__NR_fdatasync, LINUX_CALL_SYNC, ALWAYS},
+    {__NR_sync, LINUX_CALL_SYNC, ALWAYS},
+    {__NR_syncfs, LINUX_CALL_SYNC, ALWAYS},
+    {__NR_msync, LINUX_CALL_SYNC, IF_AWAITING_PAGES},
+    {__NR_pwritev2, LINUX_CALL_SYNC, IF_SYNCHRONOUS},
+#ifdef __NR_open // Newer architectures lack these.
+    {__NR_open, LINUX_CALL_FILE, IF_WRITING},
+    {__NR_creat, LINUX_CALL_FILE, ALWAYS},
+    {__NR_rename, LINUX_CALL_FILE, ALWAYS},
+    {__NR_link, LINUX_CALL_FILE, ALWAYS},
+#endif
+    {__NR_openat, LINUX_CALL_FILE, IF_WRITING_AT},
+    {__NR_openat2, LINUX_CALL_FILE, ALWAYS},
+    {__NR_renameat, LINUX_CALL_FILE, ALWAYS},
+    {__NR_renameat2, LINUX_CALL_FILE, ALWAYS},
+    {__NR_linkat, LINUX_CALL_FILE, ALWAYS},
+    {__NR_io_setup, LINUX_CALL_FILE, ALWAYS},
     // io_uring could connect and send without any of the calls above, so this call is suspended to be refused.
     {__NR_io_uring_setup, LINUX_CALL_RING_SETUP, ALWAYS},
 };
@@ -100,6 +122,18 @@ static const struct sock_filter conditions[] = {
     [IF_WATCHED] = LOAD(args[0]),
     BRANCH(14, BPF_JGE, LINUX_FIRST_WATCHED_DESCRIPTOR, 15, NEVER),
     BRANCH(15, BPF_JGT, LINUX_LAST_WATCHED_DESCRIPTOR, NEVER, ALWAYS),
+
+    [IF_WRITING] = LOAD(args[1]),
+    BRANCH(17, BPF_JSET, O_WRONLY | O_RDWR, ALWAYS, NEVER),
+
+    [IF_WRITING_AT] = LOAD(args[2]),
+    BRANCH(19, BPF_JSET, O_WRONLY | O_RDWR, ALWAYS, NEVER),
+
+    [IF_AWAITING_PAGES] = LOAD(args[2]),
+    BRANCH(21, BPF_JSET, MS_SYNC, ALWAYS, NEVER),
+
+    [IF_SYNCHRONOUS] = LOAD(args[5]),
+    BRANCH(23, BPF_JSET, RWF_SYNC | RWF_DSYNC, ALWAYS, NEVER),
 
     [ALWAYS] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
     [NEVER] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),

@@ -5,7 +5,7 @@ package struct Route: Equatable, Sendable {
     package enum Operation: String, CaseIterable, Sendable {
         case status, node, addNodes, removeNode, start, stop, restart, kill, pause, resume, events, submit, down
         case submitBatch, setFaults, heal, logs, messages, metrics, openAPI, link, page
-        case reset, clock, disk
+        case reset, clock, disk, cutPower, writeBack
         case setTrap, releaseTrap
         case nodes, faults, environment
 
@@ -14,10 +14,10 @@ package struct Route: Equatable, Sendable {
         package var destroys: Bool {
             switch self {
             case .removeNode, .stop, .restart, .kill, .pause, .down, .reset, .setFaults, .heal, .clock, .disk,
-                .releaseTrap:
+                .releaseTrap, .cutPower:
                 true
             case .status, .node, .nodes, .faults, .environment, .addNodes, .start, .resume, .events, .submit,
-                .submitBatch, .logs, .messages, .metrics, .openAPI, .link, .page, .setTrap:
+                .submitBatch, .logs, .messages, .metrics, .openAPI, .link, .page, .setTrap, .writeBack:
                 false
             }
         }
@@ -25,7 +25,7 @@ package struct Route: Equatable, Sendable {
         /// Whether the page in a browser may request it.
         package var isForPage: Bool {
             switch self {
-            case .reset, .clock, .disk, .environment: false
+            case .reset, .clock, .disk, .cutPower, .writeBack, .environment: false
             case .status, .node, .addNodes, .removeNode, .start, .stop, .restart, .kill, .pause, .resume, .events,
                 .submit, .setFaults, .heal, .logs, .messages, .openAPI, .nodes, .faults:
                 true
@@ -71,7 +71,9 @@ package struct Route: Equatable, Sendable {
         Route(.pause, "POST", "/v1/nodes/{name}/pause", "Suspend a node's process."),
         Route(.resume, "POST", "/v1/nodes/{name}/resume", "Let a suspended process go on."),
         Route(.clock, "POST", "/v1/nodes/{name}/clock", "Move the wall clock of a node's processes."),
-        Route(.disk, "POST", "/v1/nodes/{name}/disk", "Delay a node's calls of fsync and fdatasync."),
+        Route(.disk, "POST", "/v1/nodes/{name}/disk", "Delay a node's calls of fsync and their like."),
+        Route(.cutPower, "POST", "/v1/power/cut", "Kill nodes at once; their files lose what was not synchronised."),
+        Route(.writeBack, "POST", "/v1/power/writeback", "Count all that the nodes have written as synchronised."),
         Route(.reset, "POST", "/v1/reset", "Kill all nodes, delete their data and start them as new ones."),
         Route(.events, "GET", "/v1/events", "What happens, as server-sent events; Last-Event-ID resumes."),
         Route(.logs, "GET", "/v1/logs", "The lines of the nodes' logs, a JSON document a line."),

@@ -71,7 +71,7 @@ extension NodeExporter {
         let changes = [
             ("worker.tty", plan.worker.usesTerminal), ("worker.stdin", plan.worker.takesInput),
             ("worker.reports", plan.worker.reports),
-            ("wire", plan.wire != defaults.wire),
+            ("wire", plan.wire != defaults.wire), ("power_cuts", plan.allowsPowerCuts),
             ("ui", plan.pagePort != nil && plan.pagePort != plan.basePort || plan.pageAccess != defaults.pageAccess),
             ("logs", plan.logs != defaults.logs),
             ("restart.policy", lifecycle.restart != defaults.lifecycle.restart),

@@ -77,6 +77,6 @@ enum Attach {
         guard try reporting(Directory.linkTarget(path)).hasPrefix("pipe:") else {
             throw Failure(.failed, "\(name) has no standard input to type to", advice: advice)
         }
-        return try reporting(File.open(path, .pipe))
+        return try reporting(File.open(path, .reopening))
     }
 }

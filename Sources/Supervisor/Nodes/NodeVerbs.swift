@@ -28,14 +28,18 @@ extension Verb {
         summary: "kill the processes of nodes, like a crash",
         operands: "NODE…",
         operandCount: 1...1_000,
-        options: [Kill.time],
+        options: [Kill.time, Kill.power, Kill.torn],
         details: """
             cluster.yaml decides whether the nodes are restarted. With --for they are restarted when the time is over, or
             earlier by `start` or `up`. Returns when the processes have exited.
+
+            A killed node keeps all that it has written. With --power the nodes die at once, and their files lose what was not
+            synchronised. That needs `power_cuts: true` in cluster.yaml.
             """,
         examples: [
             ("kill node-2", "watch node-2 crash and come back"),
             ("kill node-2 --for 10s", "see how the others manage without node-2"),
+            ("kill all --power", "see what survives a power cut"),
         ],
         run: Kill.run
     )
@@ -90,25 +94,6 @@ extension NodeAction {
     static let start = NodeAction(operation: .start, participle: "started") { _, now in .whenReady(now) }
     static let stop = NodeAction(operation: .stop, participle: "stopped") { _, now in
         .when(now.pid == nil && [.stopped, .failed, .created].contains(now.state))
-    }
-}
-
-enum Kill {
-    static let time = CommandOption("for", value: "TIME", "keep the nodes dead for this time, such as 10s; up to 24h")
-    private static let maxDuration: Duration = .seconds(86_400)
-
-    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
-        guard let time = try invocation.arguments.duration(Self.time, of: invocation.verb) else {
-            return try NodeAction(operation: .kill, participle: "killed") { before, now in .when(now.pid != before?.pid)
-            }
-            .run(invocation)
-        }
-        if time > maxDuration { throw .usage("--for takes a time up to 24h", of: invocation.verb) }
-        try ControlClient(invocation).requireLaterRelease()
-        // A node that had no process has none now either.
-        try NodeAction(operation: .kill, parameters: ["for": time.seconds], participle: "killed") { before, now in
-            .when(now.pid == nil || now.pid != before?.pid)
-        }.run(invocation)
     }
 }
 

@@ -147,6 +147,7 @@ enum linux_call_kind {
     LINUX_CALL_SEND,
     LINUX_CALL_OWN_ADDRESS,
     LINUX_CALL_SYNC,
+    LINUX_CALL_FILE,
     LINUX_CALL_RING_SETUP,
     LINUX_CALL_OTHER,
 };
@@ -171,6 +172,29 @@ enum linux_call_kind linux_kind_of_call(const struct linux_call *call);
 /// What a call of the kind LINUX_CALL_DUPLICATE asks of the new descriptor.
 int linux_duplicate_closes_on_exec(const struct linux_call *call);
 int linux_lowest_duplicate(const struct linux_call *call);
+
+/// What a call of the kinds LINUX_CALL_SYNC and LINUX_CALL_FILE does to files.
+enum linux_file_effect {
+    LINUX_FILE_SYNC_ONE,
+    LINUX_FILE_SYNC_ALL,
+    LINUX_FILE_SYNCHRONOUS_WRITE,
+    LINUX_FILE_OPEN,
+    LINUX_FILE_NEW_NAME,
+    LINUX_FILE_ASYNCHRONOUS,
+};
+
+enum linux_file_effect linux_effect_on_files(const struct linux_call *call);
+
+/// The arguments of a call with the effect LINUX_FILE_OPEN.
+struct linux_opening {
+    /// The descriptor of the folder in which a relative path begins, or AT_FDCWD.
+    int folder;
+    int writes, is_synchronous;
+    char path[4096];
+};
+
+/// Reads the arguments from the caller's memory: 0, or -1 and errno.
+int linux_read_opening(const struct linux_call *call, struct linux_opening *opening);
 
 /// Makes answers faster where the kernel can.
 void linux_hasten_answers(int intercepted);

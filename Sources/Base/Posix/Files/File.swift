@@ -14,8 +14,8 @@ package enum File {
         case appending
         /// Creates a file and writes to it; throws EEXIST if the name is taken.
         case creating
-        /// Reads and writes a pipe, which may be named by a link in /proc.
-        case pipe
+        /// Reads and writes a file or a pipe that is open already, and that a link in /proc may name.
+        case reopening
         /// Appends to an existing file, pipe or device, and follows links. Opening a pipe without a reader throws ENXIO.
         case writingThrough
         /// Opens a folder.
@@ -27,7 +27,7 @@ package enum File {
             case .updating: O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC
             case .appending: O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC
             case .creating: O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC
-            case .pipe: O_RDWR | O_CLOEXEC
+            case .reopening: O_RDWR | O_CLOEXEC
             case .writingThrough: O_WRONLY | O_APPEND | O_NOCTTY | O_NONBLOCK | O_CLOEXEC
             case .folder: O_RDONLY | O_DIRECTORY | O_CLOEXEC
             }
@@ -193,6 +193,9 @@ package struct FileInfo: Equatable, Sendable {
     /// The last change of the content, in milliseconds since 1970.
     package let modifiedMilliseconds: Int64
 
+    /// Whether the file has no name any more, and is only open.
+    package let isDeleted: Bool
+
     /// The owner.
     package let uid: UInt32
 
@@ -263,6 +266,7 @@ package struct FileInfo: Equatable, Sendable {
         mode = status.st_mode & 0o7777
         sizeInBytes = Int64(status.st_size)
         modifiedMilliseconds = Int64(status.st_mtim.tv_sec) * 1_000 + Int64(status.st_mtim.tv_nsec) / 1_000_000
+        isDeleted = status.st_nlink == 0
         uid = status.st_uid
         identity = Identity(device: UInt64(status.st_dev), inode: UInt64(status.st_ino))
     }

@@ -14,6 +14,9 @@ extension FileDescriptor {
         }
     }
 
+    /// Keeps the kernel from reading more of the file than is asked for. It is only a hint, so a refusal does no harm.
+    package func disableReadahead() { _ = posix_fadvise(rawValue, 0, 0, POSIX_FADV_RANDOM) }
+
     /// Fills the buffer from an offset of a file.
     ///
     /// - Throws: EIO if the file ends before the buffer is full.

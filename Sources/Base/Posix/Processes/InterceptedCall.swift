@@ -18,8 +18,10 @@ package struct InterceptedCall {
         case send
         /// `getsockname`.
         case ownAddress
-        /// `fsync` or `fdatasync`.
+        /// Waits for the disk, as `fsync` does.
         case sync
+        /// Opens a file for writing, gives one a new name, or sets up asynchronous I/O.
+        case file
         /// `io_uring_setup`.
         case ringSetup
         case other

@@ -216,7 +216,7 @@ extension SpawnRequest {
         defer { for end in ends { close(end) } }
         // Open the pipe for reading and writing. The child then counts as a writer, so it never reads the end of the
         // file, even after this process has exited.
-        return try File.open("/proc/self/fd/\(ends[0])", .pipe)
+        return try File.open("/proc/self/fd/\(ends[0])", .reopening)
     }
 
     /// Opens the file for the child's output, or /dev/null.

@@ -24,6 +24,8 @@ package struct ClusterPlan: Equatable, Sendable {
     /// Lists of the cluster's nodes, by the name that a placeholder such as `{{list.members}}` contains.
     package var lists: [String: NodeList] = [:]
     package var wire = WirePolicy.on
+    /// Whether the daemon follows what the nodes have not synchronised, so that a power cut can lose it.
+    package var allowsPowerCuts = false
     /// The port of the page that shows the mesh in a browser; nil for no page. No node has this port.
     package var pagePort: Int? = 4000
     package var pageAccess = PageAccess()

@@ -144,7 +144,9 @@ extension ClusterPlan {
     package var expectedLinks: MeshPolicy.Links { runsOwnPrograms ? mesh.links : .full }
 
     /// Whether connections between nodes are to pass through the wire: a program of the user's own applies no faults.
-    package var observesConnections: Bool { wire == .all || (runsOwnPrograms || hosts == .separate) && wire == .on }
+    package var observesConnections: Bool {
+        wire == .all || (runsOwnPrograms || hosts == .separate || allowsPowerCuts) && wire == .on
+    }
 
     /// Returns the addresses that a node knows when it starts.
     ///

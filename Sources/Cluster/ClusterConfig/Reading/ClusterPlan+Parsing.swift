@@ -50,7 +50,7 @@ extension ClusterPlan {
 
     private static let keys = [
         "name", "nodes", "base_port", "hosts", "template", "worker", "lists", "wire", "ui", "restart", "stop",
-        "health", "hooks", "logs", "mesh", "overrides",
+        "health", "hooks", "logs", "mesh", "overrides", "power_cuts",
     ]
 
     private init(_ root: YAMLNode, defaults: ClusterPlan, _ problems: ConfigProblems) {
@@ -64,6 +64,11 @@ extension ClusterPlan {
         worker = WorkerPlan(in: file, defaults: worker)
         lists = NodeList.all(in: file)
         wire = file.value("wire", as: .oneOf, default: wire)
+        allowsPowerCuts = file.value("power_cuts", as: .boolean, default: allowsPowerCuts)
+        if allowsPowerCuts, wire == .off {
+            let message = "power_cuts needs the wire, which sees what the nodes synchronise; delete `wire: off`"
+            problems.report(message, at: file.position(of: "wire"))
+        }
         (pagePort, pageAccess) = file.page(basePort: basePort, named: worker.derivedPortCount)
         let health = file.section("health", keys: ["check", "interval", "timeout", "startup", "ready"])
         lifecycle = LifecyclePolicy(in: file, health: health)

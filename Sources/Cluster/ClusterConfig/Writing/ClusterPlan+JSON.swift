@@ -14,7 +14,7 @@ extension ClusterPlan {
             "name": .string(name), "nodes": .number(JSONNumber(nodes)), "base_port": .number(JSONNumber(basePort)),
             "hosts": .string(hosts.rawValue), "template": .string(template), "worker": worker.json,
             "lists": .members(lists.sorted { $0.key < $1.key }.map { ($0, $1.json) }),
-            "wire": .string(wire.rawValue),
+            "wire": .string(wire.rawValue), "power_cuts": .bool(allowsPowerCuts),
             "ui": page,
             "restart": lifecycle.restartJSON,
             "stop": ["signal": .string(lifecycle.stop.signal.name), "timeout": .duration(lifecycle.stop.timeout)],

@@ -36,7 +36,7 @@ package final class StrayLog {
         }
         guard let output else { return nil }
         // This access follows the link in /proc, and allows releasing space.
-        let file = try File.open(output, .pipe)
+        let file = try File.open(output, .reopening)
         let info = try FileInfo(of: file, path: path)
         let first = try file.firstData() ?? info.sizeInBytes
         self.path = path

@@ -44,6 +44,19 @@ extension Route.Operation {
             return [
                 OpenAPI.parameter("formed", in: "query", "For how many seconds to wait for the mesh.", seconds),
                 OpenAPI.parameter("disks", in: "query", summary, ["type": "boolean", "default": true]),
+                OpenAPI.parameter(
+                    "power",
+                    in: "query",
+                    "Overrides power_cuts until the next reset.",
+                    ["type": "boolean"]
+                ),
+            ]
+        case .cutPower:
+            let share: JSONValue = ["type": "number", "minimum": 0, "exclusiveMaximum": 1, "default": 0]
+            return [
+                OpenAPI.parameter("nodes", in: "query", "Names or numbers with commas, or all.", ["type": "string"]),
+                OpenAPI.parameter("for", in: "query", "For how many seconds the nodes have no process.", seconds),
+                OpenAPI.parameter("torn", in: "query", "The share of unsynchronised appends that stays.", share),
             ]
         case .clock:
             let summary = "The offset from the machine's clock; 0 restores it."
@@ -90,7 +103,7 @@ extension Route.Operation {
                 OpenAPI.parameter("follow", in: "query", "Whether to go on with what happens.", follow),
             ] + (self == .events ? [OpenAPI.parameter("messages", in: "query", summary, cursor)] : [])
         case .node, .stop, .pause, .resume, .setFaults, .heal, .releaseTrap, .metrics, .openAPI, .link, .page, .nodes,
-            .faults, .environment:
+            .faults, .environment, .writeBack:
             return []
         }
     }
@@ -101,7 +114,7 @@ extension Route.Operation {
     /// The schema of the request's body, if that is one JSON document.
     var requestSchema: (name: String, isRequired: Bool)? {
         switch self {
-        case .reset, .clock, .disk, .nodes, .faults, .environment: nil
+        case .reset, .clock, .disk, .cutPower, .writeBack, .nodes, .faults, .environment: nil
         case .addNodes: ("AddNodes", false)
         case .submit: ("Transaction", true)
         case .setFaults: ("Faults", true)
@@ -120,6 +133,8 @@ extension Route.Operation {
         case .environment: .json("NodeSurroundings", "What the node's next process would start with.")
         case .start, .stop, .restart, .kill, .pause, .resume, .clock: .json("Node", "The node, once it is so.")
         case .disk: .json("NodeWithDisk", "The node, and how many syncs were delayed since the last such request.")
+        case .cutPower: .json("PowerCut", "The processes have exited, and the files are as on the disk.")
+        case .writeBack: .json("NodeNames", "The nodes whose files are written back.")
         case .reset: .json("ResetResult", "The new nodes are ready.")
         case .addNodes: .json("NodeNames", "The nodes that are being started.")
         case .removeNode: .json("NodeNames", "The node that is gone.")
@@ -164,7 +179,8 @@ extension Route.Operation {
         case .messages: [.badRequest, .conflict]
         case .logs: [.badRequest, .nodeNotFound, .internalError]
         case .submit: [.badRequest, .rejected, .nodeNotFound, .notStored]
-        case .setFaults: [.badRequest, .nodeNotFound, .conflict, .internalError]
+        case .writeBack: [.conflict]
+        case .setFaults, .cutPower: [.badRequest, .nodeNotFound, .conflict, .internalError]
         case .heal: [.badRequest, .internalError]
         }
     }

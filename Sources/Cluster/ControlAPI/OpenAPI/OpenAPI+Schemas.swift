@@ -35,6 +35,15 @@ extension OpenAPI {
             "Submitted": object(["id": text, "node": text, "duplicate": flag], optional: ["duplicate"]),
             "SubmittedBatch": object(["results": list(["anyOf": [reference("Submitted"), reference("Error")]])]),
             "ResetResult": object(["formed": flag, "message_cursor": count, "event_cursor": count]),
+            "PowerCut": object([
+                "nodes": list(text), "notes": list(text),
+                "lost": list(
+                    object([
+                        "node": text, "file": text, "offset": count, "bytes": count, "torn": flag,
+                        "text": optional("string"),
+                    ])
+                ),
+            ]),
             "LogLine": object(["node": text, "time": time, "line": text]),
             "Message": message, "SkippedMessages": object(["cursor": count, "skipped": count]),
             "UnwatchedTime": object(["cursor": count, "unwatched_since": time, "until": time]),

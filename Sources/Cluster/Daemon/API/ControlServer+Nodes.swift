@@ -130,7 +130,13 @@ extension ControlServer {
     func reset(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
         let timeToForm = try request.seconds("formed") ?? .zero
         let disks = try request.flag("disks", default: true)
-        try Reset(cluster: cluster, timeToForm: timeToForm, allowsSlowDisks: disks) { reply($0.map(\.json)) }.begin()
+        let power = try request.flag("power", default: cluster.setup.plan.allowsPowerCuts)
+        if power, !cluster.setup.plan.observesConnections {
+            throw APIError(.conflict, "power cuts need `power_cuts: true` or `wire: all` in cluster.yaml")
+        }
+        try Reset(cluster: cluster, timeToForm: timeToForm, allowsSlowDisks: disks, allowsPowerCuts: power) {
+            reply($0.map(\.json))
+        }.begin()
     }
 
     /// - Parameter answer: called when everything is stopped, before open streams end.

@@ -155,6 +155,8 @@ final class ControlServer: ConnectionDelegate {
             try change(try findNode(name), operation, request, reply)
         case .clock: try setClock(of: try findNode(name), request, reply)
         case .disk: try setDisk(of: try findNode(name), request, reply)
+        case .cutPower: try cutPower(request, reply)
+        case .writeBack: try writeBack(reply)
         case .reset: try reset(request, reply)
         case .events, .messages:
             let rate = client == nil ? PageListener.messagesPerSecond : .max
@@ -199,7 +201,7 @@ final class ControlServer: ConnectionDelegate {
         cluster.whenSynced(within: timeout) { [cluster] sync in reply(.success(cluster.status(since: sync).json)) }
     }
 
-    private func findNode(_ name: String) throws(APIError) -> Node {
+    func findNode(_ name: String) throws(APIError) -> Node {
         guard let node = cluster.node(name) else { throw APIError.noNode(name) }
         return node
     }

@@ -25,6 +25,7 @@ extension Cluster {
 
     /// Deletes the folder of a removed node, whose process has exited, then forgets the node.
     func finishRemoval(of node: Node) {
+        pageCache?.forget(node.name)
         logRotator.forget(layout.logPath(of: node.name), isToBeDeleted: !node.keepsFolder)
         if node.keepsFolder {
             DaemonLog.noting { () throws(SystemCallError) in try folders.markAsKept(node.name, node.folder) }

@@ -49,6 +49,8 @@ final class Cluster {
     var options = SupervisionOptions.standard
     /// Whether the latest reset has allowed slow disks; nil before the first.
     var allowsSlowDisks: Bool?
+    /// Nil unless power cuts are allowed.
+    private(set) var pageCache: PageCache?
     /// Whether this daemon has started or adopted a node.
     var hasRunNodes = false
     /// The nodes that ``LowDescriptorStop`` has stopped before this daemon took over the cluster.
@@ -110,6 +112,12 @@ final class Cluster {
         logRotator.rotationsEnded = { [unowned self] in meshChanged() }
         messages.watchChanged = { [unowned self] in updateReportRate() }
         messages.catchUp = { [unowned self] start in whenSynced(within: Self.reporterTimeout) { _ in start() } }
+        followFiles(plan.allowsPowerCuts)
+    }
+
+    /// Forgets what the nodes have not synchronised, and decides whether to follow the files of new processes.
+    func followFiles(_ follows: Bool) {
+        pageCache = follows ? PageCache(layout, within: copy?.root.path ?? layout.directory, loop) : nil
     }
 
     /// Returns the node with this name or number.

@@ -20,6 +20,7 @@ struct Reset {
     let timeToForm: Duration
     /// Whether the new processes can be given a slow disk, for which their syncs have to be intercepted.
     let allowsSlowDisks: Bool
+    let allowsPowerCuts: Bool
     let done: (Result<ResetResult, APIError>) -> Void
 
     /// - Throws: if the reset is refused. Nothing has changed then, and ``done`` is not called.
@@ -73,6 +74,7 @@ struct Reset {
             throw APIError(.conflict, "\(node.name) has not exited, or another request has started it")
         }
         try checkFolders()
+        cluster.followFiles(allowsPowerCuts)
         try onDisk(cluster.copy?.restore())
         let all = cluster.nodes.map(\.settings)
         for node in cluster.nodes {

@@ -10,6 +10,7 @@ import Posix
 //     single messages         TrapRequests arms traps in the wire process
 //     a node's clock          ClockChange writes a ClockPatch into each of the node's processes
 //     a node's disk           SlowDisk delays the answer to intercepted calls of `fsync`
+//     a node's power          PowerCut kills the node, and its files lose what was not synchronised
 
 /// Faults between nodes. The daemon keeps them; the workers or the wire process apply them.
 extension Cluster {

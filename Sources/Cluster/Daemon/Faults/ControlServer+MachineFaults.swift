@@ -4,7 +4,7 @@ import HTTP1
 import JSON
 import Supervision
 
-/// Requests about the faults of a node's machine: its clock and its disk.
+/// Requests about the faults of a node's machine: its clock, its disk and its power.
 extension ControlServer {
     func setClock(of node: Node, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
         let (text, limit) = (request.head.query("seconds") ?? "0", Route.maxClockOffsetSeconds)
@@ -23,7 +23,7 @@ extension ControlServer {
     func setDisk(of node: Node, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
         let delay = try request.seconds("delay") ?? .zero
         if delay > .zero {
-            guard cluster.setup.plan.wire == .all else {
+            guard cluster.setup.plan.wire == .all || cluster.pageCache != nil else {
                 throw APIError(.conflict, "a slow disk needs `wire: all` in cluster.yaml")
             }
             try cluster.wire.require(for: "slow disks")
@@ -36,5 +36,41 @@ extension ControlServer {
         }
         let delayed = node.disk.setDelay(delay)
         reply(.success(node.status(now: node.loop.now).json.adding("delayed", .integer(delayed))))
+    }
+
+    func cutPower(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
+        guard let list = request.head.query("nodes"), !list.isEmpty else {
+            throw APIError(.badRequest, "name the nodes, as in nodes=1,2 or nodes=all; nothing was changed")
+        }
+        let names =
+            list == "all"
+            ? cluster.nodes.map(\.name) : list.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+        let named = try names.map(findNode)
+        let text = request.head.query("torn") ?? "0"
+        guard let share = Double(text), (0..<1).contains(share) else {
+            throw APIError(.badRequest, "torn is \"\(text)\"; expected a share from 0 to below 1")
+        }
+        let nodes = cluster.nodes.filter { node in named.contains { $0 === node } }
+        let downtime = try request.seconds("for")
+        PowerCut(cluster: cluster, cache: try pageCache(), nodes: nodes, downtime: downtime, tornShare: share).begin {
+            reply($0.map(\.json))
+        }
+    }
+
+    func writeBack(_ reply: Reply) throws(APIError) {
+        let (cache, names) = (try pageCache(), cluster.nodes.map(\.name))
+        names.forEach(cache.writeBack)
+        reply(.success(NodeNames(names).json))
+    }
+
+    private func pageCache() throws(APIError) -> PageCache {
+        if cluster.shutdown != nil { throw .goingDown }
+        if cluster.isResetting { throw APIError(.conflict, "a reset is in progress") }
+        guard let cache = cluster.pageCache else {
+            let advice = "Add it, and start again with: supervisor down --keep && supervisor up"
+            throw APIError(.conflict, "a power cut needs `power_cuts: true` in cluster.yaml\n\(advice)")
+        }
+        try cluster.wire.require(for: "power cuts")
+        return cache
     }
 }

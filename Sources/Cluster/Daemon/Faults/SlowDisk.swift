@@ -2,7 +2,7 @@ import Basics
 import EventLoop
 import Posix
 
-/// Delays a node's calls of `fsync` and `fdatasync`.
+/// Delays a node's calls that wait for the disk, such as `fsync`.
 final class SlowDisk {
     private let loop: EventLoop
     /// The oldest first. Each call suspends its thread, so a thread adds only one.

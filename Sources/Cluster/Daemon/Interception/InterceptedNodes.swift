@@ -36,12 +36,15 @@ final class InterceptedNodes {
     /// Whether new processes have their syncs intercepted. That lets a signal interrupt `fsync`, which no local disk does,
     /// so a temporary copy does without until a reset asks for it.
     var interceptsSyncs: Bool {
-        cluster.setup.plan.wire == .all && cluster.allowsSlowDisks ?? (cluster.copy == nil)
+        cluster.pageCache != nil || cluster.setup.plan.wire == .all && cluster.allowsSlowDisks ?? (cluster.copy == nil)
     }
 
     /// Spawns a node's process with the filter on its system calls.
     func spawnIntercepted(_ request: SpawnRequest, for node: String) throws(SpawnError) -> ProcessHandle {
-        let kinds = cluster.loopback.interceptedCalls + (interceptsSyncs ? [.sync] : [])
+        let kinds =
+            cluster.loopback.interceptedCalls + (interceptsSyncs ? [.sync] : [])
+            + (cluster.pageCache == nil ? [] : [.file])
+        cluster.pageCache?.willSpawn(node)
         return try request.spawn(intercepting: kinds) { pid, intercepted in
             add(intercepted, of: node, pid: pid, isComplete: true)
             calls[pid]?.shareWithWire()

@@ -68,6 +68,7 @@ final class NodeCalls: EventSource {
 
     func answer(_ call: InterceptedCall) {
         if call.kind == .sync, let disk = cluster.node(node)?.disk, disk.isSlow { return hold(call, on: disk) }
+        if call.kind == .sync || call.kind == .file { return proceed(call) }
         if call.kind == .ringSetup { noteRingSetup(call) }
         do {
             try sockets.answer(call)
@@ -87,7 +88,13 @@ final class NodeCalls: EventSource {
         if !isNodeJS { cluster.node(node)?.wasRefusedRing = true }
     }
 
-    // MARK: The slow disk
+    // MARK: The disk
+
+    /// Lets a call on files proceed. A sync counts from here on, and not while it waits for a slow disk.
+    private func proceed(_ call: InterceptedCall) {
+        if let cache = cluster.pageCache, sockets.calls.isWaiting(call) { cache.notice(call, of: node) }
+        sockets.calls.proceed(call.id)
+    }
 
     private func hold(_ sync: InterceptedCall, on disk: SlowDisk) {
         let id = sync.id
@@ -95,7 +102,7 @@ final class NodeCalls: EventSource {
         announce(heldSync: id)
         disk.hold(sync.thread) { [weak self] in
             self?.heldSyncs.remove(id)
-            self?.sockets.calls.proceed(id)
+            self?.proceed(sync)
         }
     }
 
@@ -137,6 +144,7 @@ final class NodeCalls: EventSource {
     func takeBackFromWire() {
         guard isWithWire else { return }
         isWithWire = false
+        cluster.pageCache?.loseTrack(of: node, because: "the wire process has exited with some of its calls")
         try? cluster.loop.modify(self, interest: .readable)
         let isCut = cluster.nodes.contains { cluster.faults.isCut(node, $0.name) }
         guard let latest else { return }

@@ -58,6 +58,7 @@ final class WireReports {
         guard let descriptor = descriptors.take() else {
             return DaemonLog.write("cannot observe the connections of \(node): too many open files; raise `ulimit -n`")
         }
+        cluster.pageCache?.loseTrack(of: node, because: "an earlier daemon has started its process")
         cluster.interception.nodes.add(InterceptedCalls(descriptor), of: node, pid: pid, isComplete: isComplete)
     }
 

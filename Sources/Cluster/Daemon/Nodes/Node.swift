@@ -30,6 +30,8 @@ final class Node {
     private(set) lazy var driver = cluster.observer?.makeDriver(for: self) ?? ReportingNode(self)
     private lazy var timer = DeadlineTimer(loop) { [unowned self] in deadlineReached() }
     private(set) lazy var disk = SlowDisk(loop)
+    /// How many power cuts are in progress. Until they have put its files back, the node gets no process.
+    var powerCuts = 0
     /// When the latest process exited.
     var exitedAt: Timestamp?
     /// What the process was doing when it was killed for being silent, and the same for its predecessor.
@@ -156,7 +158,8 @@ final class Node {
             driver.hung(reason)
         case .killing(_, .requested): isKilledByRequest = true
         case .started, .adopted: (hung, missedDeadline, isKilledByRequest) = (nil, nil, false)
-        case .ready, .unready, .paused, .resumed, .stopping, .killing, .exited, .spawnFailed, .groupLingers, .stopped,
+        case .ready: cluster.pageCache?.hasStarted(name)
+        case .unready, .paused, .resumed, .stopping, .killing, .exited, .spawnFailed, .groupLingers, .stopped,
             .gaveUp:
             break
         }

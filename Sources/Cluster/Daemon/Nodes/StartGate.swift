@@ -6,6 +6,7 @@ import Supervision
 /// Delays the start of a node that depends on a hook, a port or another node.
 ///
 /// - An added node waits for the hook `adding`.
+/// - A node whose power was cut waits until its files are put back.
 /// - A program that has failed to start waits until old connections have left its port.
 /// - With `mesh: {start: in turn}`, a node starts when the previous one is ready.
 /// - Without the wire, programs of the user's own wait for the first known peer. A node of the teaching network dials its
@@ -54,7 +55,9 @@ final class StartGate {
     /// Whether the node has to wait for a hook, its port or another node.
     private func shouldWait(_ node: Node) -> Bool {
         if cluster.shutdown != nil { return false }
-        if cluster.hooks.holdsBack(node) || node.driver.startCondition == .freePort { return true }
+        if node.powerCuts > 0 || cluster.hooks.holdsBack(node) || node.driver.startCondition == .freePort {
+            return true
+        }
         if cluster.setup.plan.mesh.start == .inTurn {
             guard cluster.options.restartsInTurn || node.exitedAt == nil else { return false }
             return cluster.nodes.prefix { $0 !== node }.contains { isComing($0) || $0.lifecycle.state == .backoff }

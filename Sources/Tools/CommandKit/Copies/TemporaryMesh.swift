@@ -79,6 +79,7 @@ package struct TemporaryMesh {
     ) throws(Failure) {
         var own = plan
         if own.wire != .off { own.wire = .all }
+        own.allowsPowerCuts = false
         let room = try Self.room(forCopies: count)
         let contents = first?.contents ?? CopyContents(of: layout, plan, copyingWhole: wholes, into: room)
         try self.init(own, .hunt, from: plan, in: layout, contents, snapshot: first?.enclosure.snapshot)

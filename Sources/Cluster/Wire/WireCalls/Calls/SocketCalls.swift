@@ -70,7 +70,7 @@ package final class SocketCalls {
         case .send: try send(call)
         case .ownAddress: try tellOwnAddress(call)
         case .ringSetup: calls.end(call.id, .unsupported)
-        case .sync, .other: calls.proceed(call.id)
+        case .sync, .file, .other: calls.proceed(call.id)
         }
     }
 

@@ -1,0 +1,58 @@
+// Reads the suspended calls that concern files.
+#define _GNU_SOURCE
+#include "CLinux.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/syscall.h>
+
+// A read of another process's memory fails as a whole if it ends in a page that is not mapped.
+enum { SMALLEST_PAGE_BYTES = 4096 };
+
+enum linux_file_effect linux_effect_on_files(const struct linux_call *call) {
+    switch (call->number) {
+    case __NR_fsync:
+    case __NR_fdatasync: return LINUX_FILE_SYNC_ONE;
+    case __NR_sync:
+    case __NR_syncfs:
+    case __NR_msync: return LINUX_FILE_SYNC_ALL;
+    case __NR_pwritev2: return LINUX_FILE_SYNCHRONOUS_WRITE;
+#ifdef __NR_open
+    case __NR_open:
+    case __NR_creat:
+#endif
+    case __NR_openat:
+    case __NR_openat2: return LINUX_FILE_OPEN;
+    case __NR_io_setup: return LINUX_FILE_ASYNCHRONOUS;
+    default: return LINUX_FILE_NEW_NAME;
+    }
+}
+
+static int read_path(pid_t thread, uint64_t address, char *path, size_t room) {
+    for (size_t done = 0; done < room;) {
+        size_t count = SMALLEST_PAGE_BYTES - (address + done) % SMALLEST_PAGE_BYTES;
+        if (count > room - done) count = room - done;
+        if (linux_read_memory(thread, address + done, path + done, count) < 0) return -1;
+        if (memchr(path + done, 0, count)) return 0;
+        done += count;
+    }
+    errno = ENAMETOOLONG;
+    return -1;
+}
+
+int linux_read_opening(const struct linux_call *call, struct linux_opening *opening) {
+    int has_folder = call->number == __NR_openat || call->number == __NR_openat2;
+    const uint64_t *arguments = call->arguments + has_folder;
+    uint64_t flags = arguments[1];
+#ifdef __NR_creat
+    if (call->number == __NR_creat) flags = O_WRONLY;
+#endif
+    // The flags are the first member of `struct open_how`.
+    if (call->number == __NR_openat2 && linux_read_memory(call->thread, arguments[1], &flags, sizeof flags) < 0) return -1;
+    opening->folder = has_folder ? (int)call->arguments[0] : AT_FDCWD;
+    opening->writes = (flags & (O_WRONLY | O_RDWR)) != 0;
+    // O_SYNC includes the bit of O_DSYNC.
+    opening->is_synchronous = (flags & (O_DSYNC | O_DIRECT)) != 0;
+    return read_path(call->thread, arguments[0], opening->path, sizeof opening->path);
+}

@@ -1,0 +1,101 @@
+import Glibc
+import Posix
+
+/// The content of a file at one moment. Holes and preallocated space cost neither time nor memory.
+struct FileImage {
+    /// The bytes of one image that another lacks.
+    struct Difference: Equatable {
+        let offset: Int
+        var bytes: Int
+    }
+
+    /// Files with more data have no image, because each sync would have to read all of it.
+    static let maxBytes = 64 << 20
+    private static let blockBytes = 16 << 10
+    /// An append may rewrite so much of the old end, such as a closing bracket.
+    private static let maxRewrittenBytes = 512
+    private static let zeros = [UInt8](repeating: 0, count: blockBytes)
+
+    private(set) var size = 0
+    /// By their offsets, without those that hold only zeros. Each has ``blockBytes``, with zeros behind ``size``.
+    private var blocks: [Int: [UInt8]] = [:]
+
+    var memoryBytes: Int { blocks.count * Self.blockBytes }
+
+    /// Creates the image of an empty file.
+    init() {}
+
+    /// Reads a file, which others may change meanwhile; nil if it has more than ``maxBytes`` of data.
+    ///
+    /// - Parameter file: must not read ahead, because preallocated space counts as data once it is in the kernel's cache.
+    init?(of file: borrowing FileDescriptor, size: Int) throws(SystemCallError) {
+        self.size = size
+        var (next, scanned) = (0, 0)
+        while let data = try file.firstData(from: Int64(next)).map(Int.init), data < size {
+            let start = data - data % Self.blockBytes
+            (next, scanned) = (start + Self.blockBytes, scanned + Self.blockBytes)
+            if scanned > Self.maxBytes { return nil }
+            var block = Self.zeros
+            try block.withUnsafeMutableBufferPointer { buffer throws(SystemCallError) in
+                let wanted = UnsafeMutableRawBufferPointer(start: buffer.baseAddress, count: min(next, size) - start)
+                _ = try file.read(into: wanted, at: Int64(start))
+            }
+            if !Self.areEqual(block, Self.zeros) { blocks[start] = block }
+        }
+    }
+
+    /// Returns up to `count` bytes from an offset.
+    func bytes(at offset: Int, count: Int) -> [UInt8] {
+        (offset..<max(offset, min(offset + count, size))).map {
+            block(at: $0 - $0 % Self.blockBytes)[$0 % Self.blockBytes]
+        }
+    }
+
+    /// Returns the changes since an earlier image; nil if there are none. Within a block, all from the first to the last
+    /// changed byte counts.
+    func difference(from old: FileImage) -> Difference? {
+        let common = min(size, old.size)
+        var spans = differingBlocks(old).compactMap { start -> Range<Int>? in
+            let (ours, theirs) = (block(at: start), old.block(at: start))
+            let places = 0..<max(0, min(Self.blockBytes, common - start))
+            guard let first = places.first(where: { ours[$0] != theirs[$0] }),
+                let last = places.last(where: { ours[$0] != theirs[$0] })
+            else { return nil }
+            return start + first..<start + last + 1
+        }
+        if size != old.size { spans.append(common..<max(size, old.size)) }
+        return spans.first.map { Difference(offset: $0.lowerBound, bytes: spans.reduce(0) { $0 + $1.count }) }
+    }
+
+    /// Returns this image cut off within what was appended since an earlier one; nil if no byte of an append would stay.
+    ///
+    /// Changes in place are never torn: a disk writes whole sectors, and programs such as etcd rely on that.
+    func torn(since old: FileImage, keeping share: Double) -> FileImage? {
+        guard case let kept = Int(Double(size - old.size) * share), kept > 0, let change = difference(from: old),
+            change.offset >= old.size - Self.maxRewrittenBytes
+        else { return nil }
+        var torn = FileImage()
+        torn.size = old.size + kept
+        for (start, block) in blocks where start < torn.size {
+            let count = min(Self.blockBytes, torn.size - start)
+            torn.blocks[start] = Array(block[..<count] + Self.zeros[count...])
+        }
+        return torn
+    }
+
+    /// Gives this content to a file that holds `current`.
+    func write(to file: borrowing FileDescriptor, over current: FileImage) throws(SystemCallError) {
+        if size != current.size { try file.truncate(toBytes: Int64(size)) }
+        for start in differingBlocks(current) where start < size {
+            try file.writeAll(Array(block(at: start).prefix(size - start)), at: Int64(start))
+        }
+    }
+
+    private func block(at start: Int) -> [UInt8] { blocks[start] ?? Self.zeros }
+
+    private func differingBlocks(_ other: FileImage) -> [Int] {
+        Set(blocks.keys).union(other.blocks.keys).sorted().filter { !Self.areEqual(block(at: $0), other.block(at: $0)) }
+    }
+
+    private static func areEqual(_ one: [UInt8], _ other: [UInt8]) -> Bool { memcmp(one, other, blockBytes) == 0 }
+}

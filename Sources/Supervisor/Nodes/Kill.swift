@@ -1,0 +1,46 @@
+import Basics
+import CommandKit
+import ControlAPI
+
+/// The verb `kill`.
+enum Kill {
+    static let time = CommandOption("for", value: "TIME", "keep the nodes dead for this time, such as 10s; up to 24h")
+    static let power = CommandOption("power", "cut the power: files lose what was not synchronised")
+    static let torn = CommandOption("torn", value: "SHARE", "with --power: so much of an append stays, such as 50%")
+    private static let maxDuration: Duration = .seconds(86_400)
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let (arguments, verb) = (invocation.arguments, invocation.verb)
+        let time = try arguments.duration(Self.time, of: verb)
+        if let time, time > maxDuration { throw .usage("--for takes a time up to 24h", of: verb) }
+        if arguments.has(power) { return try cutPower(for: time, invocation) }
+        if arguments.has(torn) { throw .usage("--torn needs --power, as in --power --torn 50%", of: verb) }
+        guard let time else {
+            return try NodeAction(operation: .kill, participle: "killed") { before, now in .when(now.pid != before?.pid)
+            }
+            .run(invocation)
+        }
+        try ControlClient(invocation).requireLaterRelease()
+        // A node that had no process has none now either.
+        try NodeAction(operation: .kill, parameters: ["for": time.seconds], participle: "killed") { before, now in
+            .when(now.pid == nil || now.pid != before?.pid)
+        }.run(invocation)
+    }
+
+    private static func cutPower(for time: Duration?, _ invocation: Invocation) throws(Failure) {
+        let share = try invocation.arguments.share(torn, of: invocation.verb)
+        let selection = try NodeSelection(invocation)
+        let client = try ControlClient(invocation)
+        let names = try selection.names(in: client).joined(separator: ",")
+        let call = APICall(.cutPower, ["nodes": names, "for": time?.seconds, "torn": share])
+        let answer = try client.request(call, lacking: "the nodes have not exited")
+        let result = try ControlClient.read(PowerCutResult(parsing: answer))
+        if invocation.wantsJSON { return try invocation.console.print(result.json.adding("failed", [])) }
+        let isIntact = result.losses.isEmpty && result.notes.isEmpty
+        invocation.console.note(
+            "cut the power of \(ReadableText.list(result.nodes))\(isIntact ? "; nothing is lost" : "")"
+        )
+        for loss in result.losses { try invocation.console.print(loss.sentence) }
+        for note in result.notes { invocation.console.note(ReadableText.onOneLine(note)) }
+    }
+}

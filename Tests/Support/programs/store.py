@@ -28,6 +28,7 @@ class Mode(Enum):
     ELECTS = "elects"  # writes get 503 for ELECTION_SECONDS from the first one on
     MUMBLES = "mumbles"  # messages between the nodes begin with bytes that are no text
     SYNCS = "syncs"  # a node syncs under a hail of signals at its start, and exits if a sync fails
+    FLUSHES = "flushes"  # node-1 syncs its journal before it answers, and so survives a power cut
     # Bugs that show with v10 to v99, which the hunt does not write before a story.
     LOSES = "loses"  # the value is acknowledged, but not stored
     DOUBLES = "doubles"  # it is stored twice
@@ -110,6 +111,8 @@ def write(key: str, value: str, old: str | None = None) -> Answer:
         for each in stored + (["v500"] if Mode.INVENTS in bugs else []):
             journal.write(f"{key} {each}\n")
             entries.append([key, each])
+        if Mode.FLUSHES in modes:
+            os.fsync(journal)
     return (403, "denied") if Mode.DENIES in bugs else (200, str(place))
 
 

@@ -42,6 +42,8 @@ package struct Coverage: Sendable {
     /// The longest outage of each life; only the two longest are kept.
     private var outages: [Duration] = []
     private var leaderChanges = 0
+    private var restarts = 0
+    private var cutsWithLosses = 0
     private var typesAtFaults: Set<String> = []
     private var crashedLives = 0
     /// The first crash with each reason, and how many there were.
@@ -64,13 +66,15 @@ package struct Coverage: Sendable {
         for call in history.calls where !call.isRead {
             writes[call.outcome, default: 0] += 1
             // A kill also endangers what was written before it.
-            let isEndangered = met.contains { $0.time.lowerBound <= call.ended || $0.kind == .kill }
+            let isEndangered = met.contains { $0.time.lowerBound <= call.ended || $0.kind.kills }
             if call.isAcknowledged, isEndangered { endangeredWrites += 1 }
         }
         longestFault = (met.map(\.length) + [longestFault]).max() ?? .zero
         if let outage = met.filter(\.kind.isOutage).map(\.length).max() {
             outages = Array((outages + [outage]).sorted(by: >).prefix(2))
         }
+        restarts += history.restarts
+        cutsWithLosses += met.count { !$0.losses.isEmpty }
         if hasLeader { leaderChanges += history.leaderChanges.count }
         typesAtFaults.formUnion(met.compactMap(\.active.message?.name).filter(types.contains))
         count(history.crashes)
@@ -152,6 +156,9 @@ package struct Coverage: Sendable {
         let idle = idleFaults.values.reduce(0, +)
         return [
             shaken.compactMap(\.self).joined(separator: "; "),
+            faults[.power].map {
+                "files have lost unsynchronised data in \(cutsWithLosses) of \(ReadableText.count($0, "power cut"))"
+            },
             idle == 0 ? nil : "not counted: \(ReadableText.count(idle, "fault")) that met no message and no process",
             untouchedTypes.isEmpty
                 ? nil : "types of message at which no fault has begun yet: \(ReadableText.few(untouchedTypes))",
@@ -175,13 +182,13 @@ package struct Coverage: Sendable {
                 "leader_changes": hasLeader ? .integer(leaderChanges) : .null, "restarts": .integer(restarts),
                 "writes_refused": .integer(writes[.refused] ?? 0), "writes_open": .integer(writes[.unknown] ?? 0),
                 "longest_fault_seconds": .seconds(longestFault.seconds),
+                "power_cuts_with_losses": .integer(cutsWithLosses),
                 "idle_faults": .integer(idleFaults.values.reduce(0, +)), "untouched_types": .strings(untouchedTypes),
             ],
             "crashes": .array(crashes.map { ["reason": .string($0.first.reason), "count": .integer($0.count)] }),
         ]
     }
 
-    private var restarts: Int { faults[.kill] ?? 0 }
     private var untouchedTypes: [String] { types.filter { !typesAtFaults.contains($0) } }
 }
 
@@ -197,6 +204,7 @@ extension Fault.Kind {
         case .drop: "dropping link"
         case .duplicate: "duplicating link"
         case .reorder: "reordering link"
+        case .power: "power cut"
         case .disk: "slow disk"
         case .clock: "wrong clock"
         }

@@ -12,6 +12,7 @@ extension Hunt {
         try Hunter.with(setup) { hunter throws(Failure) in
             try noteObstacles(hunter)
             report.coverage.hasLeader = hunter.generator.hasLeader
+            report.suggestsPower = setup.kinds == Fault.Kind.usual && hunter.obstacles[.disk] == nil
             while let (life, evidence) = try firstBreach(hunter, until: .seconds(seconds)) {
                 if try follow(life.story, evidence, hunter) { break }
                 count(life.history, hunter)

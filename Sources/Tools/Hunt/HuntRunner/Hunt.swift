@@ -33,7 +33,8 @@ extension Verb {
             `write: {http: "PUT /kv/{value}"}`, `read: {http: GET /kv}` and `keep: acknowledged`.
 
             The fault loss delays messages, like `link --loss --resend`. The fault drop loses them, like `link --loss`.
-            Both lose datagrams for good, and only datagrams meet the faults duplicate and reorder.
+            Both lose datagrams for good, and only datagrams meet the faults duplicate and reorder. The fault power takes
+            from files what was not synchronised; like drop, it is tried only if you name it.
             """,
         examples: [
             ("hunt", "search for two minutes"),
@@ -49,7 +50,7 @@ extension Verb {
 final class Hunt {
     static let seconds = CommandOption("seconds", value: "N", "how long to search (120)")
     static let seed = CommandOption("seed", value: "N", "what faults and writes are drawn from (random)")
-    static let faults = CommandOption("faults", value: "KINDS", "only these faults, such as kill,cut")
+    static let faults = CommandOption("faults", value: "KINDS", "only these faults, such as kill,cut or usual,power")
     static let nodes = CommandOption("nodes", value: "N", "the size of the cluster (as in cluster.yaml)")
     static let times = CommandOption("times", value: "N", "with again: how often to run each story (10)")
     static let slow = CommandOption("slow", "with again: show the story step by step on a page")

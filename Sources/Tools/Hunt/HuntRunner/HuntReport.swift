@@ -27,6 +27,8 @@ struct HuntReport {
     var interruption: String?
     /// Whether the cluster of a finding is still being watched, in case it is only slow.
     var isUnconfirmed = false
+    /// Whether the summary mentions the fault that is tried only on request.
+    var suggestsPower = false
     var stories: [(file: StoryFile, trial: Trial)] = []
     /// For each checker, in how many lives it had no verdict, and why.
     private var unchecked: [Int: (name: String, lives: Int, reason: String)] = [:]
@@ -77,7 +79,9 @@ struct HuntReport {
     func summary(_ style: Style) -> String {
         let head =
             doubts.isEmpty ? prelude : style(.caution, "? ") + "no verdict after \(extent), with \(coverage.tried)"
-        return ([head] + coverage.lines.map { "  " + ReadableText.onOneLine($0) }).joined(separator: "\n")
+        let power = "not tried: power cuts, which lose what was not synchronised; add them with --faults usual,power"
+        return ([head] + (coverage.lines + (suggestsPower ? [power] : [])).map { "  " + ReadableText.onOneLine($0) })
+            .joined(separator: "\n")
     }
 
     static func steps(of evidence: Evidence, _ style: Style) -> String {

@@ -51,11 +51,13 @@ struct HuntSetup {
     }
 
     private static func kinds(named list: String?, of verb: Verb) throws(Failure) -> [Fault.Kind]? {
-        try list?.split(separator: ",", omittingEmptySubsequences: false).map { name throws(Failure) in
-            if let kind = Fault.Kind(rawValue: String(name)) { return kind }
-            let names = Fault.Kind.allCases.map(\.rawValue).joined(separator: ",")
-            throw .usage("--faults takes some of \(names), not \"\(name)\"", of: verb)
+        guard let words = list?.split(separator: ",", omittingEmptySubsequences: false).map(String.init) else {
+            return nil
         }
+        if let word = words.first(where: { !Fault.Kind.words.contains($0) }) {
+            throw .usage("--faults takes some of \(Fault.Kind.words.joined(separator: ",")), not \"\(word)\"", of: verb)
+        }
+        return Fault.Kind.named(words)
     }
 
     /// Says what runs, and what it has to keep.

@@ -25,6 +25,8 @@ final class HuntedCluster {
     private let daemon: DaemonStart
     /// Whether the nodes are known to send datagrams to each other.
     var sendsDatagrams = false
+    /// The files that power cuts have spared, a sentence each.
+    var notesOnPower: Set<String> = []
     private(set) var habits: Set<Habit> = []
     /// The last event before the latest reset.
     private var eventCursor = 0
@@ -78,10 +80,15 @@ final class HuntedCluster {
     ///
     /// - Parameters:
     ///   - formation: how long to wait for the links.
-    ///   - withDisks: whether a disk may become slow. To allow that, every `fsync` is intercepted, and a signal can then
-    ///     interrupt it.
-    func reset(formation: Duration, withDisks: Bool, done: @escaping (Result<ResetResult, Failure>) -> Void) {
-        control.send(APICall(.reset, ["formed": formation.seconds, "disks": withDisks])) { [unowned self] answer in
+    ///   - faults: those that may follow. A slow disk and a power cut need calls on files to be intercepted, and a signal
+    ///     can then interrupt these.
+    func reset(formation: Duration, for faults: [Fault], done: @escaping (Result<ResetResult, Failure>) -> Void) {
+        let kinds = faults.map(\.kind)
+        let call = APICall(
+            .reset,
+            ["formed": formation.seconds, "disks": kinds.contains(.disk), "power": kinds.contains(.power)]
+        )
+        control.send(call) { [unowned self] answer in
             let result = Result { () throws(Failure) in
                 let bytes = try answer.get()
                 return try ControlClient.read(ResetResult(parsing: bytes))
@@ -182,14 +189,14 @@ final class HuntedCluster {
     /// Returns the traffic that faults have not reached, and what the programs have met outside the copy.
     func remarks() throws(Failure) -> [String] {
         let status = try ControlClient(mesh.layout, waiter).status()
-        return status.unreached + status.caveats + client.remarks
+        return status.unreached + status.caveats + client.remarks + notesOnPower.sorted()
     }
 
     /// Returns why this machine or configuration does not allow a kind of fault; nil if it does.
     func obstacle(to kind: Fault.Kind) throws(Failure) -> String? {
         if kind.needsWire, mesh.plan.wire == .off { return "`wire: off` in cluster.yaml forbids it" }
-        if kind.needsWire, kind != .disk, nodes.count == 1 { return "one node has no links" }
-        if kind == .disk { return mesh.obstacle }
+        if kind.needsWire, !kind.isOfNode, nodes.count == 1 { return "one node has no links" }
+        if kind == .disk || kind == .power { return mesh.obstacle }
         do {
             let client = try ControlClient(mesh.layout, waiter)
             if kind == .clock {

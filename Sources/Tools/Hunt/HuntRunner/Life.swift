@@ -45,7 +45,7 @@ final class Life {
         self.story = story
         self.cluster = cluster
         judge = Judge(cluster.plan.checkers, nodes: cluster.nodes.count, waits)
-        cluster.reset(formation: formation, withDisks: story.faults.contains { $0.kind == .disk }) { [unowned self] in
+        cluster.reset(formation: formation, for: story.faults) { [unowned self] in
             proceed(after: $0, to: wasReset)
         }
     }

@@ -42,6 +42,7 @@ final class StoryPlayer {
     private var past: [Int: (fault: ActiveFault, time: ClosedRange<Duration>)] = [:]
     /// The faults that have met a message or a process.
     private var met: Set<Int> = []
+    private var losses: [Int: [FileLoss]] = [:]
     /// The faults of the links that the daemon was told of last.
     private var ofLinks: [Int: ActiveFault] = [:]
     private var leader: Int
@@ -60,6 +61,8 @@ final class StoryPlayer {
             plan(fault.trigger.map { .arm(index, $0) } ?? .begin(index, nil), at: fault.at)
         }
         for request in story.requests { plan(.request(request), at: request.at) }
+        // A power cut may take only what the story has written.
+        if story.faults.contains(where: { $0.kind == .power }) { order(APICall(.writeBack)) }
         timer.set(to: start)
     }
 
@@ -83,7 +86,9 @@ final class StoryPlayer {
         }
         guard unconfirmed == 0, unanswered == 0 else { return }
         history.faults = past.sorted { $0.value.time.upperBound < $1.value.time.upperBound }.map { index, fault in
-            History.PastFault(fault.fault, time: fault.time, hasMet: met.contains(index))
+            var past = History.PastFault(fault.fault, time: fault.time, hasMet: met.contains(index))
+            past.losses = losses[index] ?? []
+            return past
         }
         history.omittedFaults = story.faults.indices.filter { past[$0] == nil }.map { story.faults[$0].kind }
         done.take()?(.success((history, leader)))
@@ -148,11 +153,14 @@ final class StoryPlayer {
         var fault = ActiveFault(story.faults[index], leader: leader, message: message)
         fault.meetsDatagrams = cluster.sendsDatagrams
         let kind = fault.fault.kind
-        let others = faults(kind, on: fault.nodes)
+        if kind == .power, fault.nodes.isEmpty { fault.nodes = Array(cluster.nodes) }
+        let (others, wasDead) = (faults(kind, on: fault.nodes), dead)
         active[index] = (fault, elapsed)
         plan(.end(index), at: clock.time + fault.fault.length)
         if kind.needsTrigger || kind.isOfNode && kind != .disk { met.insert(index) }
-        if kind.isOfNode {
+        if kind.kills {
+            kill(index, fault, exceptFor: wasDead)
+        } else if kind.isOfNode {
             // The daemon refuses if the node is dead. Then this fault has not happened.
             set(kind, on: fault.nodes, from: others) { [unowned self] in active[index] = nil }
         } else if kind != .hold {
@@ -163,10 +171,11 @@ final class StoryPlayer {
 
     private func end(_ index: Int) {
         guard let fault = active[index]?.fault else { return }
-        let before = faults(fault.fault.kind, on: fault.nodes)
+        let (before, wasDead) = (faults(fault.fault.kind, on: fault.nodes), dead)
         retire(index)
         switch fault.fault.kind {
         case .hold: release(index)
+        case .kill, .power: wasDead.subtracting(dead).sorted().forEach(restart)
         case let kind where kind.isOfNode: set(kind, on: fault.nodes, from: before) {}
         default: setLinks()
         }
@@ -182,6 +191,36 @@ final class StoryPlayer {
             .sorted { $0.value.since < $1.value.since }.map(\.key)
     }
 
+    /// The nodes that the active faults keep without a process.
+    private var dead: Set<Int> {
+        Set(active.values.filter(\.fault.fault.kind.kills).flatMap(\.fault.nodes))
+    }
+
+    private func kill(_ index: Int, _ fault: ActiveFault, exceptFor dead: Set<Int>) {
+        let nodes = fault.nodes
+        for pause in nodes.flatMap({ faults(.pause, on: [$0]) }) { retire(pause) }
+        guard fault.fault.kind == .power else {
+            if dead.contains(nodes[0]) { return }
+            // The daemon refuses if the node has crashed. Then this fault has not happened.
+            let call = APICall(.kill, on: NodeName.name(of: nodes[0]), ["for": Self.secondsDead])
+            return order(call, refused: { [unowned self] in active[index] = nil })
+        }
+        let (list, share) = (nodes.map(String.init).joined(separator: ","), Double(fault.fault.amount) / 100)
+        order(APICall(.cutPower, ["nodes": list, "for": Self.secondsDead, "torn": share]), refused: nil) {
+            [unowned self] answer throws(DocumentError) in
+            let result = try PowerCutResult(parsing: answer)
+            losses[index] = result.losses
+            cluster.notesOnPower.formUnion(result.notes.map { "in a power cut, \($0)" })
+        }
+    }
+
+    private func restart(_ node: Int) {
+        history.restarts += 1
+        order(APICall(.start, on: NodeName.name(of: node)), refused: {})
+        // A new process has the right time.
+        if !faults(.clock, on: [node]).isEmpty { set(.clock, on: [node], from: []) {} }
+    }
+
     /// Brings a node into the state that its active faults of one kind ask for. Where they overlap, the end of one must
     /// not end the other.
     ///
@@ -193,15 +232,8 @@ final class StoryPlayer {
             order(APICall(operation, on: NodeName.name(of: nodes[0]), parameters), refused: refused, then: then)
         }
         switch kind {
-        case .kill where before.isEmpty:
-            act(.kill, ["for": Self.secondsDead])
-            for pause in faults(.pause, on: nodes) { retire(pause) }
-        case .kill where now.isEmpty:
-            act(.start)
-            // A new process has the right time.
-            if !faults(.clock, on: nodes).isEmpty { set(.clock, on: nodes, from: []) {} }
         // A node that the story has killed gets its clock when it starts.
-        case .clock where !faults(.kill, on: nodes).isEmpty: break
+        case .clock where dead.contains(nodes[0]): break
         case .pause where before.isEmpty: act(.pause)
         case .pause where now.isEmpty: act(.resume)
         case .clock: act(.clock, ["seconds": amount])

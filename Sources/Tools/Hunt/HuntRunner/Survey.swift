@@ -34,7 +34,7 @@ struct Survey {
     init(of cluster: HuntedCluster, formation: Duration, _ waits: Waits, _ loop: HuntLoop) throws(Failure) {
         (self.cluster, self.loop) = (cluster, loop)
         defer { cluster.cancel() }
-        wasFormed = try loop.wait { cluster.reset(formation: formation, withDisks: false, done: $0) }.get().isFormed
+        wasFormed = try loop.wait { cluster.reset(formation: formation, for: [], done: $0) }.get().isFormed
         var warmUp: WarmUp?
         let first = try loop.wait { warmUp = WarmUp(cluster, waits, habits: Self.allHabits, done: $0) }
             .get()

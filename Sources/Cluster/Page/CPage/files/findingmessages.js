@@ -14,7 +14,7 @@ const ARROW_LIMITS = {
 };
 
 /** @param {PastFault} fault */
-const closesConnections = ({ kind }) => ['cut', 'silence', 'tear', 'kill'].includes(kind);
+const closesConnections = ({ kind }) => ['cut', 'silence', 'tear', 'kill', 'power'].includes(kind);
 
 /**
  * Marks each message with its fate, and returns them in order of time, with those that only a fault names.

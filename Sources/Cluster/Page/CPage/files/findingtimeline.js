@@ -206,7 +206,7 @@ class LifeTimeline {
    */
   #band(fault) {
     const { columns } = this, own = fault.nodes.map((node) => columns[this.#columnOf(node)]).filter(Boolean);
-    const isOfNodes = ['kill', 'pause', 'disk', 'clock', 'cut', 'silence'].includes(fault.kind);
+    const isOfNodes = ['kill', 'power', 'pause', 'disk', 'clock', 'cut', 'silence'].includes(fault.kind);
     const ends = (own.length ? own : columns).map(({ middle }) => middle);
     const stretches = isOfNodes && own.length
       ? own.map(({ left, width }) => ({ left, width }))

@@ -118,6 +118,7 @@ extension History.PastFault {
             "began": .microseconds(time.lowerBound), "ended": .microseconds(time.upperBound), "met": .bool(hasMet),
             "text": .string(active.beginning),
         ]
+        if kind == .power { members["lost"] = .array(losses.map(\.json)) }
         members["message"] = active.message.map {
             ["from": .string(nodeName($0.from)), "to": .string(nodeName($0.to)), "name": .string($0.name)]
         }

@@ -12,7 +12,9 @@ extension History {
     package func sentences(witnesses: [Call] = [], writes: CheckerNeeds.Writes = .add) -> [Sentence] {
         let calls = calls.filter { $0.outcome != .refused || witnesses.contains($0) }.sorted { $0.began < $1.began }
         let lastStart = (calls.map(\.began) + faults.map(\.time.lowerBound)).max() ?? .zero
-        var sentences: [Sentence] = faults.map { ($0.time.lowerBound, $0.active.beginning) }
+        var sentences: [Sentence] = faults.flatMap { fault in
+            ([fault.active.beginning] + fault.sentencesOnLosses).map { (fault.time.lowerBound, $0) }
+        }
         // An end is worth a sentence only if something follows it, and no fault like it goes on.
         let ends = faults.filter { fault in
             let end = fault.time.upperBound
@@ -101,9 +103,23 @@ extension Call {
     fileprivate func overlaps(_ later: Call) -> Bool { later.began < ended && (!isRead || isAcknowledged) }
 }
 
+extension History.PastFault {
+    private static let maxToldLosses = 4
+
+    fileprivate var sentencesOnLosses: [String] {
+        if kind == .power, losses.isEmpty { return ["no file loses anything"] }
+        guard losses.count > Self.maxToldLosses else { return losses.map(\.sentence) }
+        let rest = losses[(Self.maxToldLosses - 1)...].map(\.file)
+        return losses.dropLast(rest.count).map(\.sentence) + ["\(ReadableText.few(rest)) lose data too"]
+    }
+}
+
 extension ActiveFault {
     private var who: String {
-        ReadableText.list(zip(nodes, fault.roles).map { $1 == .leader ? "the leader \(nodeName($0))" : nodeName($0) })
+        if fault.roles.isEmpty { return nodes.count == 1 ? nodeName(nodes[0]) : "all nodes" }
+        return ReadableText.list(
+            zip(nodes, fault.roles).map { $1 == .leader ? "the leader \(nodeName($0))" : nodeName($0) }
+        )
     }
 
     private var way: String {
@@ -121,6 +137,7 @@ extension ActiveFault {
         let deed =
             switch fault.kind {
             case .kill: "\(who) is killed, and starts again after \(length)"
+            case .power: "the power of \(who) fails for \(length)"
             case .pause: "\(who) stands still for \(length)"
             case .cut: "\(who) \(are) cut off from the others for \(length)"
             case .silence: "\(who) \(are) cut off from the others for \(length), and dials hang"
@@ -145,6 +162,7 @@ extension ActiveFault {
         let who = ReadableText.list(nodes.map(nodeName))
         return switch fault.kind {
         case .kill: "\(who) starts again"
+        case .power: "the power of \(who) is back"
         case .pause: "\(who) goes on"
         case .cut, .silence: "\(who) can be reached again"
         case .tear: "\(who) can reach each other again"

@@ -8,6 +8,8 @@ package struct History: Sendable {
         package let time: ClosedRange<Duration>
         /// Whether the fault has met a message or a process. Otherwise the program cannot have noticed it.
         package var hasMet: Bool
+        /// What a power cut has taken from the files.
+        package var losses: [FileLoss] = []
 
         package init(_ active: ActiveFault, time: ClosedRange<Duration>, hasMet: Bool) {
             (self.active, self.time, self.hasMet) = (active, time, hasMet)
@@ -43,6 +45,8 @@ package struct History: Sendable {
     /// The faults that have not happened, as when their message has not come.
     package var omittedFaults: [Fault.Kind] = []
     package var crashes: [Crash] = []
+    /// How often the story has started a node again.
+    package var restarts = 0
 
     /// When all faults were over, and all requests of the story were answered.
     package var healed: Duration?

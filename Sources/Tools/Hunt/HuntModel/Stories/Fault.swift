@@ -21,23 +21,36 @@ package struct Fault: Hashable, Sendable {
         case disk, clock
         /// Delivers datagrams twice, or after the next one.
         case duplicate, reorder
+        /// Kills nodes at once, and takes from their files what was not synchronised.
+        case power
 
-        /// A program may rely on TCP, which never drops a message from the middle of a connection.
-        package static let usual = allCases.filter { $0 != .drop }
+        /// A program may rely on TCP, which never drops a message from the middle of a connection. And most small programs
+        /// have never promised to survive a power cut.
+        package static let usual = allCases.filter { $0 != .drop && $0 != .power }
+
+        /// The words for kinds in `--faults` and hunt.yaml.
+        package static let words = allCases.map(\.rawValue) + ["usual"]
+
+        /// Returns the kinds that some of the ``words`` name.
+        package static func named(_ words: [String]) -> [Kind] {
+            words.flatMap { word in Kind(rawValue: word).map { [$0] } ?? usual.filter { !words.contains($0.rawValue) } }
+        }
 
         package var needsWire: Bool { ![.kill, .pause, .clock].contains(self) }
         package var needsDatagrams: Bool { self == .duplicate || self == .reorder }
         package var needsTrigger: Bool { self == .tear || self == .hold }
-        /// Whether the fault concerns one node's processes, and not the links.
-        package var isOfNode: Bool { [.kill, .pause, .disk, .clock].contains(self) }
+        /// Whether the fault concerns the processes of nodes, and not the links.
+        package var isOfNode: Bool { [.kill, .pause, .disk, .clock, .power].contains(self) }
+        package var kills: Bool { self == .kill || self == .power }
         /// Whether the others lose sight of a node, so that their timeouts run.
-        var isOutage: Bool { [.kill, .pause, .cut, .silence].contains(self) }
+        var isOutage: Bool { [.kill, .pause, .cut, .silence, .power].contains(self) }
 
-        /// How many nodes a fault may name. One that impairs links and names none is on every link.
+        /// How many nodes a fault may name. If it names none, it is on every link or on every node.
         func roleCounts(among nodes: Int) -> [Int] {
             switch self {
             case .kill, .pause, .disk, .clock: [1]
             case .cut, .silence: Array(1...nodes)
+            case .power: Array(0...nodes)
             case .oneway: [2]
             case .tear, .hold: [0]
             case .delay, .loss, .drop, .duplicate, .reorder: [0, 2]
@@ -50,6 +63,8 @@ package struct Fault: Hashable, Sendable {
             case .kill, .pause, .cut, .silence, .oneway, .tear, .hold: nil
             case .delay, .disk: ("ms", 1...10_000)
             case .loss, .drop, .duplicate, .reorder: ("%", 1...100)
+            // The share of an unsynchronised append that stays. A story leaves it out if it is 0.
+            case .power: ("%", 1...99)
             case .clock: ("s", -86_400...86_400)
             }
         }
@@ -81,7 +96,7 @@ package struct ActiveFault: Equatable, Sendable {
     package static let slightDelay = ActiveFault(Fault(kind: .delay, at: 0, length: 1, amount: 1), leader: 1)
 
     package let fault: Fault
-    package let nodes: [Int]
+    package var nodes: [Int]
     package let message: HeldMessage?
     /// Whether the nodes send datagrams, to which some faults do something else than to a connection.
     package var meetsDatagrams = false
@@ -97,7 +112,7 @@ package struct ActiveFault: Equatable, Sendable {
     package func explains(_ contact: FaultContact) -> Bool {
         let effect: FaultContact.Effect? =
             switch fault.kind {
-            case .kill, .pause, .disk, .clock, .hold: nil
+            case .kill, .pause, .disk, .clock, .power, .hold: nil
             case .cut, .silence, .tear: .cut
             case .oneway, .loss, .drop: .loss
             case .delay: .delay
@@ -112,7 +127,7 @@ package struct ActiveFault: Equatable, Sendable {
 
     private func concerns(from: Int, to: Int) -> Bool {
         switch fault.kind {
-        case .kill, .pause, .disk, .clock, .hold: false
+        case .kill, .pause, .disk, .clock, .power, .hold: false
         case .cut, .silence: nodes.contains(from) != nodes.contains(to)
         case .tear: nodes.contains(from) && nodes.contains(to)
         case .oneway, .delay, .loss, .drop, .duplicate, .reorder: nodes.isEmpty || nodes == [from, to]

@@ -105,6 +105,7 @@ extension Story {
 
     fileprivate var withSimplerFaults: [Story] {
         changingEachFault { $0.length = min($0.length, Fault.moment) } + changingEachFault { $0.trigger?.nth = 1 }
+            + changingEachFault { if $0.kind == .power { $0.amount = 0 } }
     }
 
     private func changingEachFault(_ change: (inout Fault) -> Void) -> [Story] {

@@ -81,7 +81,9 @@ extension ClientRequest {
 extension Fault {
     fileprivate var words: [String] {
         var words = [kind.rawValue] + roles.map(\.word)
-        if let unit = kind.measure?.unit { words += ["by", "\(amount)\(unit)"] }
+        if let unit = kind.measure?.unit, kind != .power || amount > 0 {
+            words += [kind.preposition, "\(amount)\(unit)"]
+        }
         words += ["for", "\(length)ms"]
         guard let trigger else { return words }
         return words + ["on", "\(trigger.nth)", trigger.type ?? "*"] + (trigger.from.map { ["from", $0.word] } ?? [])
@@ -99,8 +101,8 @@ extension Fault {
     fileprivate init(_ kind: Kind, at: Milliseconds, _ line: inout StoryLine) throws(StoryError) {
         self.init(kind: kind, at: at, length: 0)
         while let role = line.role(ofMessage: true) { roles.append(role) }
-        if let (unit, range) = kind.measure {
-            guard line.skip("by") else { throw line.expected("one of the \(line.nodes) nodes, or \"by\"") }
+        if let (unit, range) = kind.measure, kind != .power || line.words.first == kind.preposition[...] {
+            guard line.skip(kind.preposition) else { throw line.expected("one of the \(line.nodes) nodes, or \"by\"") }
             amount =
                 switch unit {
                 case "ms": try line.milliseconds(in: range)
@@ -119,6 +121,11 @@ extension Fault {
             throw line.expected("the message, such as \"on 1 VOTE\"")
         }
     }
+}
+
+extension Fault.Kind {
+    /// The word before the amount.
+    fileprivate var preposition: String { self == .power ? "torn" : "by" }
 }
 
 extension Fault.Trigger {

@@ -10,6 +10,8 @@ package struct StoryGenerator: Sendable {
     /// How long the leader is away in the stories that look for the program's timeout.
     private static let absences: [Milliseconds] = [2_000, 6_000, 20_000, 45_000]
     private static let writesInAbsence = 40
+    /// How long before a power cut clients write.
+    private static let leadsOfLastWrites: [Milliseconds] = [40, 15, 3]
     private static let singleFaultLives = 16
     private static let maxTypes = 200
 
@@ -109,11 +111,18 @@ package struct StoryGenerator: Sendable {
         let span = max(tempo, min(tempo * pick(Self.stretches), Self.maxStretch))
         played += span
         let count = drawn <= Self.singleFaultLives ? 1 : number(in: 1...min(4, 2 + drawn / 100))
-        let faults = (0..<count).map { _ in fault(within: span) }
+        var faults = (0..<count).map { _ in fault(within: span) }
         var times = (0..<number(in: reads ? 12...30 : 4...16)).map { _ in number(in: 0...span) }
         // Bugs hide at the edges of a fault.
         for fault in faults {
             times += [fault.at + 5, fault.at + number(in: 1...fault.length), fault.at + fault.length + 5]
+        }
+        // A power cut takes what was written last. Without a slow disk, it would hardly ever come during a sync.
+        for cut in faults where cut.kind == .power {
+            times += Self.leadsOfLastWrites.map { cut.at - $0 }
+            guard pick([true, false]) else { continue }
+            let role = cut.roles.first { $0 != .sender && $0 != .receiver } ?? roles[0]
+            faults.append(Fault(kind: .disk, at: 0, length: cut.at + cut.length, roles: [role], amount: 100))
         }
         let requests = times.sorted().enumerated().map { request($0 + 1, at: $1) }
         return Story(nodes: nodes, requests: requests + rivals(of: requests), faults: faults)
@@ -150,6 +159,11 @@ package struct StoryGenerator: Sendable {
         }
         let isGroup = kind == .cut || kind == .silence
         fault.roles = Array(cast.prefix(pick(kind.roleCounts(among: isGroup ? max(1, nodes / 2) : nodes))))
+        if kind == .power {
+            fault.at += Self.leadsOfLastWrites[0]
+            // Where one node keeps its power, it usually has what the others lose.
+            if fault.roles.count == nodes || pick([true, false]) { fault.roles = [] }
+        }
         fault.amount = amount(of: kind, within: span)
         return fault
     }
@@ -159,6 +173,7 @@ package struct StoryGenerator: Sendable {
         case .kill, .pause, .cut, .silence, .oneway, .tear, .hold: 0
         case .delay, .disk: min(5 + span / pick([2, 5, 20]), 1_000)
         case .loss, .drop, .duplicate, .reorder: pick([10, 30, 50])
+        case .power: pick([0, 0, 30, 80])
         case .clock: pick([-3_600, -30, -2, 1, 4, 30].filter { .seconds($0) <= maxClockLead })
         }
     }

@@ -116,9 +116,9 @@ extension HuntPlan {
     private mutating func readFaults(_ file: ConfigSection) {
         if file.has("life") { life = file.value("life", as: .duration(ConfigLimits.period), default: .zero) }
         guard file.has("faults") else { return }
-        let names = Fault.Kind.allCases.map(\.rawValue)
+        let names = Fault.Kind.words
         let name = ConfigValueKind.string("one of \(names.joined(separator: ", "))") { names.contains($0) }
-        faults = file.list("faults", of: name, example: "[kill, cut]", default: []).compactMap(Fault.Kind.init)
+        faults = Fault.Kind.named(file.list("faults", of: name, example: "[kill, cut]", default: []))
     }
 }
 

@@ -47,6 +47,8 @@ import Testing
     @Test(arguments: [
         ("1.5s pause node-2 for 2m", "1500ms pause node-2 for 120000ms"),
         ("1s cas v2 from v0 at leader key k2", "1000ms cas v2 from v0 at leader key k2"),
+        ("1s power for 1s", "1000ms power for 1000ms"),
+        ("1s power leader node-3 torn 30% for 1s", "1000ms power leader node-3 torn 30% for 1000ms"),
         ("0s delay by 0.25s for 0.1h", "0ms delay by 250ms for 360000ms"),
         ("1500us disk node-1 by 2s for 1ns", "2ms disk node-1 by 2000ms for 1ms"),
         ("+5ms clock node-1 by -1h for 1s", "5ms clock node-1 by -3600s for 1000ms"),

@@ -1,0 +1,249 @@
+"""Power cuts, by hand and in a hunt. What a file has lost is read from the file, not from the supervisor's answer."""
+
+import json
+import shutil
+import socket
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from control import Control
+from eventually import eventually
+from hunted import AGAIN, BROKEN, LOG
+from processes import kill_and_wait
+
+#: Runs the Python that a client sends, and answers when that is done.
+NODE = """
+import ctypes, mmap, os, socket, subprocess, time
+from os import O_APPEND, O_CREAT, O_RDWR
+libc = ctypes.CDLL(None)
+def put(path, text, flags=0):
+    file = os.open(path, O_RDWR | O_CREAT | O_APPEND | flags)
+    os.write(file, text.encode())
+    return file
+if not os.path.exists("settings"): put("settings", "from the first start")
+server = socket.create_server(("127.0.0.1", int(os.environ["PORT"])))
+while True:
+    with server.accept()[0] as client:
+        if code := client.makefile().read():
+            exec(code)
+            client.sendall(b"done")
+"""
+
+
+@pytest.fixture
+def cluster(new_cluster):
+    command = json.dumps([sys.executable, "-S", "../node.py"])
+    cluster = new_cluster(f"power_cuts: true\nmesh: {{links: none}}\nworker: {{command: {command}}}\n")
+    (cluster.directory / "node.py").write_text(NODE)
+    cluster.do("up", 2)
+    return cluster
+
+
+def begin(cluster, code, node=1):
+    client = socket.create_connection(("127.0.0.1", cluster.port(node)), timeout=30)
+    client.sendall(code.encode())
+    client.shutdown(socket.SHUT_WR)
+    return client
+
+
+def do(cluster, code, node=1):
+    with begin(cluster, code, node) as client:
+        assert client.recv(4) == b"done", cluster.logs()
+
+
+def cut(cluster, *arguments):
+    return json.loads(cluster.do("kill", *(arguments or [1]), "--power", "--for", "1h", "--json"))
+
+
+def content(cluster, name, node=1):
+    return (cluster.folder(node) / name).read_text()
+
+
+def post(cluster, target):
+    with Control(cluster.directory) as control:
+        return control.ask("POST", f"/v1/{target}")
+
+
+#: What a node does with the file FILE, and what the file holds after the cut.
+WAYS = {
+    "never": ("put(FILE, 'a')", ""),
+    "fsync": ("os.fsync(put(FILE, 'a')); put(FILE, 'b')", "a"),
+    "fdatasync": ("os.fdatasync(put(FILE, 'a')); put(FILE, 'b')", "a"),
+    "reader": ("put(FILE, 'a'); os.fsync(os.open(FILE, os.O_RDONLY)); put(FILE, 'b')", "a"),
+    "child": ("put(FILE, 'a'); subprocess.run(['sync', FILE], check=True); put(FILE, 'b')", "a"),
+    "folder": ("put(FILE, 'a'); os.fsync(os.open('.', os.O_RDONLY))", ""),
+    "renamed": ("os.fsync(put('new', 'a')); os.rename('new', FILE)", "a"),
+    "renamed-early": ("os.fsync(put(FILE, 'a')); put('new', 'b'); os.rename('new', FILE)", ""),
+    "rewritten": ("os.fsync(put(FILE, 'long')); put(FILE, 'b', os.O_TRUNC)", "long"),
+    "in-place": ("os.fsync(put(FILE, 'abc')); os.pwrite(os.open(FILE, O_RDWR), b'X', 1)", "abc"),
+    "mapped": ("f = put(FILE, 'abc'); os.fsync(f); mmap.mmap(f, 3)[1:2] = b'X'", "abc"),
+    "o-sync": ("put(FILE, 'a', os.O_SYNC)", "a"),
+    "o-dsync-renamed": ("os.close(put('new', 'a', os.O_DSYNC)); os.rename('new', FILE)", "a"),
+    "rwf-dsync": ("os.pwritev(put(FILE, ''), [b'a'], 0, os.RWF_DSYNC)", "a"),
+    "relative": ("os.write(os.open('node-1/' + FILE, O_RDWR | O_CREAT, dir_fd=os.open('..', 0)), b'a')", ""),
+    "inode-reused": ("os.close(put('old', 'x', os.O_SYNC)); os.unlink('old'); put(FILE, 'a')", ""),
+}
+
+
+def test_a_file_keeps_what_was_synchronised(cluster):
+    for name, (code, _) in WAYS.items():
+        do(cluster, f"FILE = {name!r}; {code}")
+    do(cluster, "put('../beside', 'a')")
+    do(cluster, "put('other', 'a')", node=2)
+    result = cut(cluster)
+    assert {name: content(cluster, name) for name in WAYS} == {name: kept for name, (_, kept) in WAYS.items()}
+    assert (content(cluster, "settings"), content(cluster, "../beside")) == ("from the first start", "")
+    assert content(cluster, "other", node=2) == "a"
+    assert {"node": "node-1", "file": "node-1/fsync", "offset": 1, "bytes": 1, "torn": False, "text": "b"} in result["lost"]
+    assert result["notes"] == []
+
+
+@pytest.mark.parametrize("call", ["libc.syncfs(f)", "mmap.mmap(f, 1).flush()"])
+def test_other_syncs_count_too(cluster, call):
+    do(cluster, f"f = put('log', 'a'); {call}; put('log', 'b')")
+    cut(cluster)
+    assert content(cluster, "log") == "a"
+
+
+def test_an_append_is_torn_and_the_rest_survives_the_next_cut(cluster):
+    do(cluster, "os.fsync(put('log', 'one\\n')); put('log', 'second\\n')")
+    said = cluster.do("kill", 1, "--power", "--torn", "50%", "--for", "1h")
+    assert said == 'node-1/log is torn, and loses 4 bytes that were not synchronised ("ond\\n")\n'
+    cluster.do("start", 1)
+    do(cluster, "put('log', 'more')")
+    cut(cluster)
+    assert content(cluster, "log") == "one\nsec"
+
+
+def test_a_kill_neither_synchronises_nor_loses(cluster):
+    do(cluster, "put('log', 'a')")
+    cluster.do("kill", 1, "--for", "1h")
+    cluster.do("start", 1)
+    cluster.do("stop", 1)
+    assert content(cluster, "log") == "a"
+    cut(cluster)
+    assert (content(cluster, "log"), cluster.node(1)["state"]) == ("", "stopped")
+
+
+def test_a_restarted_node_finds_its_files_put_back(cluster):
+    for node in 1, 2:
+        do(cluster, "put('log', 'a')", node)
+    cluster.do("kill", "all", "--power")
+    cluster.do("up")
+    for node in 1, 2:
+        do(cluster, "assert open('log').read() == ''", node)
+
+
+def test_a_sync_that_waits_for_a_slow_disk_has_saved_nothing(cluster):
+    assert post(cluster, "nodes/1/disk?delay=1000")[0] == 200
+    with begin(cluster, "os.fsync(put('log', 'a'))"):
+        eventually(lambda: post(cluster, "nodes/1/disk?delay=1000")[1]["delayed"], "the sync waits")
+        cut(cluster)
+    assert content(cluster, "log") == ""
+
+
+def test_a_process_that_has_left_the_group_dies_too(cluster):
+    do(cluster, "put('../pid', str(subprocess.Popen(['/bin/sleep', '1000'], start_new_session=True, env={}).pid), os.O_SYNC)")
+    cut(cluster)
+    status = Path(f"/proc/{content(cluster, '../pid')}/stat")
+    assert not status.exists() or ") Z " in status.read_text()
+
+
+def test_what_cannot_be_followed_keeps_everything_and_is_named(cluster, tmp_path_factory):
+    outside = tmp_path_factory.mktemp("outside") / "log"
+    do(cluster, f"os.fsync(put('{outside}', 'a')); put('{outside}', 'b'); put('../shared', 'a')")
+    do(cluster, "put('../shared', 'b')", node=2)
+    assert cut(cluster)["notes"] == [
+        "shared keeps everything: several nodes write to it",
+        f"{outside} keeps everything: it lies outside the cluster's directory",
+    ]
+    assert (outside.read_text(), content(cluster, "../shared")) == ("ab", "ab")
+
+
+def test_a_node_that_has_outlived_its_daemon_keeps_everything(cluster):
+    do(cluster, "f = put('log', 'a')")
+    kill_and_wait(cluster.status()["supervisor"]["pid"])
+    do(cluster, "os.fsync(f)")
+    cluster.do("up")
+    do(cluster, "put('log', 'b')")
+    assert cut(cluster)["notes"] == ["the files of node-1 keep everything: an earlier daemon has started its process"]
+    cluster.do("start", 1)
+    do(cluster, "put('log', 'c')")
+    cut(cluster)
+    assert content(cluster, "log") == "ab"
+
+
+def test_a_wrong_request_changes_nothing(cluster):
+    do(cluster, "put('log', 'a')")
+    for query, code in {"": 400, "nodes=1,9": 404, "nodes=1,": 404, "nodes=1&torn=1": 400, "nodes=1&keep=true": 400}.items():
+        assert post(cluster, f"power/cut?{query}")[0] == code, query
+    assert cluster.run("kill", 1, "--torn", "50%").returncode == 2
+    assert (content(cluster, "log"), cluster.restarts()) == ("a", 0)
+
+
+def test_a_cluster_has_to_be_started_for_it(new_cluster):
+    cluster = new_cluster()
+    cluster.do("up", 1)
+    result = cluster.run("kill", 1, "--power")
+    assert result.returncode == 1 and "`power_cuts: true`" in result.stderr
+    assert cluster.restarts() == 0
+
+
+def test_a_forgotten_sync_is_found_only_with_power_cuts(store):
+    store.promises(settle="1s")
+    assert "--faults usual,power" in store.run("hunt", "--nodes", 1, "--seconds", 1, "--seed", 1, code=None).stdout
+    [story] = store.report("hunt", "--nodes", 1, "--faults", "power", "--seed", 1, code=BROKEN)["stories"]
+    assert (story["faults"], story["writes"]) == (1, 1)
+    assert any(step.startswith("node-1/journal loses ") for step in story["steps"]), story
+    store.runs("flushes")
+    store.promises()
+    assert store.report(*AGAIN)["verdict"] == "not_broken"
+
+
+def test_a_kill_and_a_power_cut_do_not_end_each_other(store):
+    store.runs("flushes")
+    store.promises(keep="[sh, -c, 'cp \"$HUNT_HISTORY\" \"$SEEN\"']", requests=LOG)
+    store.environment["SEEN"] = str(store.folder.parent / "seen.json")
+    store.passes("0ms kill node-1 for 900ms", "10ms power for 10ms", "500ms read at node-1", nodes=1)
+    [read] = json.loads(Path(store.environment["SEEN"]).read_text())["calls"]
+    assert read["outcome"] == "refused"
+
+
+def built_in(store, durability):
+    store.write("cluster.yaml", f"mesh: {{durability: {durability}}}\n")
+    store.write("hunt.yaml", "settle: 20s\n" if durability == "strict" else "settle: 1s\n")
+    slow = [f"0ms disk node-{number} by 300ms for 1500ms" for number in (1, 2, 3)]
+    store.story(*slow, "1ms write v1 at node-1", "1000ms write v2 at node-2", "1200ms power torn 50% for 10ms")
+
+
+def test_the_built_in_node_survives_with_strict_durability(store):
+    built_in(store, "strict")
+    assert store.report("hunt", "again", "--times", 2)["verdict"] == "not_broken"
+    assert store.report("hunt", "--faults", "power", "--seconds", 3)["faults"]["power"]
+
+
+def test_the_built_in_node_loses_only_its_latest_writes(store):
+    built_in(store, "normal")
+    store.story("0ms write v1 at node-1", *[f"1500ms disk node-{n} by 10s for 1500ms" for n in (1, 2, 3)],
+                "1510ms write v2 at node-2", "2500ms power for 10ms")
+    store.report(*AGAIN, code=BROKEN)
+    assert store.history()["breach"]["values"] == ["v2"]
+
+
+@pytest.mark.skipif(not shutil.which("redis-server"), reason="needs redis-server")
+@pytest.mark.parametrize(("policy", "kept"), [("always", "1"), ("no", "0")])
+def test_redis_keeps_what_its_manual_says(new_cluster, policy, kept):
+    command = f'[redis-server, --bind, 127.0.0.1, --port, "{{{{port}}}}", --appendonly, "yes", --appendfsync, "{policy}"]'
+    cluster = new_cluster(f"power_cuts: true\ntemplate: none\nworker: {{command: {command}}}\n")
+    cluster.do("up", 1)
+
+    def ask(*words):
+        return subprocess.check_output(["redis-cli", "-p", str(cluster.port(1)), *words], text=True).strip()
+
+    assert ask("set", "a", "1") == "OK"
+    cut(cluster)
+    cluster.do("start", 1)
+    assert ask("dbsize") == kept

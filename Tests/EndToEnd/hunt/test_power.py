@@ -196,11 +196,10 @@ def test_a_forgotten_sync_is_found_only_with_power_cuts(store):
     store.promises(settle="1s")
     assert "--faults usual,power" in store.run("hunt", "--nodes", 1, "--seconds", 1, "--seed", 1, code=None).stdout
     [story] = store.report("hunt", "--nodes", 1, "--faults", "power", "--seed", 1, code=BROKEN)["stories"]
-    assert (story["faults"], story["writes"]) == (1, 1)
-    assert any(step.startswith("node-1/journal loses ") for step in story["steps"]), story
+    assert any(step.startswith("node-1/journal ") and "not synchronised" in step for step in story["steps"]), story
     store.runs("flushes")
     store.promises()
-    assert store.report(*AGAIN)["verdict"] == "not_broken"
+    store.passes("0ms write v1 at node-1 and wait", "1ms power for 1ms", nodes=1)
 
 
 def test_a_kill_and_a_power_cut_do_not_end_each_other(store):
@@ -212,23 +211,34 @@ def test_a_kill_and_a_power_cut_do_not_end_each_other(store):
     assert read["outcome"] == "refused"
 
 
+def test_a_story_waits_for_an_answer(store):
+    store.runs("flushes")
+    store.promises(keep="[sh, -c, 'cp \"$HUNT_HISTORY\" \"$SEEN\"']", requests=LOG)
+    store.environment["SEEN"] = str(store.folder.parent / "seen.json")
+    store.passes("0ms disk node-1 by 500ms for 5ms", "1ms write v1 at node-1 and wait", "2ms power for 1ms", nodes=1)
+    history = json.loads(Path(store.environment["SEEN"]).read_text())
+    [write], [cut] = history["calls"], [fault for fault in history["faults"] if fault["kind"] == "power"]
+    assert write["outcome"] == "acknowledged" and write["ended"] <= cut["began"] and cut["lost"] == []
+
+
 def built_in(store, durability):
     store.write("cluster.yaml", f"mesh: {{durability: {durability}}}\n")
     store.write("hunt.yaml", "settle: 20s\n" if durability == "strict" else "settle: 1s\n")
-    slow = [f"0ms disk node-{number} by 300ms for 1500ms" for number in (1, 2, 3)]
-    store.story(*slow, "1ms write v1 at node-1", "1000ms write v2 at node-2", "1200ms power torn 50% for 10ms")
 
 
 def test_the_built_in_node_survives_with_strict_durability(store):
     built_in(store, "strict")
+    slow = [f"0ms disk node-{number} by 300ms for 1500ms" for number in (1, 2, 3)]
+    store.story(*slow, "1ms write v1 at node-1 and wait", "1000ms write v2 at node-2", "1200ms power torn 50% for 10ms")
     assert store.report("hunt", "again", "--times", 2)["verdict"] == "not_broken"
-    assert store.report("hunt", "--faults", "power", "--seconds", 3)["faults"]["power"]
+    report = store.report("hunt", "--faults", "power", "--seconds", 3, "--seed", 1)
+    assert report["faults"]["power"]
 
 
 def test_the_built_in_node_loses_only_its_latest_writes(store):
     built_in(store, "normal")
-    store.story("0ms write v1 at node-1", *[f"1500ms disk node-{n} by 10s for 1500ms" for n in (1, 2, 3)],
-                "1510ms write v2 at node-2", "2500ms power for 10ms")
+    slow = [f"2000ms disk node-{number} by 10s for 100ms" for number in (1, 2, 3)]
+    store.story("0ms write v1 at node-1 and wait", *slow, "2010ms write v2 at node-2 and wait", "2020ms power for 10ms")
     store.report(*AGAIN, code=BROKEN)
     assert store.history()["breach"]["values"] == ["v2"]
 

@@ -51,6 +51,8 @@ package struct Coverage: Sendable {
 
     package init() {}
 
+    package var faultCount: Int { faults.values.reduce(0, +) }
+
     /// Notes how long the nodes have been without one that acknowledges writes.
     package mutating func noteElection(of time: Duration, among nodes: Int) {
         if nodes > 1, time >= Self.minElectionTime { electionTime = time }

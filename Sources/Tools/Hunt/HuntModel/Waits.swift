@@ -20,7 +20,7 @@ package struct Waits: Equatable, Sendable {
     /// How long nodes may fail to serve clients.
     package let recovery: Duration
     /// How long wrong answers have to stay unchanged.
-    private var quiet: Duration
+    package private(set) var quiet: Duration
     /// The time after healing at which any breach stands; nil if the other rules decide.
     private var end: Duration?
 

@@ -13,6 +13,8 @@ struct Evidence {
     let history: JSONValue
     /// The steps in words; the last one is the breach.
     let sentences: [String]
+    /// The same for a long story, with only the witnesses and the faults next to them.
+    let outline: [String]
     /// The document of the page.
     let run: [UInt8]
 
@@ -24,6 +26,11 @@ struct Evidence {
         let steps = life.history.sentences(witnesses: breach.witnesses, writes: plan.keep.needs.writes)
         let ending = ReadableText.onOneLine(Self.time(of: breach, in: life) + breach.text)
         sentences = steps.map { ReadableText.onOneLine($0.text) } + [ending]
+        let around = life.history.excerpt(around: breach.witnesses)
+        outline =
+            around.sentences(witnesses: breach.witnesses, writes: plan.keep.needs.writes).map {
+                ReadableText.onOneLine($0.text)
+            } + [ending]
         let start = Timestamp(milliseconds: life.storyStart / 1_000)
         var (run, status) = try Record.recorded(since: start, layout, setup.invocation)
         for (time, text) in steps { run.add(step: text, atMicroseconds: life.storyStart + time.nanoseconds / 1_000) }
@@ -42,7 +49,7 @@ struct Evidence {
         guard breach.property != .safety else { return "" }
         let wait =
             breach.property == .convergence
-            ? life.judge.waits.settle : .seconds(life.timeSinceHealing.components.seconds)
+            ? life.judge.waits.quiet : .seconds(life.timeSinceHealing.components.seconds)
         return
             "\(ReadableText.trimmed(wait.seconds)) s \(life.history.faults.isEmpty ? "later" : "after all is healed"), "
     }

@@ -18,7 +18,7 @@ extension Hunt {
         }
         let start = MonotonicClock.now()
         for (file, story) in try files.map({ file throws(Failure) in (file, try file.load()) }) {
-            line.draw("running \(file.path) \(ReadableText.count(lives, "time"))")
+            line.show { "running \(file.path) \(ReadableText.count(lives, "time"))" }
             let earlier = report.stories.count
             let result = Result { () throws(Failure) in try self.trial(of: story, in: file, lives: lives) }
             report.duration = MonotonicClock.now() - start
@@ -38,6 +38,7 @@ extension Hunt {
         (setup.cluster.nodes, setup.clusterCount) = (story.nodes, min(setup.clusterCount, lives))
         setup.kinds = story.faults.map(\.kind)
         return try Hunter.with(setup) { hunter throws(Failure) in
+            hunter.loop.everySecond(line.refresh)
             for fault in story.faults {
                 guard
                     let reason = hunter.obstacles[fault.kind] ?? fault.trigger.flatMap({ _ in hunter.obstacles[.hold] })
@@ -53,7 +54,7 @@ extension Hunt {
                     report.stories = earlier + [(file, trial)]
                     report.count(life.verdicts, of: setup.plan.checkers)
                     report.coverage.count(life.history.crashes)
-                    if case .success(let breach?) = life.result { hunter.giveSecondChance(to: life, accusedOf: breach) }
+                    if let breach = life.breach { hunter.giveSecondChance(to: life, accusedOf: breach) }
                     report.isUnconfirmed = hunter.hasSuspect
                     return trial.breaches == 0 || !invocation.arguments.has(Self.slow)
                 }
@@ -74,7 +75,7 @@ extension Hunt {
             return try print("\(mark)\(file.path): no promise broken in \(HuntReport.lives(trial.lives))")
         }
         try print(style(.bad, "✗ ") + "\(file.path) breaks the promise \(trial.breaches) of \(trial.lives) times")
-        try print(HuntReport.steps(of: evidence, style))
+        try print(HuntReport.steps(evidence.sentences, style))
         try file.save(evidence)
     }
 }

@@ -5,12 +5,16 @@ import Posix
 
 /// Searches for a story that breaks a promise, and shrinks it.
 extension Hunt {
+    /// A first story with more steps is printed in outline.
+    private static let maxFirstSteps = 12
+
     func search() throws(Failure) {
         let seconds = try invocation.arguments.number(Self.seconds, in: 1...1_000_000, of: invocation.verb) ?? 120
         report.seed = setup.seed
         invocation.console.note(setup.introduction)
         try Hunter.with(setup) { hunter throws(Failure) in
             try noteObstacles(hunter)
+            hunter.loop.everySecond(line.refresh)
             report.coverage.hasLeader = hunter.generator.hasLeader
             report.suggestsPower = setup.kinds == Fault.Kind.usual && hunter.obstacles[.disk] == nil
             while let (life, evidence) = try firstBreach(hunter, until: .seconds(seconds)) {
@@ -22,7 +26,7 @@ extension Hunt {
 
     private func noteObstacles(_ hunter: Hunter) throws(Failure) {
         let useless = setup.kinds.filter { $0.needsDatagrams && !hunter.sendsDatagrams }.map(\.rawValue)
-        if setup.kinds != Fault.Kind.usual, !useless.isEmpty {
+        if !Set(setup.kinds).isSuperset(of: Fault.Kind.usual), !useless.isEmpty {
             report.notes.append("not tried: \(useless.joined(separator: ", ")) (the nodes have sent no datagrams)")
         }
         for reason in Set(setup.kinds.filter { !$0.needsDatagrams }.compactMap { hunter.obstacles[$0] }).sorted() {
@@ -38,6 +42,12 @@ extension Hunt {
         let (start, before) = (MonotonicClock.now(), report.duration)
         var elapsed: Duration { before + (MonotonicClock.now() - start) }
         var found: (Life, Evidence)?
+        line.show { [unowned self] in
+            let time = before + (MonotonicClock.now() - start)
+            return
+                "searching: \(Int(time.seconds)) of \(Int(limit.seconds)) s, \(HuntReport.lives(report.coverage.lives)), "
+                + "\(ReadableText.count(report.coverage.faultCount, "fault")) so far"
+        }
         let stories = AnyIterator { elapsed < limit ? hunter.generator.next(within: limit - elapsed) : nil }
         try hunter.run(stories, waiting: hunter.fullWaits) { life, breach throws(Failure) in
             report.duration = elapsed
@@ -48,7 +58,6 @@ extension Hunt {
             } else {
                 count(life.history, hunter)
             }
-            line.draw(report.progress)
             return found == nil
         }
         try noteRemarks(hunter)
@@ -77,17 +86,11 @@ extension Hunt {
         let first = Trial(story: story, lives: 1, breaches: 1, evidence: evidence)
         let file = try save(story, evidence)
         (report.stories, report.isUnconfirmed) = ([(file, first)], hunter.hasSuspect)
+        let isLong = evidence.sentences.count > Self.maxFirstSteps
+        if isLong { try print("  in outline, without the other requests and faults:") }
+        try print(HuntReport.steps(isLong ? evidence.outline : evidence.sentences, style))
         try print("  the whole story is in \(file.path); looking for the shortest way there …")
-        let best = try StorySearch(hunter, for: evidence.breach.promise).shortest(from: first, evidence.breach) {
-            line.draw("  " + HuntReport.change(from: story, to: $0))
-        }
-        if !hunter.isSuspectCleared {
-            try print("  " + HuntReport.change(from: story, to: best.story))
-            try print(HuntReport.steps(of: best.evidence ?? evidence, style))
-            try print("  breaks it \(best.breaches) of \(best.lives) times")
-            try file.save(best.story, best.evidence ?? evidence)
-            report.stories = [(file, best)]
-        }
+        let best = try shrink(first, evidence, in: file, hunter)
         guard try isConfirmed(hunter) else {
             report.stories = []
             try file.delete()
@@ -95,6 +98,48 @@ extension Hunt {
         }
         if best.story.faults.isEmpty { report.notes.append("the promise breaks even without any fault") }
         return true
+    }
+
+    /// Keeps the best story so far in the file, so that Ctrl-C loses nothing.
+    private func shrink(_ first: Trial, _ evidence: Evidence, in file: StoryFile, _ hunter: Hunter) throws(Failure)
+        -> Trial
+    {
+        var shown: Story?
+        func keep(_ trial: Trial, doing activity: String) throws(Failure) {
+            try file.save(trial.story, trial.evidence ?? evidence)
+            report.stories = [(file, trial)]
+            showProgress("  \(activity): \(HuntReport.change(from: first.story, to: trial.story))", hunter)
+        }
+        func show(_ story: Story, _ evidence: Evidence) throws(Failure) {
+            if story == shown { return }
+            try print("  " + (shown == nil ? "" : "a better story: ") + HuntReport.change(from: first.story, to: story))
+            try print(HuntReport.steps(evidence.sentences, style))
+            shown = story
+        }
+        showProgress("  shrinking", hunter)
+        let search = StorySearch(hunter, for: evidence.breach.promise) { [unowned self] progress throws(Failure) in
+            switch progress {
+            case .shorter(let story, let evidence):
+                try keep(Trial(story: story, lives: 1, breaches: 1, evidence: evidence), doing: "shrinking")
+                report.isHastilyJudged = evidence.breach.property == .convergence
+            case .confirmed(let story, let evidence):
+                try show(story, evidence)
+                try keep(Trial(story: story, lives: 1, breaches: 1, evidence: evidence), doing: "repeating it")
+                report.isHastilyJudged = false
+            }
+        }
+        let best = try search.shortest(from: first, evidence.breach)
+        report.isHastilyJudged = false
+        if hunter.isSuspectCleared { return best }
+        try show(best.story, best.evidence ?? evidence)
+        try print("  breaks it \(best.breaches) of \(best.lives) times")
+        try keep(best, doing: "shrunk")
+        return best
+    }
+
+    private func showProgress(_ activity: String, _ hunter: Hunter) {
+        let before = hunter.lives
+        line.show { [unowned hunter] in "\(activity) (\(HuntReport.lives(hunter.lives - before)) since the last step)" }
     }
 
     private func save(_ story: Story, _ evidence: Evidence) throws(Failure) -> StoryFile {

@@ -63,12 +63,12 @@ final class Hunt {
     var setup: HuntSetup
     var invocation: Invocation { setup.invocation }
     var style: Style { invocation.console.style }
-    var line: LiveLine
+    let line: ProgressLine
     var report = HuntReport()
 
     private init(_ setup: HuntSetup) {
         self.setup = setup
-        line = LiveLine(setup.invocation.console)
+        line = ProgressLine(setup.invocation.console)
     }
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
@@ -151,6 +151,7 @@ final class Hunt {
                 "  watching the first cluster for up to a minute, in case it is only slow; `settle` in hunt.yaml spares that"
             )
         }
+        line.show { "  still watching the first cluster" }
         let suspect = try hunter.awaitSuspect()
         report.isUnconfirmed = false
         guard let (isCleared, time) = suspect else { return true }

@@ -30,6 +30,14 @@ final class HuntLoop {
         if transport.loop.now >= deadline { throw Failure(.timedOut, "timed out before the hunt had ended") }
     }
 
+    /// Runs an action once a second, for as long as the loop turns.
+    func everySecond(_ action: @escaping () -> Void) {
+        transport.loop.schedule(after: .seconds(1)) { [weak self] in
+            action()
+            self?.everySecond(action)
+        }
+    }
+
     /// Starts something that ends with a call of its argument, and turns until then.
     func wait<Value>(for start: (@escaping (Value) -> Void) -> Void) throws(Failure) -> Value {
         var result: Value?

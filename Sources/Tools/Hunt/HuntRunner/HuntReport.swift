@@ -27,6 +27,8 @@ struct HuntReport {
     var interruption: String?
     /// Whether the cluster of a finding is still being watched, in case it is only slow.
     var isUnconfirmed = false
+    /// Whether the saved story has so far broken the promise only with the shortened waits of shrinking.
+    var isHastilyJudged = false
     /// Whether the summary mentions the fault that is tried only on request.
     var suggestsPower = false
     var stories: [(file: StoryFile, trial: Trial)] = []
@@ -61,7 +63,9 @@ struct HuntReport {
     var closingNotes: [String] {
         let partly = unchecked.sorted { $0.key < $1.key }.map(\.value).filter { $0.lives < judgedLives || isBroken }
         let unconfirmed = "the nodes were not watched for the whole further minute, so they may only be slow"
-        return notes + coverage.notesOnCrashes + (isUnconfirmed ? [unconfirmed] : [])
+        let hasty =
+            "the shortened story has not yet had the whole time to settle; `supervisor hunt again` gives it that"
+        return notes + coverage.notesOnCrashes + (isUnconfirmed ? [unconfirmed] : []) + (isHastilyJudged ? [hasty] : [])
             + partly.map { "\($0.name) was not checked in \($0.lives) of \(Self.lives(judgedLives)): \($0.reason)" }
     }
 
@@ -71,10 +75,8 @@ struct HuntReport {
 
     private var extent: String { "\(Self.lives(coverage.lives)) (\(ReadableText.duration(seconds: duration.seconds)))" }
 
-    var progress: String { "no promise broken in \(extent)" }
-
     /// The line about the lives before a breach.
-    var prelude: String { "\(progress), with \(coverage.tried)" }
+    var prelude: String { "no promise broken in \(extent), with \(coverage.tried)" }
 
     func summary(_ style: Style) -> String {
         let head =
@@ -84,10 +86,10 @@ struct HuntReport {
             .joined(separator: "\n")
     }
 
-    static func steps(of evidence: Evidence, _ style: Style) -> String {
-        let lines = evidence.sentences.enumerated().map { index, text in
+    static func steps(_ sentences: [String], _ style: Style) -> String {
+        let lines = sentences.enumerated().map { index, text in
             (index < 9 ? "  " : " ") + style(.faint, "\(index + 1)") + "  "
-                + style(index == evidence.sentences.count - 1 ? .bad : nil, text)
+                + style(index == sentences.count - 1 ? .bad : nil, text)
         }
         return "\n" + lines.joined(separator: "\n") + "\n"
     }

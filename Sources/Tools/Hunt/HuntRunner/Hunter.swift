@@ -24,16 +24,19 @@ final class Hunter {
     private(set) var remarks: [String] = []
     /// The time that the nodes get to agree. It grows if they turn out to be slow, unless the user has chosen it.
     private(set) var settle: Duration
+    /// How many lives have ended.
+    private(set) var lives = 0
     /// The life that has been accused, and whose cluster runs on in case it is only slow.
     private var suspect: Life?
     private var survey: Survey?
-    private let loop: HuntLoop
+    let loop: HuntLoop
     private var clusters: [HuntedCluster] = []
     private var formation = Hunter.formationTime
     private var startDuration = Duration.zero
     private var longestLull = Duration.zero
-    private var lives = 0
     private var failedStarts = 0
+    /// How many lives run side by side. It falls if clusters fail to start beside each other.
+    private lazy var width = setup.clusterCount
     private var hasNotedCopy = false
 
     /// Calls `body` with a hunter, whose clusters are gone afterwards in any case.
@@ -83,6 +86,7 @@ final class Hunter {
             }
             try lookForDatagrams(in: life)
             (firstWriteDelay, startDuration) = (life.firstWriteDelay, life.startDuration ?? .zero)
+            generator.requestTime = life.history.shortestRequest
             generator.isTempoFixed = plan.life != nil
             generator.tempo =
                 plan.life.map { Int($0 / .milliseconds(1)) }
@@ -141,8 +145,8 @@ final class Hunter {
             Life(story, in: cluster, waits(), formation: formation)
         }
         if clusters.allSatisfy({ $0 === suspect?.cluster }) { try addCluster() }
-        let free = clusters.filter { $0 !== suspect?.cluster }.prefix(setup.clusterCount)
-        var running: [Life] = []
+        let free = clusters.filter { $0 !== suspect?.cluster }.prefix(width)
+        var (running, postponed): ([Life], [Story]) = ([], [])
         for cluster in free {
             if let story = stories.next() { running.append(begin(story, cluster)) }
         }
@@ -154,26 +158,33 @@ final class Hunter {
             }
             let life = running.remove(at: index)
             life.end()
-            let isRepeated = deservesAnotherStart(life)
-            if !isRepeated {
+            if deservesAnotherStart(life, beside: running.count) {
+                postponed.append(life.story)
+            } else {
                 try checkForRefusedWrite(in: life.cluster, after: life.problem)
                 let breach = try life.result?.get()
                 try learn(from: life, isBroken: breach != nil)
                 guard try judged(life, breach) else { return }
             }
-            if let story = isRepeated ? life.story : stories.next() {
+            if running.count < width, let story = postponed.popLast() ?? stories.next() {
                 running.append(begin(story, life === suspect ? try addCluster() : life.cluster))
             }
         }
     }
 
-    private func deservesAnotherStart(_ life: Life) -> Bool {
-        failedStarts = life.startDuration == nil ? failedStarts + 1 : 0
-        guard lives > 0, (1...Self.maxFailedStarts).contains(failedStarts), case .failure(let failure) = life.result
-        else { return false }
-        setup.invocation.console.note(
-            "starting a life again: \(ReadableText.onOneLine(failure.message.replacing("\n", with: "; ")))"
-        )
+    private func deservesAnotherStart(_ life: Life, beside others: Int) -> Bool {
+        guard life.startDuration == nil else {
+            failedStarts = 0
+            return false
+        }
+        guard lives > 0, failedStarts < Self.maxFailedStarts, case .failure(let failure) = life.result else {
+            return false
+        }
+        // The program has started alone, so the other clusters may have left it too little of the machine.
+        if others > 0 { width = min(width, others) } else { failedStarts += 1 }
+        let reason = ReadableText.onOneLine(failure.message.replacing("\n", with: "; "))
+        let remedy = others > 0 ? ", with \(ReadableText.count(width, "cluster")) at a time" : ""
+        setup.invocation.console.note("starting a life again\(remedy): \(reason)")
         return true
     }
 
@@ -238,7 +249,8 @@ final class Hunter {
     ///
     /// - Parameter goesOn: called with the result so far, after each life.
     @discardableResult
-    func trial(of story: Story, lives: Int, while goesOn: (Trial, Life) -> Bool = { _, _ in true }) throws(Failure)
+    func trial(of story: Story, lives: Int, while goesOn: (Trial, Life) throws(Failure) -> Bool = { _, _ in true })
+        throws(Failure)
         -> Trial
     {
         var trial = Trial(story: story, lives: 0)
@@ -248,7 +260,7 @@ final class Hunter {
                 trial.breaches += 1
                 if trial.evidence == nil { trial.evidence = try Evidence(of: breach, in: life, setup) }
             }
-            return goesOn(trial, life)
+            return try goesOn(trial, life)
         }
         return trial
     }

@@ -39,6 +39,7 @@ final class Life {
     /// The time from healing to the latest look or write.
     private(set) var timeSinceHealing = Duration.zero
     var history: History { observation.history }
+    var breach: Breach? { if case .success(let breach) = result { breach } else { nil } }
 
     /// - Parameter formation: how long to wait for the links of the new cluster.
     init(_ story: Story, in cluster: HuntedCluster, _ waits: Waits, formation: Duration) {

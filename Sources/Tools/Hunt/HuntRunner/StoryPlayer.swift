@@ -38,6 +38,8 @@ final class StoryPlayer {
     private lazy var clock: (time: Milliseconds, since: Instant) = (0, start)
     private var unconfirmed = 0
     private var unanswered = 0
+    /// The request for whose answer the clock stands still.
+    private var awaited: ClientRequest?
     private var active: [Int: (fault: ActiveFault, since: Duration)] = [:]
     private var past: [Int: (fault: ActiveFault, time: ClosedRange<Duration>)] = [:]
     /// The faults that have met a message or a process.
@@ -71,7 +73,7 @@ final class StoryPlayer {
     }
 
     private func advance() {
-        while unconfirmed == 0, let (time, step) = agenda.first {
+        while unconfirmed == 0, awaited == nil, let (time, step) = agenda.first {
             let (due, now) = (clock.since + .milliseconds(time - clock.time), MonotonicClock.now())
             guard due <= now else { return timer.set(to: due) }
             agenda.removeFirst()
@@ -100,6 +102,7 @@ final class StoryPlayer {
         let (node, operation) = (request.node.number(leader: leader), request.operation(latest: latest[request.key]))
         let order = operation == .read ? [node] : [node, leader] + cluster.nodes
         unanswered += 1
+        if request.isAwaited { awaited = request }
         cluster.client.call(operation, key: request.key, trying: order, since: start) { [unowned self] call in
             var call = call
             call.step = request
@@ -110,8 +113,16 @@ final class StoryPlayer {
                 if let value = operation.value ?? call.found, ClientRequest.isValue(value) { latest[call.key] = value }
             }
             unanswered -= 1
+            if awaited == request { stopWaiting() }
             advance()
         }
+    }
+
+    private func stopWaiting() {
+        guard awaited.take() != nil else { return }
+        let now = MonotonicClock.now()
+        for index in active.keys { active[index]?.fault.overtime += now - clock.since }
+        clock.since = now
     }
 
     // MARK: Messages
@@ -133,6 +144,8 @@ final class StoryPlayer {
         do {
             let bytes = try answer.get()
             let message = try ControlClient.read(HeldMessage(parsing: bytes))
+            // The answer may depend on the message that is now held.
+            stopWaiting()
             let passed = unconfirmed > 0 ? 0 : Int((MonotonicClock.now() - clock.since) / .milliseconds(1))
             let time = min(clock.time + passed, agenda[0].at)
             agenda.remove(at: disarming)

@@ -8,49 +8,91 @@ import Posix
 /// The first life to break a promise has often done so by luck, and nothing shorter repeats any better. Then stories
 /// like it, and new ones, get their chance: another story usually hits the same bug more reliably.
 final class StorySearch: Laboratory {
+    /// What the user may want to see or to keep before the search has ended.
+    enum Progress {
+        /// A shorter story breaks the promise, judged with shortened waits.
+        case shorter(Story, Evidence)
+        /// The shortest one has broken it with the whole time to settle, and goes on to be counted.
+        case confirmed(Story, Evidence)
+    }
+
     static let trialLives = 10
-    private static let newStories = 16
+    private static let newStoriesInRound = 16
 
     private let hunter: Hunter
     private let promise: String
     private let budget: Duration
+    private let tell: (Progress) throws(Failure) -> Void
     private var deadline = Instant.origin
+    /// Of the latest life that ``firstBreaking(of:)`` has returned.
+    private var evidence: Evidence?
 
-    init(_ hunter: Hunter, for promise: String) {
-        self.hunter = hunter
-        self.promise = promise
-        budget = .seconds(45) + .milliseconds(hunter.generator.tempo * 60)
+    init(_ hunter: Hunter, for promise: String, tell: @escaping (Progress) throws(Failure) -> Void) {
+        (self.hunter, self.promise, self.tell) = (hunter, promise, tell)
+        budget = .seconds(45) + .milliseconds(hunter.generator.tempo * 30)
     }
 
     /// - Parameter first: the life that has broken the promise, as a trial of one life.
-    func shortest(from first: Trial, _ breach: Breach, progress: (Story) -> Void) throws(Failure) -> Trial {
+    func shortest(from first: Trial, _ breach: Breach) throws(Failure) -> Trial {
         var best: Trial?
         var shrinker = Shrinker(self, isStrict: true)
-        var stories = [first.story] + first.story.steadier(using: hunter.generator.kinds)
+        var rounds = openingRounds(for: first.story, breach)[...]
         let end = MonotonicClock.now() + budget
         while MonotonicClock.now() < end, best?.isGood != true, !hunter.isSuspectCleared {
             deadline = end
-            let steady = try shrinker.firstSteady(of: stories)
-            stories = (0..<Self.newStories).map { _ in hunter.generator.next() }
-            guard let steady else { continue }
-            let trial = try shrink(steady, with: &shrinker, progress)
+            let stories = rounds.popFirst() ?? newStories()
+            guard let steady = try shrinker.firstSteady(of: stories) else { continue }
+            if best == nil, steady.story.stepCount < first.story.stepCount { try noteShorter(steady.story) }
+            let trial = try shrink(steady, with: &shrinker, isFirst: best == nil)
             if trial.breaches > 0, best.map({ trial.rank > $0.rank }) != false { best = trial }
+            rounds.insert(steadier(trial.story), at: rounds.startIndex)
         }
         if let best { return best }
         shrinker = Shrinker(self, isStrict: false)
-        var last = try shrink((first.story, breach), with: &shrinker, progress)
+        var last = try shrink((first.story, breach), with: &shrinker, isFirst: true)
         if last.breaches > 0 { return last }
         if last.story != first.story { last = try hunter.trial(of: first.story, lives: Self.trialLives) }
         return Trial(story: first.story, lives: last.lives + 1, breaches: last.breaches + 1, evidence: first.evidence)
     }
 
+    /// Returns what to try first. The whole story comes in a round of its own, or it would often break the promise before
+    /// a guess has; one with many faults takes so long to shrink that new stories come before it.
+    private func openingRounds(for story: Story, _ breach: Breach) -> [[Story]] {
+        let guesses = story.guesses(from: breach).filter { !$0.isSeries }
+        let widest = guesses.first { $0.faults.count == guesses.map(\.faults.count).max() }
+        let widened = [guesses.first, widest].compactMap(\.self).flatMap(steadier)
+        return [guesses, widened]
+            + (story.isSeries ? [story.periods, newStories(), [story]] : [[story] + steadier(story)])
+    }
+
+    private func newStories() -> [Story] {
+        (0..<Self.newStoriesInRound).map { _ in hunter.generator.next(allowingSeries: false) }
+    }
+
+    private func steadier(_ story: Story) -> [Story] {
+        story.steadier(using: hunter.generator.kinds, tempo: hunter.generator.tempo)
+    }
+
+    private func noteShorter(_ story: Story) throws(Failure) {
+        if let evidence { try tell(.shorter(story, evidence)) }
+    }
+
+    /// - Parameter isFirst: whether no story is confirmed yet. Later ones are only told if they turn out better.
     private func shrink(
         _ finding: Shrinker<StorySearch>.Finding,
         with shrinker: inout Shrinker<StorySearch>,
-        _ progress: (Story) -> Void
-    ) throws(Failure) -> Trial {
+        isFirst: Bool
+    )
+        throws(Failure) -> Trial
+    {
         deadline = MonotonicClock.now() + budget
-        return try hunter.trial(of: try shrinker.shrink(finding, progress: progress), lives: Self.trialLives)
+        let story = try shrinker.shrink(finding) { story throws(Failure) in if isFirst { try noteShorter(story) } }
+        return try hunter.trial(of: story, lives: Self.trialLives) { trial, life throws(Failure) in
+            if isFirst, trial.breaches == 1, life.breach != nil, let evidence = trial.evidence {
+                try tell(.confirmed(story, evidence))
+            }
+            return true
+        }
     }
 
     // MARK: Laboratory
@@ -59,9 +101,11 @@ final class StorySearch: Laboratory {
 
     func firstBreaking(of stories: inout [Story]) throws(Failure) -> (story: Story, breach: Breach)? {
         var found: (Story, Breach)?
-        try hunter.run(stories, waiting: hunter.shortWaits) { life, breach in
+        try hunter.run(stories, waiting: hunter.shortWaits) { life, breach throws(Failure) in
             stories.removeAll { $0 == life.story }
-            if let breach, breach.promise == promise { found = (life.story, breach) }
+            if let breach, breach.promise == promise {
+                (found, evidence) = ((life.story, breach), try Evidence(of: breach, in: life, hunter.setup))
+            }
             return found == nil && hasTime
         }
         return found
@@ -79,7 +123,7 @@ final class StorySearch: Laboratory {
 
 extension Trial {
     /// Whether a person can follow the story, and rely on it as a test.
-    fileprivate var isGood: Bool { breaches == lives && story.faults.count <= 2 && story.writeCount <= 10 }
+    fileprivate var isGood: Bool { breaches >= lives - 1 && story.faults.count <= 2 && story.writeCount <= 10 }
 
     fileprivate var rank: (Int, Int, Int) { (min(breaches, lives - 1), -story.faults.count, -story.requests.count) }
 }

@@ -106,6 +106,7 @@ struct ClusterPlanWritingTests {
                   reports: false
                 lists: {}
                 wire: on
+                power_cuts: false
                 ui:
                   port: 4000
                   listen: loopback

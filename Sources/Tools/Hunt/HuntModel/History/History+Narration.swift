@@ -4,6 +4,8 @@ import Basics
 extension History {
     package typealias Sentence = (at: Duration, text: String)
 
+    private static let maxExcerpted = 3
+
     /// Returns a sentence for each fault and each new kind of crash, and for the requests between them.
     ///
     /// - Parameters:
@@ -39,6 +41,18 @@ extension History {
             sentences.append((first.began, text))
         }
         return sentences.sorted { $0.at < $1.at }
+    }
+
+    /// Returns this life with only the latest witnesses, and the few faults that are closest to them.
+    package func excerpt(around witnesses: [Call]) -> History {
+        var excerpt = self
+        excerpt.calls = calls.filter(witnesses.contains).suffix(Self.maxExcerpted)
+        let last = excerpt.calls.last?.time ?? (healed ?? .zero)...(healed ?? .zero)
+        func distance(_ fault: PastFault) -> Duration {
+            max(.zero, fault.time.lowerBound - last.upperBound, last.lowerBound - fault.time.upperBound)
+        }
+        excerpt.faults = Array(faults.filter(\.hasMet).sorted { distance($0) < distance($1) }.prefix(Self.maxExcerpted))
+        return excerpt
     }
 
     /// Joins writes that follow each other at one node with the same result, unless a border lies between them.
@@ -132,7 +146,8 @@ extension ActiveFault {
     }
 
     var beginning: String {
-        let length = fault.length <= Fault.moment ? "a moment" : ReadableText.span(.milliseconds(fault.length))
+        let time = .milliseconds(fault.length) + overtime
+        let length = time <= .milliseconds(Fault.moment) ? "a moment" : ReadableText.span(time)
         let amount = fault.amount
         let deed =
             switch fault.kind {

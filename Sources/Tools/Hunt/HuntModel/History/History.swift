@@ -56,6 +56,11 @@ package struct History: Sendable {
 
     package init() {}
 
+    /// The time of the fastest acknowledged request; zero without any.
+    package var shortestRequest: Duration {
+        (calls + after).filter(\.isAcknowledged).map { $0.ended - $0.began }.min() ?? .zero
+    }
+
     /// When the writes went from one node to another, if one node at a time acknowledges them.
     var leaderChanges: [Duration] {
         let writes = (calls + after).filter { !$0.isRead && $0.isAcknowledged }.sorted { $0.ended < $1.ended }

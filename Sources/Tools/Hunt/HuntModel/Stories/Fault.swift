@@ -100,6 +100,8 @@ package struct ActiveFault: Equatable, Sendable {
     package let message: HeldMessage?
     /// Whether the nodes send datagrams, to which some faults do something else than to a connection.
     package var meetsDatagrams = false
+    /// How much longer than planned the fault has lasted, because the story has waited for answers.
+    package var overtime = Duration.zero
 
     package init(_ fault: Fault, leader: Int, message: HeldMessage? = nil) {
         self.fault = fault

@@ -63,6 +63,8 @@ extension Story {
         let key = line.skip("key") ? try line.number(in: 1...Self.maxValue, prefix: "k") : 1
         var request = ClientRequest(at: at, value: value, key: ClientRequest.key(key), node: node)
         if isCAS { request.expectation = from.map { .value($0) } ?? .latest }
+        request.isAwaited = line.skip("and")
+        guard !request.isAwaited || line.skip("wait") else { throw line.expected("\"wait\"") }
         requests.append(request)
     }
 
@@ -75,6 +77,7 @@ extension ClientRequest {
         var words = value.map { [expectation == nil ? "write" : "cas", $0] } ?? ["read"]
         if case .value(let from) = expectation { words += ["from", from] }
         return words + ["at", node.word] + (key == Self.key(1) ? [] : ["key", key])
+            + (isAwaited ? ["and", "wait"] : [])
     }
 }
 

@@ -36,9 +36,11 @@ package struct ClientRequest: Hashable, Sendable {
     package var key: String
     /// Who is asked first. A write that is refused goes to the other nodes.
     package var node: Role
+    /// Whether the story's time stands still until the answer. An order of steps repeats where milliseconds do not.
+    package var isAwaited: Bool
 
-    package init(at: Milliseconds, value: String?, key: String = Self.key(1), node: Role) {
-        (self.at, self.value, self.key, self.node) = (at, value, key, node)
+    package init(at: Milliseconds, value: String?, key: String = Self.key(1), node: Role, isAwaited: Bool = false) {
+        (self.at, self.value, self.key, self.node, self.isAwaited) = (at, value, key, node, isAwaited)
     }
 
     package static func key(_ number: Int) -> String { "k\(number)" }

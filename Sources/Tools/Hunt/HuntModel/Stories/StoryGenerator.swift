@@ -10,8 +10,14 @@ package struct StoryGenerator: Sendable {
     /// How long the leader is away in the stories that look for the program's timeout.
     private static let absences: [Milliseconds] = [2_000, 6_000, 20_000, 45_000]
     private static let writesInAbsence = 40
-    /// How long before a power cut clients write.
-    private static let leadsOfLastWrites: [Milliseconds] = [40, 15, 3]
+    /// A power cut comes no earlier, so that clients can write before it.
+    private static let minPowerCutTime: Milliseconds = 10
+    /// A program that starts so slowly gets series of faults, in all but one of so many lives, and for so many times as
+    /// long as it starts.
+    private static let minSeriesTempo: Milliseconds = 400
+    private static let seriesCycle = 4
+    private static let seriesLength = 6
+    private static let episodeSpans: [Milliseconds] = [60, 60, 150, 150, 150, 400, 400, 1_000]
     private static let singleFaultLives = 16
     private static let maxTypes = 200
 
@@ -30,6 +36,8 @@ package struct StoryGenerator: Sendable {
     /// Whether the nodes have sent each other anything. Otherwise a fault that waits for a message would be wasted.
     package var hasSeenMessages = true
     package var tempo = Self.tempos[0]
+    /// How long a request takes without faults. A client that starts a JVM for each must not be asked a hundred times a second.
+    package var requestTime = Duration.zero
     /// Whether the user has chosen the tempo.
     package var isTempoFixed = false
     /// How long a new leader has taken, if that was longer than the usual faults.
@@ -105,50 +113,129 @@ package struct StoryGenerator: Sendable {
         )
     }
 
-    package mutating func next() -> Story {
+    /// - Parameter allowingSeries: false for a story that is easy to shrink.
+    package mutating func next(allowingSeries: Bool = true) -> Story {
         drawn += 1
         random = SeededGenerator(seed: "\(seed) \(drawn)".stableHash)
-        let span = max(tempo, min(tempo * pick(Self.stretches), Self.maxStretch))
-        played += span
+        let isSeries = allowingSeries && tempo >= Self.minSeriesTempo && !isTempoFixed && drawn % Self.seriesCycle != 1
+        let story = isSeries ? series() : single()
+        played += story.end
+        return story
+    }
+
+    private mutating func single() -> Story {
+        let span = max(isTempoFixed ? 0 : minSpan, tempo, min(tempo * pick(Self.stretches), Self.maxStretch))
         let count = drawn <= Self.singleFaultLives ? 1 : number(in: 1...min(4, 2 + drawn / 100))
+        var story = Story(nodes: nodes)
+        addEpisode(to: &story, at: 0, span: span, faults: count, requests: reads ? 12...30 : 4...16)
+        return story
+    }
+
+    /// Returns many short episodes in one story, so that a program which starts slowly does not spend the hunt starting.
+    private mutating func series() -> Story {
+        var (story, time) = (Story(nodes: nodes), 0)
+        while time < min(Self.maxStretch, Self.seriesLength * tempo) {
+            let (span, before) = (max(minSpan, min(tempo, pick(Self.episodeSpans))), story.faults.count)
+            addEpisode(to: &story, at: time, span: span, faults: pick([1, 1, 2]), requests: 0...1)
+            // A killed node needs time to start. Faults meanwhile would mostly meet a cluster that serves nobody.
+            time = story.end + (story.faults[before...].contains(where: \.kind.kills) ? tempo / 2 : 0)
+        }
+        return story
+    }
+
+    /// Adds faults from a time on, and requests around them.
+    private mutating func addEpisode(
+        to story: inout Story,
+        at start: Milliseconds,
+        span: Milliseconds,
+        faults count: Int,
+        requests: ClosedRange<Int>
+    ) {
         var faults = (0..<count).map { _ in fault(within: span) }
-        var times = (0..<number(in: reads ? 12...30 : 4...16)).map { _ in number(in: 0...span) }
+        var times = (0..<number(in: requests)).map { _ in number(in: 0...span) }
         // Bugs hide at the edges of a fault.
         for fault in faults {
             times += [fault.at + 5, fault.at + number(in: 1...fault.length), fault.at + fault.length + 5]
         }
+        var aimed: [ClientRequest] = []
         // A power cut takes what was written last. Without a slow disk, it would hardly ever come during a sync.
         for cut in faults where cut.kind == .power {
-            times += Self.leadsOfLastWrites.map { cut.at - $0 }
+            let role = cut.roles.first(where: roles.contains) ?? roles[0]
+            aimed.append(ClientRequest(at: cut.at - 1, value: "v", node: role, isAwaited: true))
             guard pick([true, false]) else { continue }
-            let role = cut.roles.first { $0 != .sender && $0 != .receiver } ?? roles[0]
             faults.append(Fault(kind: .disk, at: 0, length: cut.at + cut.length, roles: [role], amount: 100))
         }
-        let requests = times.sorted().enumerated().map { request($0 + 1, at: $1) }
-        return Story(nodes: nodes, requests: requests + rivals(of: requests), faults: faults)
+        var requests = times.sorted().map { request(at: $0) }
+        requests += rivals(of: requests) + aimed + faults.flatMap { staleReads(during: $0) }
+        faults += faults.flatMap(otherSenders)
+        for (place, var request) in zip((story.requests.count + 1)..., requests) {
+            (request.at, request.value) = (start + request.at, request.value.map { _ in "v\(place)" })
+            if hasKeyForEachWrite { request.key = ClientRequest.key(place + 1) }
+            story.requests.append(request)
+        }
+        for var fault in faults {
+            fault.at += start
+            story.faults.append(fault)
+        }
     }
 
-    private mutating func request(_ index: Int, at time: Milliseconds) -> ClientRequest {
-        let value = reads && pick([true, false]) ? nil : "v\(index)"
+    /// Returns a request whose value, if it has one, is still to be numbered.
+    private mutating func request(at time: Milliseconds) -> ClientRequest {
+        let value = reads && pick([true, false]) ? nil : "v"
         let node = hasLeader && value != nil && pick([true, false]) ? .leader : pick(roles)
-        let key = hasKeyForEachWrite ? index + 1 : number(in: 1...keys)
+        let key = hasKeyForEachWrite ? 1 : number(in: 1...keys)
         var request = ClientRequest(at: time, value: value, key: ClientRequest.key(key), node: node)
         if compares, value != nil, pick([true, false]) { request.expectation = .latest }
         return request
     }
 
-    /// Returns a second compare-and-set beside some, at the same time. Only one of the two may succeed.
+    /// Returns a second write beside some, at the same time. That finds lost updates, and ids that are given out twice.
     private mutating func rivals(of requests: [ClientRequest]) -> [ClientRequest] {
-        requests.filter { $0.expectation != nil && pick([true, false]) }.enumerated().map { index, request in
+        requests.filter { $0.value != nil && number(in: 1...($0.expectation == nil ? 8 : 2)) == 1 }.map { request in
             var rival = request
-            (rival.value, rival.node) = ("v\(requests.count + index + 1)", pick(roles))
+            if pick([true, false]) { rival.node = pick(roles) }
             return rival
+        }
+    }
+
+    /// Returns a write that a fault keeps from a node, and reads at that node, where a stale answer is then likely.
+    private mutating func staleReads(during fault: Fault) -> [ClientRequest] {
+        guard reads, nodes > 1, fault.kind != .clock, fault.trigger == nil else { return [] }
+        let victim = fault.roles.last ?? pick(roles)
+        let others = roles.filter { $0 != victim && !(fault.kind.isOutage && fault.roles.contains($0)) }
+        guard !others.isEmpty else { return [] }
+        let (key, writer) = (ClientRequest.key(number(in: 1...keys)), others.contains(.leader) ? .leader : pick(others))
+        // A node that stands still can answer only afterwards.
+        let isAway = fault.kind.isOfNode && fault.kind.isOutage
+        return [
+            ClientRequest(at: fault.at + 1, value: "v", key: key, node: writer, isAwaited: true),
+            ClientRequest(
+                at: fault.at + 2 + (isAway ? fault.length : 0),
+                value: nil,
+                key: key,
+                node: victim,
+                isAwaited: fault.kind == .oneway
+            ),
+        ]
+    }
+
+    /// Returns the same one-way cut from the other nodes, if nobody knows which of them would tell the receiver of a write.
+    private func otherSenders(of fault: Fault) -> [Fault] {
+        guard reads, !hasLeader, fault.kind == .oneway, fault.trigger == nil, nodes <= 5 else { return [] }
+        return roles.filter { !fault.roles.contains($0) }.map { sender in
+            var other = fault
+            other.roles[0] = sender
+            return other
         }
     }
 
     private mutating func fault(within span: Milliseconds) -> Fault {
         // In the field, crashes and partitions cause the most failures.
-        let kind = pick(kinds + kinds.filter { $0 == .kill || $0 == .cut })
+        // A node that hears nothing over an open connection is the most likely to give a stale answer.
+        let kind = pick(
+            kinds + kinds.filter { $0 == .kill || $0 == .cut }
+                + kinds.flatMap { reads && $0 == .oneway ? [$0, $0] : [] }
+        )
         var fault = Fault(kind: kind, at: number(in: 0...span / 3), length: number(in: 1 + span / 5...1 + span))
         var cast = roles.shuffled(using: &random)
         if hasLeader, pick([true, false]) { cast = [.leader] + cast.filter { $0 != .leader } }
@@ -160,7 +247,7 @@ package struct StoryGenerator: Sendable {
         let isGroup = kind == .cut || kind == .silence
         fault.roles = Array(cast.prefix(pick(kind.roleCounts(among: isGroup ? max(1, nodes / 2) : nodes))))
         if kind == .power {
-            fault.at += Self.leadsOfLastWrites[0]
+            fault.at += Self.minPowerCutTime
             // Where one node keeps its power, it usually has what the others lose.
             if fault.roles.count == nodes || pick([true, false]) { fault.roles = [] }
         }
@@ -184,6 +271,9 @@ package struct StoryGenerator: Sendable {
         let place = min(number(in: 0...999), number(in: 0...999)) * (types.count + 1) / 1_000
         return place < types.count ? types[place] : nil
     }
+
+    /// The shortest episode that leaves its requests enough time.
+    private var minSpan: Milliseconds { min(Self.tempo(startingIn: requestTime * 10), 2_500) }
 
     private var roles: [Role] { Role.all(nodes: nodes, hasLeader: hasLeader) }
 

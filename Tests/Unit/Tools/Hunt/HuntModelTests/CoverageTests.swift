@@ -55,7 +55,9 @@ import Testing
         (coverage.hasLeader, coverage.types) = (true, ["COPY", "VOTE"])
         let hold = Fault(kind: .hold, at: 0, length: 5, trigger: .init())
         let held = ActiveFault(hold, leader: 1, message: HeldMessage(from: 1, to: 2, name: "COPY"))
-        coverage.count(life([fault(.kill, 0...250), fault(.cut, 0...999, hasMet: false)], by: 2))
+        var killed = life([fault(.kill, 0...250), fault(.cut, 0...999, hasMet: false)], by: 2)
+        killed.restarts = 1
+        coverage.count(killed)
         coverage.count(life([History.PastFault(held, time: .zero ... .milliseconds(5), hasMet: true)]))
         #expect(coverage.tried == "2 acknowledged writes, 1 kill and 1 late message")
         #expect(

@@ -42,6 +42,40 @@ import Testing
         #expect(shrunk(by: program, isStrict: false).requests.count == 2)
     }
 
+    @Test func theFirstGuessHasTheWitnessesAndTheNearestFault() throws {
+        let long = try Story(
+            parsing: """
+                nodes 3
+                0ms kill node-1 for 50ms
+                10ms write v1 at node-1
+                900ms write v2 at node-1
+                3000ms cut node-2 for 200ms
+                3010ms write v3 at node-1
+                3100ms read at node-2
+                5000ms pause node-3 for 50ms
+                """
+        )
+        let witnesses = [0, 2, 3].map { place in
+            var witness = call(0...1, write: "v1")
+            witness.step = long.requests[place]
+            return witness
+        }
+        let guesses = long.guesses(from: Breach(of: "register", .safety, "", witnesses: witnesses))
+        let text =
+            "nodes 3\n0ms write v1 at node-1\n100ms cut node-2 for 200ms\n110ms write v3 at node-1\n200ms read at node-2\n"
+        #expect(guesses.first?.text(comments: []) == text)
+    }
+
+    @Test func aSeriesShrinksToItsOneFault() {
+        var generator = StoryGenerator(seed: 1, nodes: 3)
+        generator.tempo = 1_000
+        let series = [generator.next(), generator.next()][1]
+        let culprit = series.faults[series.faults.count / 2].kind
+        var shrinker = Shrinker(Program { $0.faults.contains { $0.kind == culprit } ? 4 : 0 }, isStrict: true)
+        let short = shrinker.shrink((series, Breach(of: "equal", .convergence, ""))) { _ in }
+        #expect(series.faults.count > 8 && short.faults.map(\.kind) == [culprit] && short.requests.isEmpty)
+    }
+
     @Test func withoutTimeTheStoryStays() {
         #expect(shrunk(by: Program(hasTime: false) { _ in 4 }) == story)
     }

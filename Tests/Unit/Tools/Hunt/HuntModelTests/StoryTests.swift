@@ -26,7 +26,7 @@ import Testing
     @Test(arguments: [2, 3, 5]) func everyDrawnStoryIsReadBackFromItsText(nodes: Int) throws {
         let drawn = stories(nodes: nodes) {
             ($0.kinds, $0.keys, $0.reads, $0.hasLeader) = (Fault.Kind.allCases, 3, nodes == 2, nodes > 2)
-            $0.compares = nodes == 3
+            ($0.compares, $0.tempo) = (nodes == 3, nodes == 2 ? 1_000 : 60)
         }
         for story in drawn { #expect(try Story(parsing: story.text(comments: ["one\ntwo"])) == story) }
         #expect(Set(drawn.flatMap(\.faults).map(\.kind)) == Set(Fault.Kind.allCases))
@@ -39,6 +39,36 @@ import Testing
         #expect(stories().contains { $0.faults.count == 4 })
     }
 
+    @Test func aSlowProgramGetsManyFaultsInALife() {
+        func faults(fixed: Bool) -> Int {
+            stories { ($0.tempo, $0.isTempoFixed) = (1_000, fixed) }.prefix(40).flatMap(\.faults).count
+        }
+        #expect(faults(fixed: false) > 5 * faults(fixed: true))
+    }
+
+    @Test func aSlowClientGetsFewerRequests() {
+        func rate(_ time: Duration) -> Double {
+            let drawn = stories { ($0.tempo, $0.requestTime) = (1_000, time) }
+            return Double(drawn.flatMap(\.requests).count) / Double(drawn.map(\.end).reduce(0, +))
+        }
+        #expect(rate(.milliseconds(300)) < rate(.milliseconds(1)) / 3)
+    }
+
+    @Test func eachWriteHasAValueOfItsOwn() {
+        for story in stories(nodes: 3, { ($0.tempo, $0.reads, $0.compares) = (400, true, true) }) {
+            #expect(Set(story.requests.compactMap(\.value)).count == story.writeCount)
+        }
+    }
+
+    @Test func clientsReadAtANodeThatIsCutOff() {
+        for story in stories(nodes: 3, { ($0.kinds, $0.reads, $0.canTrigger) = ([.cut], true, false) }).prefix(16) {
+            let cut = story.faults[0]
+            let during = story.requests.filter { (cut.at...cut.at + cut.length).contains($0.at) }
+            #expect(during.contains { $0.value != nil && !cut.roles.contains($0.node) })
+            #expect(during.contains { $0.value == nil && cut.roles.contains($0.node) })
+        }
+    }
+
     @Test func rareMessagesAreTriedMore() {
         let types = stories().flatMap(\.faults).compactMap(\.trigger?.type)
         #expect(types.count { $0 == "VOTE" } > types.count { $0 == "APPEND" })
@@ -47,6 +77,7 @@ import Testing
     @Test(arguments: [
         ("1.5s pause node-2 for 2m", "1500ms pause node-2 for 120000ms"),
         ("1s cas v2 from v0 at leader key k2", "1000ms cas v2 from v0 at leader key k2"),
+        ("1s write v1 at leader key k2 and wait", "1000ms write v1 at leader key k2 and wait"),
         ("1s power for 1s", "1000ms power for 1000ms"),
         ("1s power leader node-3 torn 30% for 1s", "1000ms power leader node-3 torn 30% for 1000ms"),
         ("0s delay by 0.25s for 0.1h", "0ms delay by 250ms for 360000ms"),

@@ -1,0 +1,113 @@
+/// The stories that a ``Shrinker`` tries in place of one that has broken a promise.
+extension Story {
+    /// How many of the faults next to a breach are tried alone, and together.
+    private static let maxSuspects = 4
+    /// How long a shortened story pauses between two steps before its first fault.
+    private static let maxIdle: Milliseconds = 100
+
+    package var stepCount: Int { requests.count + faults.count }
+    /// Whether the story has too many faults to try each alone.
+    package var isSeries: Bool { faults.count > Self.maxSuspects }
+
+    /// Returns the boldest guesses, the shortest first: the requests that show the breach, and the faults next to them.
+    package func guesses(from breach: Breach) -> [Story] {
+        let witnesses = requests.filter(breach.witnesses.compactMap(\.step).contains)
+        guard let last = witnesses.last else { return [] }
+        func distance(_ fault: Fault, _ request: ClientRequest) -> Milliseconds {
+            max(0, fault.at - request.at, request.at - fault.at - fault.length)
+        }
+        func rank(_ fault: Fault) -> (Milliseconds, Milliseconds) {
+            (witnesses.suffix(2).map { distance(fault, $0) }.min() ?? 0, distance(fault, last))
+        }
+        let suspects = Array(faults.sorted { rank($0) < rank($1) }.prefix(Self.maxSuspects))
+        let alone = suspects.map { Story(nodes: nodes, requests: witnesses, faults: [$0]) }
+        let together = suspects.indices.map { Story(nodes: nodes, requests: witnesses, faults: Array(suspects[...$0])) }
+        // A write often matters only because another has gone before it.
+        let writes = requests.filter { $0.at <= last.at && $0.value != nil && !witnesses.contains($0) }
+        let afterOthers = [1, 3, 8].map {
+            Story(nodes: nodes, requests: writes.suffix($0) + witnesses, faults: suspects)
+        }
+        let bold = alone.prefix(1).flatMap { [$0] + $0.changingEachFault { $0.trigger?.nth = 1 } } + alone + together
+        return (bold + [Story(nodes: nodes, requests: witnesses, faults: suspects)] + afterOthers).map(\.hurried)
+            + [changed { $0.requests = witnesses }, changed { $0.requests.removeAll { $0.at > last.at } }]
+    }
+
+    /// Returns stories that widen the moment which this one hits only by luck.
+    ///
+    /// - Parameters:
+    ///   - kinds: the faults that may be added.
+    ///   - tempo: about how long the program takes to choose a leader.
+    package func steadier(using kinds: [Fault.Kind], tempo: Milliseconds) -> [Story] {
+        let slower = retimed { 2 * $0 }
+        // Whether a fault hits the leader may be chance. After an election that makes no difference.
+        let patient = faults.first.map { first in retimed { $0 > first.at ? $0 + 3 * tempo : $0 } }
+        let longer = changingEachFault { $0.length *= 3 }.prefix(Self.maxSuspects)
+        let late = changed { $0.faults.append(Fault(kind: .delay, at: 0, length: end + 100, amount: 40)) }
+        let inTurn = changed { story in
+            for index in requests.indices { story.requests[index].isAwaited = true }
+        }
+        return [inTurn] + (kinds.contains(.delay) ? [late] : []) + [slower, patient].compactMap(\.self) + longer
+    }
+
+    /// Of a story with many faults: each third of its time, and then two thirds.
+    package var periods: [Story] {
+        guard isSeries else { return [] }
+        return [(2, 3), (1, 2), (0, 1), (1, 3), (0, 2)].map { from, to in
+            let period = end * from / 3...end * to / 3
+            return Story(
+                nodes: nodes,
+                requests: requests.filter { period.contains($0.at) },
+                faults: faults.filter { period.overlaps($0.at...$0.at + $0.length) }
+            ).hurried
+        }
+    }
+
+    /// Without the idle time before the first fault.
+    private var hurried: Story {
+        guard let first = faults.first?.at else { return self }
+        let times = requests.map(\.at).filter { $0 < first } + [first]
+        let gaps = zip(times, times.dropFirst()).map { (end: $1, excess: max(0, $1 - $0 - Self.maxIdle)) }
+        return retimed { time in time - times[0] - gaps.filter { $0.end <= time }.map(\.excess).reduce(0, +) }
+    }
+
+    /// Returns the story with other times for the requests, and for both ends of the faults.
+    private func retimed(_ time: (Milliseconds) -> Milliseconds) -> Story {
+        var (requests, faults) = (requests, faults)
+        for index in requests.indices { requests[index].at = time(requests[index].at) }
+        for (index, fault) in faults.enumerated() {
+            (faults[index].at, faults[index].length) = (time(fault.at), time(fault.at + fault.length) - time(fault.at))
+        }
+        return Story(nodes: nodes, requests: requests, faults: faults)
+    }
+
+    var withFewerFaults: [Story] {
+        ((3...Self.maxSuspects).contains(faults.count) ? faults.map { fault in changed { $0.faults = [fault] } } : [])
+            + faults.indices.map { index in changed { $0.faults.remove(at: index) } }
+    }
+
+    /// Without each half, then without each quarter, and so on.
+    var withFewerRequests: [Story] {
+        func half(_ count: Int) -> Int { (count + 1) / 2 }
+        let sizes = sequence(first: max(1, half(requests.count))) { $0 > 1 ? half($0) : nil }
+        return sizes.flatMap { size -> [Story] in
+            stride(from: 0, to: requests.count, by: size).map { start in
+                changed { $0.requests.removeSubrange(start..<min(start + size, requests.count)) }
+            }
+        }
+    }
+
+    var withSimplerFaults: [Story] {
+        changingEachFault { $0.length = min($0.length, Fault.moment) } + changingEachFault { $0.trigger?.nth = 1 }
+            + changingEachFault { if $0.kind == .power { $0.amount = 0 } }
+    }
+
+    private func changingEachFault(_ change: (inout Fault) -> Void) -> [Story] {
+        faults.indices.map { index in changed { change(&$0.faults[index]) } }
+    }
+
+    private func changed(_ change: (inout Story) -> Void) -> Story {
+        var story = self
+        change(&story)
+        return story
+    }
+}

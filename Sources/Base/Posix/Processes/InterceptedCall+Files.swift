@@ -2,7 +2,7 @@ import CLinux
 import Glibc
 
 extension InterceptedCall {
-    /// What a call of the kinds `sync` and `file` does. A path is one by which this process reaches the caller's file.
+    /// The effect of a `sync` or `file` call. The supervisor can open each path to reach the caller's file.
     package enum FileEffect: Equatable, Sendable {
         /// `fsync` or `fdatasync`.
         case sync(path: String)

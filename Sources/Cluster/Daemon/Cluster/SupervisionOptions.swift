@@ -6,7 +6,7 @@ struct SupervisionOptions {
     let killsUnresponsiveNodes: Bool
     /// Whether a program has to wait for events before it counts as ready. Otherwise it only has to listen.
     let probeWaitsForIdle: Bool
-    /// Whether `start: in turn` also holds for restarts. Then a dead node keeps those after it from coming back.
+    /// Whether `start: in turn` also applies to restarts. If so, a dead node delays the restart of later nodes.
     let restartsInTurn: Bool
 
     /// The options with which every daemon starts.

@@ -33,8 +33,8 @@ final class InterceptedNodes {
         } + (old.isEmpty ? [] : [ofOld])
     }
 
-    /// Whether new processes have their syncs intercepted. That lets a signal interrupt `fsync`, which no local disk does,
-    /// so a temporary copy does without until a reset asks for it.
+    /// Whether the daemon intercepts the syncs of new processes. Interception lets a signal interrupt `fsync`, so a
+    /// temporary copy enables it only when a reset asks for it.
     var interceptsSyncs: Bool {
         cluster.pageCache != nil || cluster.setup.plan.wire == .all && cluster.allowsSlowDisks ?? (cluster.copy == nil)
     }

@@ -165,7 +165,7 @@ final class Node {
         }
     }
 
-    /// Returns why the process has exited, if the report is of an exit that no client has asked for.
+    /// Returns the reason for a crash; nil if the report is about anything else, or a client requested the exit.
     func crash(in report: LifecycleReport) -> String? {
         guard case .exited(let status, _) = report else { return nil }
         // With another status, the process had already exited by itself when the kill came.

@@ -72,7 +72,7 @@ final class RelayedConnection {
     private func cut() {
         guard !isCut else { return }
         isCut = true
-        // A connection that one program has left, and that has nothing more to deliver, loses nothing by the cut.
+        // The cut does not affect a connection that one side has closed and that has no data left to deliver.
         if !ends.contains(where: \.isGone) || ends.contains(where: \.hasOutput) { dialler.link.note(.cut) }
         for end in ends {
             end.discard()

@@ -3,7 +3,7 @@ import ClusterConfig
 import ControlAPI
 import JSON
 
-/// What the lives of a search have really done to a program, and whether that is enough to say "not broken".
+/// Counts the faults and writes of a search, and decides whether they justify the verdict "not broken".
 package struct Coverage: Sendable {
     /// A reason why the verdict is unknown.
     package struct Doubt: Equatable, Sendable {

@@ -7,7 +7,7 @@ import HuntModel
 import JSON
 import Posix
 
-/// The verb `hunt judge`: checks histories that a hunt or another tool has recorded. It needs no cluster.
+/// Runs `hunt judge`, which checks recorded histories without starting a cluster.
 struct HistoryFiles {
     static let keep = CommandOption(
         "keep",

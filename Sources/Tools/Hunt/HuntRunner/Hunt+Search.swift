@@ -78,7 +78,7 @@ extension Hunt {
         report.coverage.count(history)
     }
 
-    /// Shows and saves the whole story first, so that nothing is lost if the user does not wait for a shorter one.
+    /// Prints and saves the original story, then shrinks it. The user can interrupt the shrinking and keep the finding.
     /// Returns false if the finding is withdrawn.
     private func follow(_ story: Story, _ evidence: Evidence, _ hunter: Hunter) throws(Failure) -> Bool {
         if report.coverage.lives > 0 { try print(report.prelude) }

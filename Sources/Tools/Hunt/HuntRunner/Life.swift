@@ -7,8 +7,8 @@ import HuntModel
 import Posix
 import Workload
 
-/// One run of a story. The cluster is reset, warms up and goes through the story; then the life looks at it, and writes to
-/// it, until the judge has decided.
+/// Runs a story once: resets the cluster, warms it up and plays the story. Then it reads from the nodes and writes to
+/// them until the judge has a verdict.
 final class Life {
     /// The values of the writes after healing follow those of the warm-up.
     private static let firstValueAfterHealing = 2 * (Story.maxValue + 1)

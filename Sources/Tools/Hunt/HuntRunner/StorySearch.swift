@@ -55,8 +55,8 @@ final class StorySearch: Laboratory {
         return Trial(story: first.story, lives: last.lives + 1, breaches: last.breaches + 1, evidence: first.evidence)
     }
 
-    /// Returns what to try first. The whole story comes in a round of its own, or it would often break the promise before
-    /// a guess has; one with many faults takes so long to shrink that new stories come before it.
+    /// Returns the first rounds of candidates. The original story runs after the guesses, because it would often finish
+    /// first and hide a shorter one. A series shrinks slowly, so it also runs after some new stories.
     private func openingRounds(for story: Story, _ breach: Breach) -> [[Story]] {
         let guesses = story.guesses(from: breach).filter { !$0.isSeries }
         let widest = guesses.first { $0.faults.count == guesses.map(\.faults.count).max() }

@@ -58,7 +58,7 @@ package final class WorkloadClient {
 
     /// Sends a request to one node. A missing key is acknowledged without values.
     package func ask(_ operation: ClientOperation, key: String, at node: Int, done: @escaping (NodeAnswer) -> Void) {
-        // The first key always has a value, so a node that fails there is not known to work.
+        // The warm-up writes the first key, so an error for that key never means that the key is missing.
         let missing = operation == .read && key != ClientRequest.key(1) ? missingKeyAnswer : nil
         let marking = { (answer: NodeAnswer) in
             var answer = answer

@@ -10,7 +10,7 @@ import Posix
 /// A wrong loss would accuse a right program. So a file that cannot be followed keeps everything, and the result of the cut
 /// says so.
 final class PageCache {
-    /// A file that a node is about to create. Its inode is unknown until the kernel has carried out the call.
+    /// A file that a node has asked to create. It has no inode until the kernel has run the suspended call.
     private struct NewFile {
         var writers: Set<String> = []
         var isSynchronous = false

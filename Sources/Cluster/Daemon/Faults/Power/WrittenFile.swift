@@ -48,7 +48,7 @@ final class WrittenFile {
         if now - since >= Self.writeBackAge { try synchronise() } else { dirtySince = since }
     }
 
-    /// Puts back what the disk has, and returns the loss; nil if there is none. No writer may run.
+    /// Restores the last synchronised content and returns the loss, or nil. All writers must have exited.
     ///
     /// - Parameter share: how much of an append stays.
     func loseChanges(of node: String, named name: String, keeping share: Double) throws(SystemCallError) -> FileLoss? {

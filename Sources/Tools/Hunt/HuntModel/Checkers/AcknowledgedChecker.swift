@@ -1,7 +1,7 @@
 import Basics
 
-/// Checks durability: that every node holds every acknowledged write, once, and nothing that it should not hold. A write
-/// without an answer may be there or not.
+/// Checks durability. Every node must hold each acknowledged write once, and no refused or invented value. An
+/// unanswered write may be present or absent.
 struct AcknowledgedChecker: Checker {
     let name = "acknowledged"
     let promise = "every acknowledged write reaches every node"

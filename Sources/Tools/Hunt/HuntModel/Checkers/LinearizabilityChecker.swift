@@ -33,7 +33,7 @@ struct LinearizabilityChecker: Checker {
         return (doubt ?? (isObserved ? nil : "no read was answered")).map(Verdict.unknown) ?? .kept
     }
 
-    /// Finds a key that a node reports as missing with an error. Such an answer is too vague for the search.
+    /// Finds a written key that a node reports as missing. The linearization search ignores such error answers.
     private func lostKey(_ history: History) -> Breach? {
         for read in history.after where read.answer.isMissingKey {
             let write = history.calls.last { !$0.isRead && $0.isAcknowledged && $0.key == read.key }

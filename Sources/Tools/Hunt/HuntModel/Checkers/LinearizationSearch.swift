@@ -83,7 +83,7 @@ struct LinearizationSearch {
     private var states: [State]
     /// The calls that have begun and will be answered.
     private var open: [(slot: Slots, effect: Effect, call: Int)] = []
-    /// The writes that have begun and are never answered. Those with the same effect can stand in for each other.
+    /// The unanswered writes, grouped by effect. The search treats the writes of one group as interchangeable.
     private var unanswered: [(effect: Effect, calls: [Int?])] = []
     private var budget: Int
 

@@ -9,7 +9,7 @@ struct FinalReads {
         let reads: [Call]
         fileprivate let showsAllKeys: Bool
 
-        /// Returns the read that would show a value of the key; nil if the node was not asked for it.
+        /// Returns this node's read of the key; nil if no client has read the key there.
         func read(of key: String) -> Call? { showsAllKeys ? reads.first : reads.first { $0.key == key } }
     }
 
@@ -64,7 +64,7 @@ struct FinalReads {
         return unread.map { .unknown("no read of \($0) follows the last write") } ?? .kept
     }
 
-    /// Returns the breach of the first node that holds a value more often than clients have written it.
+    /// Returns a breach if a node holds more copies of a value than clients have written.
     func duplicate(breaking promise: String) -> Breach? {
         if history.habits.contains(.repeatsValues) { return nil }
         let writes = Dictionary(grouping: history.calls.filter(\.mayHaveWritten), by: \.value)

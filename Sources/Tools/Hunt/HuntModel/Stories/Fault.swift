@@ -45,7 +45,7 @@ package struct Fault: Hashable, Sendable {
         /// Whether the others lose sight of a node, so that their timeouts run.
         var isOutage: Bool { [.kill, .pause, .cut, .silence, .power].contains(self) }
 
-        /// How many nodes a fault may name. If it names none, it is on every link or on every node.
+        /// Returns the allowed numbers of named nodes. A fault that names no node affects all links or all nodes.
         func roleCounts(among nodes: Int) -> [Int] {
             switch self {
             case .kill, .pause, .disk, .clock: [1]

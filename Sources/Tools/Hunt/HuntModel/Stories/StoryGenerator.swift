@@ -12,8 +12,8 @@ package struct StoryGenerator: Sendable {
     private static let writesInAbsence = 40
     /// A power cut comes no earlier, so that clients can write before it.
     private static let minPowerCutTime: Milliseconds = 10
-    /// A program that starts so slowly gets series of faults, in all but one of so many lives, and for so many times as
-    /// long as it starts.
+    /// A program whose tempo reaches `minSeriesTempo` gets a series of faults in every life except one in
+    /// `seriesCycle`. A series lasts `seriesLength` times the tempo.
     private static let minSeriesTempo: Milliseconds = 400
     private static let seriesCycle = 4
     private static let seriesLength = 6
@@ -74,7 +74,7 @@ package struct StoryGenerator: Sendable {
     /// The types of message that a fault can wait for.
     package var types: [String] { canTrigger ? census.keys.sorted() : [] }
 
-    /// Learns from a life how long a leader has to be away before another takes over, and lets faults last so long.
+    /// Measures how long the cluster took to replace an absent leader, and lengthens later faults to match.
     package mutating func saw(_ history: History) {
         guard hasLeader, let change = history.leaderChanges.first else { return }
         absences = []
@@ -189,7 +189,7 @@ package struct StoryGenerator: Sendable {
         return request
     }
 
-    /// Returns a second write beside some, at the same time. That finds lost updates, and ids that are given out twice.
+    /// Returns a concurrent write for some of these writes. Such pairs reveal lost updates and duplicate ids.
     private mutating func rivals(of requests: [ClientRequest]) -> [ClientRequest] {
         requests.filter { $0.value != nil && number(in: 1...($0.expectation == nil ? 8 : 2)) == 1 }.map { request in
             var rival = request
@@ -231,7 +231,7 @@ package struct StoryGenerator: Sendable {
 
     private mutating func fault(within span: Milliseconds) -> Fault {
         // In the field, crashes and partitions cause the most failures.
-        // A node that hears nothing over an open connection is the most likely to give a stale answer.
+        // One-way cuts get more weight when clients read: the receiver keeps serving, but misses new writes.
         let kind = pick(
             kinds + kinds.filter { $0 == .kill || $0 == .cut }
                 + kinds.flatMap { reads && $0 == .oneway ? [$0, $0] : [] }

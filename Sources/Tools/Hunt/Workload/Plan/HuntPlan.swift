@@ -47,8 +47,8 @@ package struct HuntPlan {
         }
     }
 
-    /// Returns the line that tells the hunt what an answer means, for a user to add to a request; nil if the answer has
-    /// nothing to tell it by.
+    /// Returns a line for hunt.yaml that matches this answer, such as `no: [503]`; nil if the answer has neither fixed
+    /// words nor a status.
     ///
     /// - Parameter key: `no`, `missing` or `mismatch`.
     package static func line(_ key: String, matching answer: NodeAnswer) -> String? {

@@ -15,6 +15,8 @@ package struct StoryGenerator: Sendable {
     /// A program whose tempo reaches `minSeriesTempo` gets a series of faults in every life except one in
     /// `seriesCycle`. A series lasts `seriesLength` times the tempo.
     private static let minSeriesTempo: Milliseconds = 400
+    /// A series takes long to play and to judge, so the hunt begins none near the end of its search.
+    private static let minTimeForSeries: Duration = .seconds(20)
     private static let seriesCycle = 4
     private static let seriesLength = 6
     private static let episodeSpans: [Milliseconds] = [60, 60, 150, 150, 150, 400, 400, 1_000]
@@ -96,7 +98,7 @@ package struct StoryGenerator: Sendable {
         absences = absences.drop { $0 <= 4 * tempo }
         guard hasLeader, let length = absences.first, played >= length, .milliseconds(length) < time,
             let kind = [.cut, .silence, .pause, .kill].first(where: kinds.contains)
-        else { return next() }
+        else { return next(allowingSeries: time >= Self.minTimeForSeries) }
         absences.removeFirst()
         let requests = (1...Self.writesInAbsence).map { index in
             ClientRequest(

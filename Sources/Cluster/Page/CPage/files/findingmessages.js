@@ -3,7 +3,7 @@
 // What the faults did to the messages, and which messages are worth an arrow.
 
 const ARROW_LIMITS = {
-  /** So many messages are all drawn. */
+  /** If there are at most so many messages, all are drawn except repeats after healing. */
   few: 24,
   /** A type that a link has carried more often is routine, like a heartbeat. */
   rare: 4,
@@ -48,7 +48,8 @@ function fateUnder(faults, message) {
   const { from, to, began, lost, datagram, delay_seconds: delay } = message;
   if (lost) return { fate: 'lost' };
   const current = faults.filter((fault) => fault.began < began && began < fault.ended);
-  if (isCutBetween(-Infinity, began, message, current)) return { fate: 'endangered' };
+  const isReceiverKilled = current.some(({ kind, nodes }) => (kind === 'kill' || kind === 'power') && (!nodes.length || nodes.includes(to)));
+  if (isReceiverKilled || isCutBetween(-Infinity, began, message, current)) return { fate: 'endangered' };
   // The record does not say that a message has waited in a blocked direction, or behind a held one.
   const active = current.filter(({ nodes }) => nodes[0] === from && nodes[1] === to);
   if (active.some(({ kind }) => kind === 'oneway')) return { fate: 'stalled' };
@@ -69,7 +70,7 @@ function isCutBetween(began, ended, { from, to }, faults) {
 }
 
 /**
- * Returns the latest message that fits a fault's description when the fault began. A trap does not report a cursor.
+ * Returns the latest message that fits a fault's description when the fault began. A trap does not report which message it caught.
  * @param {PastFault} fault
  * @param {{from: string, to: string, name: string}} description
  * @param {PastMessage[]} messages
@@ -97,36 +98,64 @@ function fateAt(fault, message, faults) {
 }
 
 /**
+ * Returns a function that takes each message in order of time, and tells whether it is an echo: gossip that relays values
+ * between two nodes which have both sent or been sent them under the same faults. A flood consists mostly of echoes.
+ * @returns {(message: PastMessage, phase: number) => boolean}
+ */
+function echoDetector() {
+  const [senders, receivers] = [new Set(), new Set()];
+  return (message, phase) => {
+    const values = valuesIn(message);
+    // Without a type, an answer that repeats the values of its request would look like an echo.
+    if (!values.length || !message.type || message.fate) return false;
+    const [from, to] = [message.from, message.to].map((node) => [node, message.type, values, phase].join('\n'));
+    const isEcho = receivers.has(from) && (receivers.has(to) || senders.has(to));
+    senders.add(from);
+    receivers.add(to);
+    return isEcho;
+  };
+}
+
+/**
  * Returns the messages to draw.
  * @param {Finding} finding
  * @param {boolean} wantsAll
  */
-function chooseArrows({ messages, faults, breach, witnesses }, wantsAll) {
+function chooseArrows({ messages, faults, breach, witnesses, history }, wantsAll) {
   const isEssential = (/** @type {PastMessage} */ message) => Boolean(message.letter || message.fault);
-  if (wantsAll || messages.length <= ARROW_LIMITS.few) {
-    return messages.filter((message, index) => index < ARROW_LIMITS.all || isEssential(message));
-  }
+  if (wantsAll) return messages.filter((message, index) => index < ARROW_LIMITS.all || isEssential(message));
   const kindOf = (/** @type {PastMessage} */ { from, to, type }) => `${from} ${to} ${type}`;
+  if (messages.length <= ARROW_LIMITS.few) {
+    // After healing the hunt reads again and again, and nodes that forward the reads repeat the same messages.
+    const late = messages.filter(({ began }) => began > (history.healed ?? Infinity));
+    const repeats = late.filter((one, index) => late.slice(0, index).some((other) => kindOf(other) === kindOf(one) && other.text === one.text));
+    return messages.filter((message) => isEssential(message) || !repeats.includes(message));
+  }
   /** @type {Map<string, number>} */
   const totals = new Map();
   for (const message of messages) totals.set(kindOf(message), (totals.get(kindOf(message)) ?? 0) + 1);
 
-  const borders = faults.flatMap(({ began, ended }) => [began, ended]), subjects = new Set(breach.values), seen = new Set();
+  const borders = faults.flatMap(({ began, ended }) => [began, ended]), seen = new Set(), isEcho = echoDetector();
+  // Of many lost writes, follows only the first, which is the witness.
+  const subjects = new Set(breach.promise === 'acknowledged' && breach.values.length > LABEL_VALUES ? breach.values.slice(0, 1) : breach.values);
   // The most telling messages have the rank 0. A repeat has the kind and the values of an earlier one under the same faults.
   const rankOf = (/** @type {PastMessage} */ message) => {
     const kind = kindOf(message), phase = borders.filter((time) => time <= message.began).length;
-    const subject = valuesIn(message).filter((value) => subjects.has(value)).join();
-    const key = [kind, phase, subject, message.fate === 'lost'].join('\n'), isRepeat = seen.has(key);
+    const values = valuesIn(message), subject = values.filter((value) => subjects.has(value)).join();
+    const isDuringWitness = witnesses.some(({ began, ended }) => began <= message.began && message.began <= ended);
+    const key = [kind, phase, subject, message.fate === 'lost', isDuringWitness].join('\n'), isRepeat = seen.has(key);
     seen.add(key);
+    const echoes = isEcho(message, phase), isOffTopic = subjects.size > 0 && values.length > 0 && !subject;
     if (isEssential(message)) return 0;
-    const isRare = (totals.get(kind) ?? 0) <= ARROW_LIMITS.rare;
+    if (echoes) return Infinity;
+    const isRare = !isOffTopic && (totals.get(kind) ?? 0) <= ARROW_LIMITS.rare;
     if (isRepeat) return isRare ? 3 : Infinity;
     if (subject) return 1;
-    if (message.fate === 'lost' || witnesses.some(({ began, ended }) => began <= message.began && message.began <= ended)) return 2;
+    if (message.fate === 'lost' || isDuringWitness) return 2;
     return isRare ? 3 : 4;
   };
   const ranked = messages.map((message) => ({ message, rank: rankOf(message) })).filter(({ rank }) => rank < Infinity);
-  // Routine messages are drawn only while the picture is small, and then all their firsts or none.
+  // The first message of each routine kind is drawn only if the picture stays small with all of them.
   const worthy = ranked.length <= ARROW_LIMITS.few ? ranked : ranked.filter(({ rank }) => rank < 4);
   return (worthy.length ? worthy : ranked.slice(0, ARROW_LIMITS.few))
     .sort((one, other) => one.rank - other.rank)

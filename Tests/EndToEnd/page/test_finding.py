@@ -64,7 +64,7 @@ def show(found: Path, page: Tab, tmp_path: Path) -> Callable[..., None]:
 
     def show(promise, text="it is broken", values=(), *, nodes=3, messages=(), logs=(), cited=(), device=DESKTOP, **members):
         breach = {"promise": promise, "text": text, "values": values, "messages": cited}
-        history = {"keep": promise, "habits": [], "initial": "v0", "healed": None, "breach": breach}
+        history = {"keep": promise, "habits": [], "earlier": ["v0"], "initial": "v0", "healed": None, "breach": breach}
         history |= {"calls": [], "after": [], "faults": [], "crashes": []} | members
         told = sorted(history["calls"] + history["faults"], key=lambda item: item["began"])
         steps = [{"time": date(item["began"] / 1000), "text": item.get("text", "a client asks")} for item in told]
@@ -185,7 +185,7 @@ HOLDINGS = {
     }, ["v0 v1", "v0"]),
     "other key": ("acknowledged", ["v1"], {
         "calls": [WRITE | {"key": "k2"}], "after": [read(1, "v0"), read(1, "", 9002, key="k2", witness=True)],
-    }, ["k2: nothing lacks v1", "k1: v0", "unknown: no read ended here"]),
+    }, ["k2: nothing lacks v1", "k1: v0", "unknown: its reads were redirected"]),
     "replaced value": ("acknowledged", ["v1"], {
         "habits": ["replaces_values"], "calls": [WRITE], "after": [read(1, "v0", witness=True), read(2, "v2")],
     }, ["v0 lacks v1", "v2"]),
@@ -196,7 +196,7 @@ HOLDINGS = {
     "counter": ("counter", [], {"calls": [WRITE], "after": [read(1, "1", witness=True), read(2, "2")]}, ["1", "2"]),
     "answers": ("answers", [], {
         "after": [read(1, "v0"), read(2, "", outcome="unknown", answer="no answer", witness=True)],
-    }, ["v0", "unknown: no answer"]),
+    }, ["v0", "unknown: the read failed"]),
     "unique": ("unique", ["7"], {"calls": [WRITE | {"values": ["7"]}]}, []),
     "writes": ("writes", [], {"after": [WRITE | {"outcome": "unknown"}]}, []),
     "command": ("command", [], {"initial": None}, []),
@@ -208,6 +208,99 @@ def test_cards_say_only_what_the_reads_have_shown(show, page: Tab, case: str) ->
     promise, values, history, expected = HOLDINGS[case]
     show(promise, values=values, nodes=2, **history)
     assert texts(page, ".card p") == expected
+
+
+SURPLUS = "a promise, and no node holds a value "
+#: For each case: the promise, the values of the breach, the history, what the final witnesses were told, and the promise in words.
+CLUES = {
+    "order": ("ordered", ["v1", "v2"], {
+        "after": [read(1, f"{LOG} v1 v2", witness=True), read(2, f"{LOG} v2 v1", witness=True)],
+    }, ["got 11 values, with v1 in place 10", "got 11 values, with v2 in place 10"], "a promise"),
+    "duplicate": ("equal", ["v1"], {
+        "after": [read(1, f"v1 {LOG} v1", witness=True)],
+    }, ["got 11 values, with v1 twice"], SURPLUS + "more often than clients wrote it"),
+    "refused value": ("acknowledged", ["v1"], {
+        "calls": [WRITE | {"outcome": "refused"}], "after": [read(1, f"{LOG} v1", witness=True)],
+    }, ["refused", "got 10 values, with v1"], SURPLUS + "whose write was refused"),
+    "lost value": ("acknowledged", ["v1", "v3"], {
+        "calls": [WRITE], "after": [read(1, LOG, witness=True)],
+    }, ["acknowledged", "got 9 values, but not v1"], "a promise"),
+}
+
+
+@pytest.mark.parametrize("case", CLUES)
+def test_a_long_answer_and_the_promise_name_what_is_wrong(show, page: Tab, case: str) -> None:
+    promise, values, history, told, words = CLUES[case]
+    show(promise, values=values, **history)
+    assert texts(page, ".witness .told") == told
+    assert page.text("#promise") == words
+
+
+def test_a_crash_loop_is_drawn_once(show, page: Tab) -> None:
+    crashes = [{"node": "node-2", "at": 1000 * n, "reason": "no disk" if n == 5 else "torn"} for n in range(1, 91)]
+    show("answers", crashes=crashes)
+    assert texts(page, ".crash") == ["✕ crashes (first of 89): torn", "✕ crashes: no disk"]
+    page.click(".crash")
+    assert "88 more times, until 90.0 ms" in page.text("#details dl")
+
+
+def test_a_breach_by_writes_stands_at_those_writes(show, page: Tab) -> None:
+    show("writes", after=[read(1, "v0", began=100), call("write", 1, 5000, 5001, "v9", outcome="refused", witness=True)])
+    assert texts(page, "#margin p:has(.bad) small") == ["5.00 s"]
+
+
+def test_the_warm_up_has_no_arrows_but_all_its_values_are_named(show, page: Tab) -> None:
+    show("equal", earlier=["v0", "v10000"], initial="v10000", messages=[message(-0.5, 1, 2, "OLD"), message(1, 1, 2, "NEW")])
+    assert texts(page, ".message") == ["NEW"]
+    assert "wrote v10000; other attempts (v0) may or may not" in page.text(".opening")
+
+
+def test_repeats_after_healing_are_left_out(show, page: Tab) -> None:
+    show("equal", healed=10_000, messages=[message(time, 1, 2, "HAVE", "v2" if time == 14 else "v1") for time in (1, 2, 11, 12, 13, 14)])
+    assert texts(page, ".message") == ["HAVE v1"] * 3 + ["HAVE v2"]
+    assert "2 of 6 messages are left out" in page.text("#omissions")
+
+
+@pytest.mark.parametrize("lost", ["v2", "v2 v3 v4 v5"], ids=["one lost", "many lost"])
+def test_a_flood_shows_only_how_the_value_of_the_breach_spreads(show, page: Tab, lost: str) -> None:
+    links = [(one, other) for one in range(1, 6) for other in range(1, 6) if one != other]
+    floods = [message(100 * value + n, *link, "TELL", f"v{value}") for value in range(1, 4) for n, link in enumerate(links)]
+    answers = [message(230 + node, node, 1, "HAVE", "v2") for node in (2, 3)]
+    show("acknowledged", values=lost.split(), nodes=5, messages=floods + answers)
+    assert [text for text in texts(page, ".message") if "v2" in text] == ["TELL v2"] * 4 + ["HAVE v2"] * 2
+    assert "TELL v3" not in texts(page, ".message")
+
+
+@pytest.mark.parametrize("device", [DESKTOP, PHONE], ids=["desktop", "phone"])
+def test_no_side_of_a_bar_runs_through_the_label_of_a_message(show, page: Tab, device) -> None:
+    calls = [call("write", 1, 0, 20, "v1"), call("write", 2, 10, 30, "v2"), call("write", 3, 40, 50, "v3")]
+    ways = [(1, 2), (2, 1), (1, 3), (3, 1)]
+    messages = [message(time + n, *way, "TRANSACTION", "v1", lost=n == 2) for time in (1, 11, 21, 41) for n, way in enumerate(ways)]
+    show("command", calls=calls, messages=messages, device=device)
+    labels = boxes(page, ".message > span")
+    assert len(labels) == 16 and page.count(".framed") == 0
+    assert page.value("[...document.querySelectorAll('.message > span')].every((one) => one.scrollWidth <= one.clientWidth)")
+    for label in labels:
+        for bar in boxes(page, ".call"):
+            if bar["top"] < label["bottom"] and label["top"] < bar["bottom"]:
+                assert not any(label["left"] < bar[side] < label["right"] for side in ("left", "right")), (label, bar)
+
+
+def test_a_label_among_narrow_bars_covers_them(show, page: Tab) -> None:
+    calls = [call("write", node, n, 20, "v1") for node in (1, 2) for n in range(3)]
+    show("command", calls=calls, messages=[message(10, 1, 2, "TRANSACTION")], device=PHONE)
+    assert texts(page, ".framed") == ["TRANSACTION"]
+
+
+@pytest.mark.parametrize("device", [DESKTOP, PHONE], ids=["desktop", "phone"])
+@pytest.mark.parametrize(("kind", "nodes"), [("kill", [1]), ("cut", [3]), ("cut", [3, 1]), ("cut", [3, 2]), ("oneway", [3, 2])])
+def test_the_label_of_a_fault_stays_within_its_area(show, page: Tab, device, kind: str, nodes: list[int]) -> None:
+    deed = "some nodes are cut off from the others for 500 ms"
+    show("command", faults=[fault(kind, nodes, 1, 9, text=f"while node-1's COPY to node-2 is on its way, {deed}")], device=device)
+    [label], areas = boxes(page, "button.fault"), boxes(page, ".area")
+    covered = sum(max(0, min(area["right"], label["right"]) - max(area["left"], label["left"])) for area in areas)
+    assert covered == label["width"] and label["bottom"] <= areas[0]["bottom"]
+    assert texts(page, "button.fault") == [deed]
 
 
 def test_messages_can_be_the_witnesses(show, page: Tab) -> None:
@@ -224,16 +317,18 @@ def test_an_arrow_says_what_faults_did_to_its_message(show, page: Tab) -> None:
         fault("hold", [1, 2], 11, 30, message=at("A")), fault("oneway", [1, 2], 40, 50),
         fault("cut", [2], 61, 70, message=at("message of 4 bytes (00 ff 01 fe)")), fault("cut", [3], 81, 90, message=at("E")),
         fault("hold", [1, 2], 100, 120, message=at("piece of a request")), fault("cut", [1], 110, 130),
+        fault("kill", [2], 300, 310),
     ]
     messages = [
         message(5, 1, 2, "A"), message(10, 1, 2, "A"), message(15, 1, 2, "B"), message(45, 1, 2, "C"), message(46, 2, 1, "D"),
         message(60, 1, 2, None, None), message(62, 2, 3, "H"), message(80, 1, 2, "E"), message(140, 1, 2, "F", lost=True),
         message(150, 1, 2, "G", delay_seconds=0.04), message(200, 1, 2, "PUT", "PUT /v1/keys v7"),
+        message(301, 1, 2, "I"), message(302, 2, 1, "J"),
     ]
     show("command", faults=faults, messages=messages)
     assert texts(page, ".message") == [
         "A", "A held", "B may wait", "C may wait", "D", "4 bytes lost", "H may be lost", "E meets a fault",
-        "piece of a request lost", "F lost", "G delayed 40 ms", "PUT v7",
+        "piece of a request lost", "F lost", "G delayed 40 ms", "PUT v7", "I may be lost", "J",
     ]
 
 

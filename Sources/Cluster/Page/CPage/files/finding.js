@@ -31,6 +31,7 @@
  * @property {number} ended
  * @property {boolean} isFinal whether the request was made after healing
  * @property {string[]} [lacked] the values of the breach that a final read should have returned
+ * @property {string} [clue] what a witness has returned of the values of the breach, such as `v1 twice`
  * @property {string} [letter] the mark of a witness
  *
  * @typedef {object} PastFault
@@ -43,7 +44,13 @@
  * @property {number} began
  * @property {number} ended
  *
- * @typedef {{is: 'crash', node: string, reason: string, began: number, ended: number}} PastCrash
+ * @typedef {object} PastCrash
+ * @property {'crash'} is
+ * @property {string} node
+ * @property {string} reason
+ * @property {number[]} repeats the times at which the node crashed again for this reason
+ * @property {number} began
+ * @property {number} ended
  *
  * @typedef {object} PastMessage
  * @property {'message'} is
@@ -60,7 +67,7 @@
  * @property {boolean} [reordered]
  * @property {number} [delay_seconds]
  * @property {number} began when it was sent
- * @property {number} ended when a fault let it go on; otherwise the same
+ * @property {number} ended when a fault released it; otherwise the same as `began`
  * @property {'lost' | 'torn' | 'held' | 'stalled' | 'queued' | 'endangered' | 'delayed' | 'caught'} [fate]
  * @property {PastFault} [fault] the fault that began at this message
  * @property {string} [letter]
@@ -82,7 +89,7 @@ class Finding {
 
     /** @type {{name: string, start: string, promise: string, story: string, notes: string[]}} */
     this.about = { name: run.name, start, promise, story, notes: run.notes };
-    /** @type {{keep: string, habits: string[], initial: string | null, healed: number | null}} */
+    /** @type {{keep: string, habits: string[], earlier: string[], initial: string | null, healed: number | null}} */
     this.history = history;
     /** @type {{promise: string, text: string, values: string[], messages?: {cursor: number}[]}} */
     this.breach = history.breach;
@@ -92,17 +99,18 @@ class Finding {
       ...read(history.after, () => ({ is: 'call', isFinal: true })),
     ];
     this.finalReads = this.calls.filter(({ isFinal, kind }) => isFinal && kind === 'read');
-    for (const call of this.finalReads) call.lacked = lackedValues(call, this);
+    for (const call of this.finalReads) Object.assign(call, { lacked: lackedValues(call, this), clue: clueIn(call, this) });
     /** @type {PastFault[]} */
     this.faults = read(history.faults, () => ({ is: 'fault' }));
     /** @type {PastCrash[]} */
-    this.crashes = read(history.crashes, ({ at }) => ({ is: 'crash', began: at, ended: at }));
+    this.crashes = withoutRepeats(read(history.crashes, ({ at }) => ({ is: 'crash', began: at, ended: at, repeats: [] })));
     /** @type {{node: string, line: string, began: number}[]} */
     this.logs = read(run.logs.filter((/** @type {any} */ line) => line.time), moment);
 
     // A message that shows the breach may be older than the recording.
     const cited = new Map((this.breach.messages ?? []).map((message) => [message.cursor, message]));
-    const recorded = run.messages.filter((/** @type {any} */ one) => one.from);
+    // The recording begins at a whole millisecond, so it may include the end of the warm-up.
+    const recorded = run.messages.filter((/** @type {any} */ one) => one.from && moment(one).began >= 0);
     const known = new Map([...cited.values(), ...recorded].map((message) => [message.cursor, message]));
     const messages = read([...known.values()], (message) => ({ is: 'message', ...moment(message) }));
     /** @type {PastMessage[]} */
@@ -123,7 +131,7 @@ class Finding {
   }
 
   /**
-   * Finds what each sentence tells of. A sentence has the time of its item, and may tell further calls that follow it.
+   * Links each sentence to the item that has its time, and to its witnesses. One sentence may cover several calls in a row.
    * @param {{at: number, text: string}[]} sentences the last one is the breach
    * @returns {ToldStep[]}
    */
@@ -137,9 +145,9 @@ class Finding {
       const step = witness.is === 'call' && !witness.isFinal ? ofCalls.find(({ at }) => at <= witness.began) : breach;
       step?.witnesses.push(witness);
     }
-    // The last sentence has the time at which the page was made. The breach has shown itself earlier.
-    const final = this.calls.find(({ isFinal }) => isFinal);
-    if (breach.witnesses.some(({ is }) => is === 'call') && final) breach.at = final.began;
+    // The last sentence has the time at which the page was made. Moves it to the final reads or writes that show the breach.
+    const final = this.calls.find(({ isFinal, kind }) => isFinal && breach.witnesses.some((one) => one.is === 'call' && one.kind === kind));
+    if (final) breach.at = final.began;
     else if (this.witnesses.length) breach.at = Math.max(...this.witnesses.map(({ ended }) => ended));
     return steps;
   }
@@ -161,6 +169,21 @@ function lackedValues(read, { breach, calls, finalReads, history }) {
   const shows = (/** @type {string} */ key) => key === read.key || history.habits.includes('reads_all_keys');
   const due = new Set(calls.filter(({ kind, outcome, key }) => kind !== 'read' && outcome === 'acknowledged' && shows(key)).map(({ value }) => value));
   return absent.filter((value) => due.has(value) || (value === history.initial && shows('k1')));
+}
+
+/**
+ * Returns the first crash for each node and reason, with the times of the others. A crash loop would fill the timeline.
+ * @param {PastCrash[]} crashes in order of time
+ */
+function withoutRepeats(crashes) {
+  /** @type {Map<string, PastCrash>} */
+  const firsts = new Map();
+  for (const crash of crashes) {
+    const key = `${crash.node} ${crash.reason}`, first = firsts.get(key);
+    if (first) first.repeats.push(crash.began);
+    else firsts.set(key, crash);
+  }
+  return [...firsts.values()];
 }
 
 /** @type {(one: {began: number}, other: {began: number}) => number} */

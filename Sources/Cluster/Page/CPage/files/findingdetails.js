@@ -7,8 +7,8 @@ const LOG_LIMITS = { before: 2, during: 8, after: 2, characters: 400 };
 
 const OUTCOME_MEANINGS = {
   acknowledged: 'acknowledged',
-  refused: 'refused: the request had no effect',
-  mismatch: 'the key had another value, so nothing changed',
+  refused: 'refused: the request must have no effect',
+  mismatch: 'the node has found another value, so the request must have no effect',
   unknown: 'unknown: the request may take effect at any later time, or never',
 };
 
@@ -19,7 +19,7 @@ const FATE_MEANINGS = {
   delayed: 'a fault has delayed it',
   stalled: 'it has waited until this direction was open again, unless it passed before the fault took effect',
   queued: 'it has waited behind the held message, if it took the same connection',
-  endangered: 'it was sent before the cut of its link had taken effect; its arrival is not recorded',
+  endangered: 'it was sent after the hunt had asked to cut its link or kill its receiver; its arrival is not recorded',
   caught: 'it was on its way when a fault began; its arrival is not recorded',
 };
 
@@ -39,14 +39,20 @@ function detailsOf(item, finding) {
  */
 function factsOf(item) {
   const period = `${exactTime(item.began)} to ${exactTime(item.ended)}`;
-  if (item.is === 'crash') return [['time', exactTime(item.began)], ['cause', 'the story has not asked for this exit']];
+  if (item.is === 'crash') {
+    const last = item.repeats.at(-1);
+    return [
+      ['time', exactTime(item.began)], ['cause', 'the story has not asked for this exit'],
+      ['again', last !== undefined && `${count(item.repeats.length, 'more time')}, until ${exactTime(last)}`],
+    ];
+  }
   if (item.is === 'call') {
     const outcome = item.kind !== 'read' && OUTCOME_MEANINGS[item.outcome];
     return [['time', period], ['key', item.key], ['outcome', outcome], ['answer', item.answer], ['values', item.values?.join(', ')]];
   }
   if (item.is === 'fault') {
     return [
-      ['time', `${period}, as the hunt has asked; both ends take effect a little later`], ['kind', item.kind],
+      ['time', `${period}, by the hunt's clock; both ends take effect a little later`], ['kind', item.kind],
       ['effect', item.met ? 'it has met a message, a connection or a process' : 'it has met no message and no process'],
       ['unseen', closesConnections(item) && 'what a node writes into a cut connection is not recorded, and has no arrow'],
     ];
@@ -56,7 +62,7 @@ function factsOf(item) {
     [isRecorded ? 'sent' : 'caught', exactTime(item.began)],
     ['fate', item.fate ? FATE_MEANINGS[item.fate] : 'its arrival is not recorded'],
     ['fault', item.fault?.text],
-    ['match', item.fault && isRecorded && 'this is the last such message on the link before the fault began'],
+    ['match', item.fault && isRecorded && 'inferred: this is the last such message on the link before the fault began'],
     ['size', isRecorded && count(item.bytes, 'byte') + (item.count ? ` in ${count(item.count, 'message')}` : '')],
     ['text', item.text], ['first bytes', item.hex],
   ];

@@ -2,7 +2,7 @@
 
 // The cards that show what each node held at its last read.
 
-/** Of more values, a card names only those of the breach. Of its keys, those of witnesses come first. */
+/** A card with more values names only those of the breach. It shows the keys of witnesses first. */
 const CARD_LIMITS = { values: 5, keys: 3 };
 
 /**
@@ -19,7 +19,7 @@ function holdingCards(finding) {
       .filter((read, index, all) => all.findIndex(({ key }) => key === read.key) === index);
     const rows = own.slice(0, CARD_LIMITS.keys).map((read) => holdingRow(read, finding));
     if (own.length > rows.length) rows.push(element('p', { class: 'soft' }, `and ${count(own.length - rows.length, 'more key')}`));
-    if (!own.length) rows.push(element('p', { class: 'soft' }, 'unknown: no read ended here'));
+    if (!own.length) rows.push(element('p', { class: 'soft' }, 'unknown: its reads were redirected'));
     const title = element('h3', {}, element('span', { class: 'unseen' }, `${node} `), 'at the last read');
     return element('div', { class: own.some(({ witness }) => witness) ? 'card witness' : 'card', 'data-node': node }, title, ...rows);
   });
@@ -32,7 +32,7 @@ function holdingCards(finding) {
 function holdingRow(read, { breach, hasKeys, history }) {
   const { values = [], lacked = [] } = read, soft = (/** @type {string} */ text) => element('span', { class: 'soft' }, text);
   const parts = hasKeys && !history.habits.includes('reads_all_keys') ? [soft(`${read.key}:`)] : [];
-  if (read.outcome !== 'acknowledged' && !read.missing) parts.push(soft(`unknown: ${clipped(read.answer)}`));
+  if (read.outcome !== 'acknowledged' && !read.missing) parts.push(soft('unknown: the read failed'));
   else if (!values.length) parts.push(soft('nothing'));
 
   const subjects = new Set(breach.promise === 'register' && !read.witness ? [] : breach.values);
@@ -42,7 +42,7 @@ function holdingRow(read, { breach, hasKeys, history }) {
   else {
     const named = values.flatMap((value, index) => (subjects.has(value) ? [{ value, index }] : [])).slice(0, LABEL_VALUES);
     parts.push(soft(count(values.length, 'value') + (named.length ? ', with' : '')));
-    parts.push(...named.map(({ value, index }) => chip(value, breach.promise === 'ordered' ? ` in place ${index + 1}` : '')));
+    parts.push(...named.map(({ value, index }) => chip(value, breach.promise === 'ordered' ? ` in place\u00a0${index + 1}` : '')));
   }
   if (lacked.length) parts.push(element('span', { class: 'value lacked' }, `lacks ${fewValues(lacked)}`));
   return element('p', {}, ...parts.flatMap((part) => [part, ' ']));

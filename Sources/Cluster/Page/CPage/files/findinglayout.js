@@ -18,6 +18,15 @@ const LANE = {
   maxWide: 4,
 };
 
+const LABEL_GAP = {
+  /** The narrowest gap into which the label of an arrow is wrapped. */
+  least: 80,
+  /** A label that has to wrap anyway moves away from the sender only to gain more than this. */
+  gain: 12,
+};
+
+/** @typedef {{left: number, width: number}} Span */
+
 /**
  * @typedef {object} Extent something that takes room in the timeline
  * @property {number} began
@@ -80,6 +89,26 @@ function columnWidths(columns, room) {
   const shares = columns.map((groups) => Math.min(LANE.maxWide, Math.max(1, ...groups.map(({ ends }) => ends.length))));
   const spare = Math.max(0, room - sum(needs));
   return needs.map((need, index) => Math.floor(need + (spare * shares[index]) / sum(shares)));
+}
+
+/**
+ * Returns the place for the label of an arrow, between two vertical lines and near the sender; null if all gaps are too narrow.
+ * @param {number} from where the arrow begins
+ * @param {number} to where it ends
+ * @param {number[]} lines the sides of bars, the lifelines and the outer borders
+ * @param {number} width the label's width without wrapping
+ * @returns {Span | null}
+ */
+function labelSpan(from, to, lines, width) {
+  const sorted = [...lines].sort((one, other) => one - other);
+  const gaps = sorted.slice(1).map((right, index) => ({ left: sorted[index], width: right - sorted[index] }))
+    .filter((gap) => gap.left + gap.width > Math.min(from, to) && gap.left < Math.max(from, to));
+  if (to < from) gaps.reverse();
+  const enough = Math.max(LABEL_GAP.least, ...gaps.map((one) => one.width - LABEL_GAP.gain));
+  const gap = gaps.find((one) => one.width >= width) ?? gaps.find((one) => one.width >= enough);
+  if (!gap) return null;
+  const used = Math.min(width, gap.width);
+  return { left: Math.max(gap.left, Math.min(to < from ? from - used : from, gap.left + gap.width - used)), width: used };
 }
 
 /**

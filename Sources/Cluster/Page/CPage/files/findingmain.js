@@ -52,7 +52,7 @@ class FindingPage {
     const sentences = [
       !total && 'No message between nodes was recorded during the story',
       total && 'An arrow shows when a message was sent, not that it arrived',
-      hidden && `${hidden} of ${count(total, 'message')} ${hidden === 1 ? 'is' : 'are'} left out${this.wantsAll ? ', the latest' : ''}`,
+      hidden && `${hidden} of ${count(total, 'message')} ${hidden === 1 ? 'is' : 'are'} left out${this.wantsAll ? ', near the end' : ''}`,
       reads && `${count(reads, 'final read')} of other keys ${reads === 1 ? 'is' : 'are'} left out`,
       hasCut && 'What a node writes into a cut connection has no arrow',
       ...finding.about.notes,

@@ -5,10 +5,11 @@
 const STORY_LIMITS = {
   /** A longer story is folded, except for the steps with a witness and the faults around them. */
   steps: 12,
-  /** So many faults are never folded. */
+  /** If a story has at most so many faults, none is folded. */
   faults: 6,
-  /** Of more witnesses, only the first and the last ones are listed. */
+  /** The most witnesses in the list, half from each end. */
   witnesses: 8,
+  /** The most letters of witnesses after a step. */
   letters: 4,
 };
 
@@ -86,7 +87,7 @@ function listedWitnesses(witnesses) {
 }
 
 /**
- * Returns how a witness lies in time to the one before it, because that is what many breaches are about.
+ * Returns when a witness began, relative to the previous one if possible: many breaches depend on whether two calls overlap.
  * @param {Witness} witness
  * @param {Witness | undefined} before
  */
@@ -95,6 +96,7 @@ function timingText(witness, before) {
   if (witness.isFinal) return `after the story, at ${spanText(witness.began)}`;
   if (before?.is !== 'call') return `began at ${spanText(witness.began)}, and took ${spanText(witness.ended - witness.began)}`;
   if (witness.began <= before.ended) return `began while ${before.letter} was still open`;
-  const end = before.outcome === 'unknown' ? `the client of ${before.letter} had stopped waiting` : `${before.letter} was answered`;
-  return `began ${spanText(witness.began - before.ended)} after ${end}`;
+  // A refused or unknown call may have ended without an answer.
+  const end = before.outcome === 'acknowledged' || before.outcome === 'mismatch' ? 'was answered' : 'had ended for its client';
+  return `began ${spanText(witness.began - before.ended)} after ${before.letter} ${end}`;
 }

@@ -6,7 +6,6 @@
 const TIMELINE = {
   /** Below this width in pixels, the margins shrink. */
   narrow: 600,
-  faultLabel: 280,
   padding: 16,
   /** The least distance between two times in the margin. */
   tick: 17,
@@ -14,7 +13,7 @@ const TIMELINE = {
   finalReads: 3,
 };
 
-/** @typedef {Extent & {node: HTMLElement, item?: PastItem, area?: HTMLElement[]}} Placed */
+/** @typedef {Extent & {node: HTMLElement, item?: PastItem, span?: Span, area?: HTMLElement[]}} Placed */
 
 class LifeTimeline {
   /**
@@ -28,7 +27,7 @@ class LifeTimeline {
     /** @type {HTMLElement} */ this.scroller = /** @type {HTMLElement} */ (byId('scroller'));
     /** @type {Placed[]} */ this.placed = [];
     /** @type {{at: number, y: number}[]} */ this.moments = [];
-    /** @type {{left: number, width: number, middle: number}[]} */ this.columns = [];
+    /** @type {(Span & {middle: number})[]} */ this.columns = [];
     this.width = 0;
     this.curtain = element('div', { id: 'curtain', hidden: '' });
 
@@ -54,8 +53,9 @@ class LifeTimeline {
       ...(healed === null ? [] : [this.#note(finding.faults.length ? 'all faults are healed' : 'the story is over', healed, 'healed')]),
     ].sort(byBeginning);
     plot.replaceChildren(...this.placed.map(({ node }) => node));
+    this.#fitArrowLabels();
 
-    // All labels are measured before any is moved, so that the browser lays the page out only twice.
+    // Measures all labels before moving any, because each change in between would cost the browser a layout.
     for (const one of this.placed) {
       const [head, foot] = one.form === 'bar' ? [...one.node.children] : [one.node];
       one.head = /** @type {HTMLElement} */ (head).offsetHeight;
@@ -94,7 +94,7 @@ class LifeTimeline {
   }
 
   /**
-   * Scrolls so that the items are in view. If they do not fit, the last one of the story is: the cards show the final reads.
+   * Scrolls the items into view. If they do not fit, prefers the last one before healing, because the cards repeat the final reads.
    * @param {PastItem[]} items
    */
   reveal(items) {
@@ -127,7 +127,7 @@ class LifeTimeline {
    */
   heightOf(time) { return this.moments.find(({ at }) => at >= time)?.y ?? this.plot.offsetHeight; }
 
-  /** Shares the width among the nodes. */
+  /** Divides the width among the nodes' columns. */
   #divide() {
     const room = this.scroller.clientWidth, [margin, edge] = room < TIMELINE.narrow ? [60, 4] : [104, 20];
     const groups = this.finding.nodes.map((node) => [...this.lanes].filter(([call]) => call.node === node).map(([, { group }]) => group));
@@ -149,16 +149,16 @@ class LifeTimeline {
   /**
    * @param {PastItem} item
    * @param {Extent['form']} form
-   * @param {{classes: string, columns: number[], left: number, width: number}} look
+   * @param {{classes: string, columns: number[], span?: Span}} look
    * @param {...(Node | string)} content
    * @returns {Placed}
    */
-  #button(item, form, { classes, columns, left, width }, ...content) {
+  #button(item, form, { classes, columns, span }, ...content) {
     const letter = 'letter' in item ? `${item.letter}: ` : '', text = letter + itemText(item, this.finding);
     const attributes = { class: classes + (letter ? ' witness' : ''), title: text, 'aria-label': `${text}, at ${spanText(item.began)}` };
-    const node = setPixels(element('button', { ...attributes, onclick: () => this.select(item) }, ...content), { left, width });
+    const node = setPixels(element('button', { ...attributes, onclick: () => this.select(item) }, ...content), span ?? {});
     const { began, ended } = item, [first, last] = [Math.min(...columns), Math.max(...columns)];
-    return { item, node, form, began, ended, first, last, head: 0, foot: 0, top: 0, bottom: 0 };
+    return { item, node, span, form, began, ended, first, last, head: 0, foot: 0, top: 0, bottom: 0 };
   }
 
   /** @param {PastCall} call */
@@ -167,7 +167,7 @@ class LifeTimeline {
     const place = this.lanes.get(call), widths = place ? laneWidths(place.group, room) : [room], lane = place?.lane ?? 0;
     const left = widths.reduce((x, width, index) => x + (index < lane ? width : 0) - width / 2, middle);
     const classes = `call ${call.outcome}${widths[lane] < LANE.legible ? ' thin' : widths[lane] < LANE.roomy ? ' snug' : ''}`;
-    const look = { classes, columns: [column], left: left + 1, width: Math.max(2, widths[lane] - 2) };
+    const look = { classes, columns: [column], span: { left: left + 1, width: Math.max(2, widths[lane] - 2) } };
     const asked = element('span', { class: 'asked' }, ...(call.letter ? [letterMark(call.letter), ' '] : []), ...unbroken(askedText(call, this.finding)));
     return this.#button(call, 'bar', look, asked, element('span', { class: 'told' }, toldText(call)));
   }
@@ -175,15 +175,31 @@ class LifeTimeline {
   /** @param {PastMessage} message */
   #arrowLabel(message) {
     const columns = [message.from, message.to].map((node) => this.#columnOf(node));
-    const [from, to] = columns.map((column) => this.columns[column].middle), fate = fateText(message);
-    const classes = `message ${message.fate ?? ''}${to < from ? ' leftwards' : ''}`;
-    const look = { classes, columns, left: Math.min(from, to), width: Math.max(Math.abs(to - from), LANE.legible) };
+    const fate = fateText(message), isQuote = !message.type && !fate && !message.letter;
+    const look = { classes: `message ${message.fate ?? ''}${columns[1] < columns[0] ? ' leftwards' : ''}${isQuote ? ' quote' : ''}`, columns };
     const name = [...(message.letter ? [letterMark(message.letter), ' '] : []), element('bdi', {}, messageName(message))];
     return this.#button(message, 'arrow', look, element('span', {}, ...name, ...(fate ? [element('em', {}, ` ${fate}`)] : [])));
   }
 
+  /** Moves the label of each arrow to where no bar's side and no lifeline runs through it. */
+  #fitArrowLabels() {
+    const bars = this.placed.filter(({ form }) => form === 'bar'), labels = this.placed.filter(({ form }) => form === 'arrow');
+    const widths = labels.map(({ node }) => Math.ceil(node.getBoundingClientRect().width));
+    labels.forEach(({ node, began, first, last }, index) => {
+      const columns = this.columns.slice(first, last + 1), [start, end] = [columns[0], columns[columns.length - 1]];
+      const open = bars.flatMap((bar) => (bar.span && bar.began <= began && began <= bar.ended ? [bar.span] : []));
+      const lifelines = columns.map(({ middle }) => middle).filter((x) => !open.some(({ left, width }) => left < x && x < left + width));
+      const lines = [start.left, end.left + end.width, ...lifelines, ...open.flatMap(({ left, width }) => [left, left + width])];
+      const isLeftwards = node.classList.contains('leftwards'), [from, to] = isLeftwards ? [end.middle, start.middle] : [start.middle, end.middle];
+      const span = labelSpan(from, to, lines, widths[index]), width = Math.min(widths[index], Math.max(Math.abs(to - from), LANE.legible));
+      // Among many narrow bars, the label gets a frame and covers them.
+      node.classList.toggle('framed', !span);
+      setPixels(node, span ?? { left: isLeftwards ? from - width : from, width });
+    });
+  }
+
   /**
-   * Returns the line of a message. One that is not known to have gone on ends before the receiver.
+   * Returns the line of a message. It stops short of the receiver if a fault may have stopped the message.
    * @param {PastMessage} message
    * @param {Extent} extent
    */
@@ -201,7 +217,7 @@ class LifeTimeline {
   }
 
   /**
-   * Returns a fault: an area over its nodes, or between the two ends of its link, and a label.
+   * Returns a fault: an area over its nodes, or between the two ends of its link, and a label within that area.
    * @param {PastFault} fault
    */
   #band(fault) {
@@ -211,23 +227,20 @@ class LifeTimeline {
     const stretches = isOfNodes && own.length
       ? own.map(({ left, width }) => ({ left, width }))
       : [{ left: Math.min(...ends) - 10, width: Math.max(...ends) - Math.min(...ends) + 20 }];
-    const start = columns[0].left, end = columns[columns.length - 1].left + columns[columns.length - 1].width;
-    const leftmost = stretches.reduce((one, other) => (other.left < one.left ? other : one));
-    const whole = Math.max(...stretches.map((one) => one.left + one.width)) - leftmost.left;
-    const isJoined = stretches.reduce((sum, one) => sum + one.width, 0) === whole;
-    const width = Math.min(end - start, this.scroller.clientWidth - start - 4, Math.max(isJoined ? whole : leftmost.width, TIMELINE.faultLabel));
-    const left = Math.min(leftmost.left, end - width);
+    stretches.sort((one, other) => one.left - other.left);
+    const { left } = stretches[0], right = stretches.reduce((x, next) => (next.left === x ? x + next.width : x), left);
+    const width = Math.min(right - left, this.scroller.clientWidth - columns[0].left);
     const touched = columns.flatMap((one, index) => (one.left < left + width && left < one.left + one.width ? [index] : []));
     const classes = fault.met ? 'fault' : 'fault unmet';
-    const placed = this.#button(fault, 'band', { classes, columns: touched, left, width }, ...unbroken(fault.text));
+    const placed = this.#button(fault, 'band', { classes, columns: touched, span: { left, width } }, ...unbroken(faultLabel(fault)));
     return { ...placed, area: stretches.map((stretch) => setPixels(element('i', { class: `area ${classes}` }), stretch)) };
   }
 
   /** @param {PastCrash} crash */
   #crash(crash) {
     const column = this.#columnOf(crash.node), { left, width } = this.columns[column];
-    const look = { classes: 'crash', columns: [column], left: left + 4, width: width - 8 };
-    return this.#button(crash, 'note', look, element('span', {}, `✕ crash: ${crash.reason}`));
+    const look = { classes: 'crash', columns: [column], span: { left: left + 4, width: width - 8 } };
+    return this.#button(crash, 'note', look, element('span', {}, `✕ ${crashText(crash)}`));
   }
 
   /**
@@ -247,7 +260,7 @@ class LifeTimeline {
     let lowest = -Infinity;
     for (const { number, at } of steps) {
       const isBreach = number === steps.length;
-      // The breach of a command has no moment in the picture, and one amid the story would put the numbers out of order.
+      // Skips the breach if no witness gives it a time, or if it precedes another step and would put the numbers out of order.
       if (isBreach && (!this.finding.witnesses.length || at < (steps.at(-2)?.at ?? at))) continue;
       lowest = Math.max(this.heightOf(at), lowest + TIMELINE.tick + 2);
       const mark = element('p', { 'data-at': at }, element('b', { class: isBreach ? 'number bad' : 'number' }, number), element('small', {}, spanText(at)));

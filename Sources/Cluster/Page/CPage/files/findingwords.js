@@ -50,16 +50,34 @@ function askedText({ kind, key, value, from }, { history, hasKeys }) {
 }
 
 /**
+ * Returns what a witness has read of the values of the breach; empty if nothing.
+ * @param {PastCall} read a final one
+ * @param {Finding} finding
+ */
+function clueIn({ witness, values = [] }, { breach, finalReads }) {
+  const place = witness ? values.findIndex((value) => breach.values.includes(value)) : -1;
+  if (place < 0) return '';
+  const value = clipped(values[place]), copies = values.filter((other) => other === values[place]).length;
+  if (breach.promise === 'ordered' && breach.values.length > 1) {
+    const rival = finalReads.find((other) => other.witness && other.values !== values)?.values ?? [];
+    const first = values.findIndex((own, index) => own !== rival[index]);
+    if (first >= 0) return `${clipped(values[first])} in place ${first + 1}`;
+  }
+  return copies === 1 ? value : copies === 2 ? `${value} twice` : `${copies} copies of ${value}`;
+}
+
+/**
  * Returns what a client was told.
  * @param {PastCall} call
  */
-function toldText({ kind, outcome, missing, values = [], lacked = [] }) {
+function toldText({ kind, outcome, missing, values = [], lacked = [], clue }) {
   if (missing) return 'no such key';
   if (outcome === 'refused') return kind === 'read' ? 'failed' : 'refused';
   if (outcome === 'mismatch') return 'found another value';
   if (outcome === 'unknown') return kind === 'read' ? 'failed' : 'outcome unknown';
   const gap = lacked.length ? `, but not ${fewValues(lacked)}` : '';
-  if (values.length) return `got ${values.length > LABEL_VALUES ? count(values.length, 'value') : fewValues(values)}${gap}`;
+  if (values.length > LABEL_VALUES) return `got ${count(values.length, 'value')}${gap || (clue ? `, with ${clue}` : '')}`;
+  if (values.length) return `got ${fewValues(values)}${gap}`;
   return kind === 'read' ? 'got nothing' : 'acknowledged';
 }
 
@@ -84,9 +102,18 @@ function messageName(message) {
  * @param {PastMessage} message
  */
 function fateText({ fate, began, ended, duplicated, reordered }) {
-  const length = fate === 'delayed' ? ` ${spanText(ended - began)}` : '';
+  const length = fate === 'delayed' ? ` ${spanText(ended - began).replace(' ', '\u00a0')}` : '';
   return [fate && (FATE_LABELS[fate] ?? fate) + length, duplicated && 'doubled', reordered && 'reordered'].filter(Boolean).join(', ');
 }
+
+/**
+ * Returns the text of a fault without the clause about its message, which has an arrow of its own.
+ * @param {PastFault} fault
+ */
+const faultLabel = ({ text }) => text.replace(/^while .* is on its way, /, '');
+
+/** @param {PastCrash} crash */
+const crashText = ({ reason, repeats }) => `crashes${repeats.length ? ` (first of ${repeats.length + 1})` : ''}: ${reason}`;
 
 /**
  * Returns an item as one sentence, which needs no picture around it.
@@ -95,7 +122,7 @@ function fateText({ fate, began, ended, duplicated, reordered }) {
  */
 function itemText(item, finding) {
   if (item.is === 'call') return `${askedText(item, finding)} at ${item.node}: ${toldText(item)}`;
-  if (item.is === 'crash') return `${item.node} crashes: ${item.reason}`;
+  if (item.is === 'crash') return `${item.node} ${crashText(item)}`;
   if (item.is === 'fault') return item.text;
   return [`${messageName(item)} from ${item.from} to ${item.to}`, fateText(item)].filter(Boolean).join(': ');
 }
@@ -104,20 +131,30 @@ function itemText(item, finding) {
  * Returns what a client had done before the story; empty if nothing.
  * @param {Finding} finding
  */
-function openingText({ history: { keep, initial }, hasKeys }) {
+function openingText({ history: { keep, earlier, initial }, hasKeys }) {
   if (initial === null) return '';
   if (keep === 'unique') return `before the story, a client got the id ${clipped(initial)}`;
   const place = hasKeys ? ' to k1' : '';
-  if (keep === 'counter') return `before the story, a client added 1${place}`;
-  if (keep === 'register') return `the initial value${hasKeys ? ' of k1' : ''} is ${initial}`;
-  return `before the story, a client wrote ${initial}${place}`;
+  // The hunt repeats its first write with new values until one has reached the nodes. The others may still show up in reads.
+  const tried = earlier.filter((value) => value !== initial), names = keep === 'counter' ? count(tried.length, 'increment') : fewValues(tried);
+  const rest = tried.length ? `; other attempts (${names}) may or may not have taken effect` : '';
+  if (keep === 'counter') return `before the story, a client added 1${place}${rest}`;
+  if (keep === 'register') return `the initial value${hasKeys ? ' of k1' : ''} is ${initial}${rest}`;
+  return `before the story, a client wrote ${initial}${place}${rest}`;
 }
 
 /**
- * Returns the promise. That of a register names only reads, which would not explain a breach by a compare-and-set.
+ * Returns the promise. If its usual words do not explain this breach, adds the clause that does.
  * @param {Finding} finding
  */
 function promiseText({ about, breach, witnesses }) {
-  const hasCas = breach.promise === 'register' && witnesses.some((one) => one.is === 'call' && one.kind === 'cas');
-  return about.promise + (hasCas ? ', and every compare-and-set (cas) compares with it' : '');
+  const calls = witnesses.flatMap((one) => (one.is === 'call' ? [one] : [])), reads = calls.filter(({ isFinal }) => isFinal);
+  if (breach.promise === 'register' && calls.some(({ kind }) => kind === 'cas')) {
+    return `${about.promise}, and every compare-and-set (cas) compares with it`;
+  }
+  // A single read that lacks nothing shows a value that is doubled, refused or invented.
+  const hasSurplus = reads.length === 1 && reads[0].clue && !reads[0].lacked?.length;
+  if (!hasSurplus || !['acknowledged', 'equal', 'ordered'].includes(breach.promise)) return about.promise;
+  const isRefused = calls.some(({ outcome }) => outcome === 'refused');
+  return `${about.promise}, and no node holds ${isRefused ? 'a value whose write was refused' : 'a value more often than clients wrote it'}`;
 }

@@ -303,6 +303,12 @@ def test_the_label_of_a_fault_stays_within_its_area(show, page: Tab, device, kin
     assert texts(page, "button.fault") == [deed]
 
 
+def test_a_fault_of_links_without_a_pair_of_nodes_spans_all(show, page: Tab) -> None:
+    show("command", faults=[fault("delay", [], 1, 2), fault("race", [2], 3, 4)])
+    first, second = boxes(page, "button.fault")
+    assert (first["left"], first["right"]) == (second["left"], second["right"])
+
+
 def test_messages_can_be_the_witnesses(show, page: Tab) -> None:
     cited = [message(-50, 1, 2, "APPEND"), message(10, 3, 2, "APPEND")]
     show("one_sender", cited=cited, messages=[cited[1], {"cursor": 3, "skipped": 2}])

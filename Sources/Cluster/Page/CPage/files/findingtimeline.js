@@ -223,7 +223,8 @@ class LifeTimeline {
   #band(fault) {
     const { columns } = this, own = fault.nodes.map((node) => columns[this.#columnOf(node)]).filter(Boolean);
     const isOfNodes = ['kill', 'power', 'pause', 'disk', 'clock', 'cut', 'silence'].includes(fault.kind);
-    const ends = (own.length ? own : columns).map(({ middle }) => middle);
+    // A fault of links that names no pair of nodes may touch any link.
+    const ends = (own.length > 1 ? own : columns).map(({ middle }) => middle);
     const stretches = isOfNodes && own.length
       ? own.map(({ left, width }) => ({ left, width }))
       : [{ left: Math.min(...ends) - 10, width: Math.max(...ends) - Math.min(...ends) + 20 }];

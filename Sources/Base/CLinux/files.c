@@ -46,12 +46,13 @@ int linux_read_opening(const struct linux_call *call, struct linux_opening *open
     const uint64_t *arguments = call->arguments + has_folder;
     uint64_t flags = arguments[1];
 #ifdef __NR_creat
-    if (call->number == __NR_creat) flags = O_WRONLY;
+    if (call->number == __NR_creat) flags = O_WRONLY | O_CREAT;
 #endif
     // The flags are the first member of `struct open_how`.
     if (call->number == __NR_openat2 && linux_read_memory(call->thread, arguments[1], &flags, sizeof flags) < 0) return -1;
     opening->folder = has_folder ? (int)call->arguments[0] : AT_FDCWD;
     opening->writes = (flags & (O_WRONLY | O_RDWR)) != 0;
+    opening->creates = (flags & O_CREAT) != 0;
     // O_SYNC includes the bit of O_DSYNC.
     opening->is_synchronous = (flags & (O_DSYNC | O_DIRECT)) != 0;
     return read_path(call->thread, arguments[0], opening->path, sizeof opening->path);

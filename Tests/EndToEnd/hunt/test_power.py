@@ -101,6 +101,13 @@ def test_a_file_keeps_what_was_synchronised(cluster):
     assert result["notes"] == []
 
 
+def test_a_file_that_a_node_has_failed_to_open_is_not_its_own(cluster):
+    do(cluster, "assert libc.open(b'late', O_RDWR) == -1")
+    (cluster.folder(1) / "late").write_text("from a hook")
+    assert cut(cluster)["lost"] == []
+    assert content(cluster, "late") == "from a hook"
+
+
 @pytest.mark.parametrize("call", ["libc.syncfs(f)", "mmap.mmap(f, 1).flush()"])
 def test_other_syncs_count_too(cluster, call):
     do(cluster, f"f = put('log', 'a'); {call}; put('log', 'b')")

@@ -189,7 +189,7 @@ enum linux_file_effect linux_effect_on_files(const struct linux_call *call);
 struct linux_opening {
     /// The descriptor of the folder in which a relative path begins, or AT_FDCWD.
     int folder;
-    int writes, is_synchronous;
+    int writes, creates, is_synchronous;
     char path[4096];
 };
 

@@ -9,7 +9,7 @@ extension InterceptedCall {
         /// `sync`, `syncfs` or `msync`.
         case syncAll
         /// Opens a file for writing, or writes to it with `RWF_SYNC`. Synchronous writes are on the disk when they return.
-        case write(path: String, isSynchronous: Bool)
+        case write(path: String, isSynchronous: Bool, mayCreate: Bool)
         /// `rename` or `link`.
         case newName
         /// `io_setup`, after which a program can synchronise files without any further call that a filter could read.
@@ -22,7 +22,7 @@ extension InterceptedCall {
         return switch withUnsafePointer(to: raw, linux_effect_on_files) {
         case LINUX_FILE_SYNC_ONE: .sync(path: path)
         case LINUX_FILE_SYNC_ALL: .syncAll
-        case LINUX_FILE_SYNCHRONOUS_WRITE: .write(path: path, isSynchronous: true)
+        case LINUX_FILE_SYNCHRONOUS_WRITE: .write(path: path, isSynchronous: true, mayCreate: false)
         case LINUX_FILE_OPEN: try opening()
         case LINUX_FILE_ASYNCHRONOUS: .asynchronous
         default: .newName
@@ -42,6 +42,6 @@ extension InterceptedCall {
         } else if let own = ["/proc/self/fd/", "/dev/fd/"].first(where: path.hasPrefix) {
             path = "/proc/\(thread)/fd/\(path.dropFirst(own.count))"
         }
-        return .write(path: path, isSynchronous: opening.is_synchronous != 0)
+        return .write(path: path, isSynchronous: opening.is_synchronous != 0, mayCreate: opening.creates != 0)
     }
 }

@@ -51,7 +51,10 @@ final class PageCache {
             switch try call.fileEffect() {
             case .sync(let path): try synchronise(path, for: node)
             case .syncAll: writeBack(node)
-            case .write(let path, let isSynchronous): try open(path, for: node, isSynchronous: isSynchronous)
+            case .write(let path, let isSynchronous, let mayCreate):
+                // If an open without O_CREAT fails, whoever creates the file later is not this node.
+                if !mayCreate, try FileInfo.ifExists(at: Directory.resolved(path)) == nil { return }
+                try open(path, for: node, isSynchronous: isSynchronous)
             case .asynchronous: loseTrack(of: node, because: "it uses asynchronous I/O, whose syncs cannot be seen")
             case .newName, nil: break
             }

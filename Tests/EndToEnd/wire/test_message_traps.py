@@ -1,4 +1,4 @@
-"""Traps, which hold single messages in the wire."""
+"""Traps, which hold messages in the wire."""
 
 from __future__ import annotations
 
@@ -44,6 +44,20 @@ def test_a_message_is_held_until_its_release(wired: Cluster, release: str) -> No
     eventually(lambda: [len(wired.pool(1)), len(wired.pool(2))] == [4, 2], "the other direction flows")
     assert ask(wired, "DELETE", release)[0] == 200
     eventually(lambda: len(wired.pool(2)) == 4, "the held messages arrive")
+
+
+def test_a_trap_for_all_holds_the_messages_of_every_link(wired: Cluster) -> None:
+    with arm(wired, "t?type=TRANSACTION&all=true") as trap:
+        ask(wired, "POST", "/v1/transactions?node=1", {"n": 1})
+        assert json.load(trap.getresponse())["from"] == "node-1"
+    with arm(wired, "back?type=TRANSACTION&from=2") as trap:
+        ask(wired, "POST", "/v1/transactions?node=2", {"n": 2})
+        assert trap.getresponse().status == 200
+    ask(wired, "DELETE", "/v1/traps/back")
+    ask(wired, "GET", "/v1/status?sync=10")
+    assert [node["transactions"] for node in ask(wired, "GET", "/v1/status?sync=10")[1]["nodes"]] == [1, 1]
+    ask(wired, "DELETE", "/v1/traps/t")
+    eventually(lambda: len(wired.pool(1)) == len(wired.pool(2)) == 2, "the held messages arrive")
 
 
 def test_requests_that_hold_nothing(wired: Cluster) -> None:

@@ -86,6 +86,7 @@ extension Route.Operation {
                 OpenAPI.parameter("to", in: "query", "The receiver's name or number.", ["type": "string"]),
                 OpenAPI.parameter("nth", in: "query", "Which of the matching messages is held.", nth),
                 OpenAPI.parameter("half", in: "query", "Whether its first half is delivered.", flag),
+                OpenAPI.parameter("all", in: "query", "Whether every later match is held too.", flag),
             ]
         case .logs:
             let lines: JSONValue = ["type": ["integer", "string"], "default": 100]

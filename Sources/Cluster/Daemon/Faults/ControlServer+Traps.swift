@@ -4,7 +4,7 @@ import JSON
 import Transport
 import WireModel
 
-/// Requests that hold single messages in the wire.
+/// Requests that hold messages in the wire.
 extension ControlServer {
     func setTrap(_ name: String, _ request: ControlRequest, on connection: Connection, _ reply: Reply) throws(APIError)
     {
@@ -15,10 +15,12 @@ extension ControlServer {
             from: try nodeName(request.head.query("from")),
             to: try nodeName(request.head.query("to")),
             nth: try ordinal(request.head.query("nth") ?? "1"),
-            deliversHalf: try request.flag("half")
+            deliversHalf: try request.flag("half"),
+            holdsAll: try request.flag("all")
         )
         if let from = trap.from, from == trap.to { throw APIError(.badRequest, "\(FaultError.linkToItself(from))") }
         try cluster.wire.requireProcess(since: 1, for: "traps")
+        if trap.holdsAll { try cluster.wire.requireProcess(since: 4, for: "traps for all messages") }
         try cluster.interception.traps.set(trap, named: name, for: connection.id, reply)
     }
 

@@ -12,6 +12,8 @@ package struct Trap: Equatable, Sendable {
     /// Which of the matching messages is held, from 1.
     package var nth: Int
     package var deliversHalf: Bool
+    /// Whether the trap stays armed after it has sprung, and holds every later message that matches.
+    package var holdsAll: Bool
 
     package init(
         id: Int,
@@ -19,7 +21,8 @@ package struct Trap: Equatable, Sendable {
         from: String? = nil,
         to: String? = nil,
         nth: Int = 1,
-        deliversHalf: Bool = false
+        deliversHalf: Bool = false,
+        holdsAll: Bool = false
     ) {
         self.id = id
         self.type = type
@@ -27,6 +30,7 @@ package struct Trap: Equatable, Sendable {
         self.to = to
         self.nth = nth
         self.deliversHalf = deliversHalf
+        self.holdsAll = holdsAll
     }
 
     init(_ fields: FieldReader) throws(DocumentError) {
@@ -36,12 +40,14 @@ package struct Trap: Equatable, Sendable {
         to = try fields.optional("to", fields.string)
         nth = try fields.integer("nth", in: 1...Int.max)
         deliversHalf = try fields.bool("half")
+        holdsAll = try fields.optional("all", fields.bool) ?? false
     }
 
     var json: JSONValue {
         [
             "id": .integer(id), "type": .optional(type, JSONValue.string), "from": .optional(from, JSONValue.string),
             "to": .optional(to, JSONValue.string), "nth": .integer(nth), "half": .bool(deliversHalf),
+            "all": .bool(holdsAll),
         ]
     }
 
@@ -72,12 +78,13 @@ package final class ArmedTraps {
 
     package func disarm(where isMeant: (_ id: Int) -> Bool) { traps.removeAll { isMeant($0.id) } }
 
-    /// Counts a message, and removes and returns the traps that it springs.
+    /// Counts a message, and returns the traps that it springs. They are disarmed, unless they hold all matches.
     func spring(type: UnsafeRawBufferPointer, summary: () -> String, on link: LinkDirection) -> TrappedMessage? {
         for index in traps.indices where traps[index].matches(type, on: link) { traps[index].nth -= 1 }
         let sprung = traps.filter { $0.nth == 0 }
         if sprung.isEmpty { return nil }
-        traps.removeAll { $0.nth == 0 }
+        traps.removeAll { $0.nth == 0 && !$0.holdsAll }
+        for index in traps.indices where traps[index].nth == 0 { traps[index].nth = 1 }
         return TrappedMessage(
             traps: sprung,
             type: String(decoding: type.prefix(MessageBatch.maxNameLength), as: UTF8.self),

@@ -44,8 +44,8 @@ package enum WireReport: Equatable, Sendable {
     package static let version = Version.first
     /// Counts the additions within a ``version``. Revision 1 has traps, retransmissions, and drops lines of JSON.
     /// Revision 2 has datagrams and the address book. Revision 3 reports what faults have met, summarises held messages,
-    /// and knows of delayed syncs.
-    package static let revision = 3
+    /// and knows of delayed syncs. Revision 4 has traps that hold all matching messages.
+    package static let revision = 4
 
     /// The first byte of a batch, which is binary. No JSON text begins with it.
     private static let messagesMark: UInt8 = 1

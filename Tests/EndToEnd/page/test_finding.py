@@ -120,6 +120,15 @@ def overflows(page: Tab) -> bool:
     return page.value("document.documentElement.scrollWidth > document.documentElement.clientWidth")
 
 
+def test_of_a_race_only_its_moves_and_their_answers_are_drawn(show, page: Tab) -> None:
+    held = [{"from": "node-1", "to": f"node-{to}", "type": "VOTE", "began": 0, "ended": end} for to, end in [(2, 30_000), (3, 90_000)]]
+    race = fault("race", [], 0, 90, held=held, passed=[{"from": "node-1", "to": "node-2", "name": "VOTE", "at": 30_000}])
+    beats = [message(1 + time, 2, 1, "BEAT") for time in range(0, 80, 3)]
+    votes = [message(10.1, 1, 2, "VOTE"), message(10.2, 1, 3, "VOTE"), message(32.5, 2, 1, "VOTED")]
+    show("one_sender", faults=[race], messages=sorted(beats + votes, key=lambda one: one["time"]))
+    assert texts(page, "button.message") == ["VOTE held", "VOTED"]
+
+
 class TestARealFinding:
     def test_it_opens_with_the_breach_and_its_witnesses(self, found: Path, page: Tab) -> None:
         load(page, found.as_uri())

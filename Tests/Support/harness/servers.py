@@ -1,4 +1,4 @@
-"""Hunts in the real servers of Tests/Support/servers, whose anomalies docs/guide/real-bugs.md describes."""
+"""Hunts in the real servers that docs/guide/real-bugs.md describes, and in the Raft with races in its elections."""
 
 from __future__ import annotations
 
@@ -26,6 +26,13 @@ class Server:
     needs: tuple[str, ...]
     #: The text in its files that causes the anomaly, and the one that cures it; None if nothing does.
     cure: tuple[str, str] | None
+    #: The value of BUG for programs/raft; None for a server of its own.
+    race: str | None = None
+
+    @property
+    def search_seconds(self) -> int:
+        """How long a hunt may take to find the anomaly."""
+        return 120 if self.race else 60
 
     def missing(self) -> list[str]:
         return [need for need in self.needs if not (shutil.which(need) or Path(need).is_file())]
@@ -33,9 +40,10 @@ class Server:
     @contextmanager
     def folder(self, is_cured: bool) -> Iterator[Path]:
         with tempfile.TemporaryDirectory() as root:
-            folder = Path(shutil.copytree(SUPPORT / "servers" / self.name, Path(root, self.name)))
+            source = SUPPORT / "programs/raft" if self.race else SUPPORT / "servers" / self.name
+            folder = Path(shutil.copytree(source, Path(root, self.name)))
             for file in folder.glob("*.yaml"):
-                text = file.read_text()
+                text = file.read_text().replace("${BUG:-}", self.race or "")
                 file.write_text(text.replace(*self.cure) if is_cured and self.cure else text)
             yield folder
 
@@ -68,3 +76,4 @@ SERVERS = {
         ),
     ]
 }
+RACES = {bug: Server(bug, ("python3",), (bug, ""), race=bug) for bug in ("forgets-vote", "counts-retries", "votes-twice")}

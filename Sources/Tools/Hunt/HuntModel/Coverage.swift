@@ -78,7 +78,9 @@ package struct Coverage: Sendable {
         restarts += history.restarts
         cutsWithLosses += met.count { !$0.losses.isEmpty }
         if hasLeader { leaderChanges += history.leaderChanges.count }
-        typesAtFaults.formUnion(met.compactMap(\.active.message?.name).filter(types.contains))
+        typesAtFaults.formUnion(
+            met.compactMap { $0.active.message?.name ?? $0.active.fault.race?.type }.filter(types.contains)
+        )
         count(history.crashes)
     }
 
@@ -197,7 +199,7 @@ package struct Coverage: Sendable {
 extension Fault.Kind {
     fileprivate var noun: String {
         switch self {
-        case .kill, .pause, .cut, .delay: rawValue
+        case .kill, .pause, .cut, .delay, .race: rawValue
         case .silence: "silent cut"
         case .oneway: "one-way cut"
         case .tear: "torn message"

@@ -75,6 +75,7 @@ final class ControlQueue {
             exchange.ended = { [unowned self, unowned exchange] in
                 loop.deregister(exchange)
                 if current === exchange { current = nil }
+                others.removeAll { $0 === exchange }
                 sendNext()
             }
             return exchange

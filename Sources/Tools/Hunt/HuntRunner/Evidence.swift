@@ -15,18 +15,20 @@ struct Evidence {
     let sentences: [String]
     /// The same for a long story, with only the witnesses and the faults next to them.
     let outline: [String]
+    /// The life's ``Judge/longestLull``.
+    let longestLull: Duration
     /// The document of the page.
     let run: [UInt8]
 
     /// Call this before the life's cluster is reset.
     init(of breach: Breach, in life: Life, _ setup: HuntSetup) throws(Failure) {
         let (plan, layout) = (setup.plan, life.cluster.mesh.layout)
-        self.breach = breach
+        (self.breach, longestLull) = (breach, life.judge.longestLull)
         history = life.history.json(keep: plan.keep.name, breach: breach)
         let steps = life.history.sentences(witnesses: breach.witnesses, writes: plan.keep.needs.writes)
         let ending = ReadableText.onOneLine(Self.time(of: breach, in: life) + breach.text)
-        sentences = steps.map { ReadableText.onOneLine($0.text) } + [ending]
-        let around = life.history.excerpt(around: breach.witnesses)
+        sentences = (Self.decisiveRound(of: life, breach) ?? steps.map(\.text)).map(ReadableText.onOneLine) + [ending]
+        let around = life.history.excerpt(around: breach)
         outline =
             around.sentences(witnesses: breach.witnesses, writes: plan.keep.needs.writes).map {
                 ReadableText.onOneLine($0.text)
@@ -42,6 +44,16 @@ struct Evidence {
             "story": .string(life.story.text(comments: [])), "history": history,
         ])
         self.run = run.document(status, configuration: PublicConfiguration.text(in: setup.layout), savedAt: .now())
+    }
+
+    /// Returns the steps of the round that has broken the promise, if the story repeats one fault.
+    private static func decisiveRound(of life: Life, _ breach: Breach) -> [String]? {
+        let story = life.story
+        guard story.rounds > 1, story.stepCount == 1, let fault = breach.precedingFault,
+            let round = story.unrolled.faults.firstIndex(of: fault)
+        else { return nil }
+        let steps = life.history.only(fault).sentences().map(\.text)
+        return steps.prefix(1).map { "in round \(round + 1) of \(story.rounds), \($0)" } + steps.dropFirst()
     }
 
     /// Returns how long the hunt has waited for the breach to go away, as the beginning of a sentence.

@@ -49,7 +49,7 @@ extension Hunt {
                 + "\(ReadableText.count(report.coverage.faultCount, "fault")) so far"
         }
         let stories = AnyIterator { elapsed < limit ? hunter.generator.next(within: limit - elapsed) : nil }
-        try hunter.run(stories, waiting: hunter.fullWaits) { life, breach throws(Failure) in
+        try hunter.run(stories, waiting: hunter.fullWaits, isSearch: true) { life, breach throws(Failure) in
             report.duration = elapsed
             report.count(life.verdicts, of: setup.plan.checkers)
             if let breach {
@@ -66,7 +66,7 @@ extension Hunt {
 
     private func count(_ history: History, _ hunter: Hunter) {
         let tempo = hunter.generator.tempo
-        hunter.generator.saw(history)
+        hunter.generator.sawLeaders(in: history)
         if hunter.generator.tempo != tempo, let time = hunter.generator.slowFailover {
             tell("a new leader has taken over only after \(ReadableText.span(time)), so faults last longer from now on")
         }
@@ -117,7 +117,7 @@ extension Hunt {
             shown = story
         }
         showProgress("  shrinking", hunter)
-        let search = StorySearch(hunter, for: evidence.breach.promise) { [unowned self] progress throws(Failure) in
+        let search = StorySearch(hunter, from: evidence) { [unowned self] progress throws(Failure) in
             switch progress {
             case .shorter(let story, let evidence):
                 try keep(Trial(story: story, lives: 1, breaches: 1, evidence: evidence), doing: "shrinking")
@@ -128,7 +128,7 @@ extension Hunt {
                 report.isHastilyJudged = false
             }
         }
-        let best = try search.shortest(from: first, evidence.breach)
+        let best = try search.shortest(from: first)
         report.isHastilyJudged = false
         if hunter.isSuspectCleared { return best }
         try show(best.story, best.evidence ?? evidence)

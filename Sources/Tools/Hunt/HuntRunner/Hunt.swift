@@ -9,8 +9,10 @@ import Posix
 //
 //     Hunt            the verb: searches, or runs saved stories again; HistoryFiles checks histories from anywhere
 //     Survey          finds the program's Habits before the first fault
-//     Hunter          runs lives in several HuntedClusters side by side; takes its stories from a StoryGenerator
+//     Hunter          runs lives side by side, in as many clusters of a ClusterPool as its Crowd admits
+//     StoryGenerator  draws the stories, from the seed and from what the lives have shown
 //     Life            one run: a reset, then WarmUp, StoryPlayer, and reads until the Judge has decided
+//     StoryPlayer     makes the faults; StoryClients make the requests, and a RacePlayer orders the messages of a race
 //     Judge           asks the Checkers what is wrong, and Waits whether it has been wrong for long enough
 //     Coverage        counts what the faults have met, and decides between "not broken" and "unknown"
 //     StorySearch     finds a short story that repeats the breach, with a Shrinker
@@ -34,7 +36,8 @@ extension Verb {
 
             The fault loss delays messages, like `link --loss --resend`. The fault drop loses them, like `link --loss`.
             Both lose datagrams for good, and only datagrams meet the faults duplicate and reorder. The fault power takes
-            from files what was not synchronised; like drop, it is tried only if you name it.
+            from files what was not synchronised; like drop, it is tried only if you name it. The fault race holds all
+            messages of a type, and lets them through in a chosen order.
             """,
         examples: [
             ("hunt", "search for two minutes"),
@@ -54,7 +57,7 @@ final class Hunt {
     static let nodes = CommandOption("nodes", value: "N", "the size of the cluster (as in cluster.yaml)")
     static let times = CommandOption("times", value: "N", "with again: how often to run each story (10)")
     static let slow = CommandOption("slow", "with again: show the story step by step on a page")
-    static let clusters = CommandOption("clusters", value: "N", "how many run side by side (two per processor)")
+    static let clusters = CommandOption("clusters", value: "N", "how many run side by side (as many as fit)")
     static let junit = CommandOption("junit", value: "FILE", "also write the result as JUnit XML")
     fileprivate static let searchOptions = [seconds, seed, faults, nodes]
     fileprivate static let againOptions = [times, slow]

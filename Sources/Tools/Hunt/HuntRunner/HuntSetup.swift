@@ -18,7 +18,9 @@ struct HuntSetup {
     var plan: HuntPlan
     let seed: UInt64
     var kinds: [Fault.Kind]
+    /// How many lives run side by side whatever the load, and whether no more may.
     var clusterCount: Int
+    let isClusterCountFixed: Bool
     /// What the cluster's directory holds when the hunt begins. A command that judges may put files beside these.
     let usersFiles: [String]
 
@@ -27,6 +29,7 @@ struct HuntSetup {
         self.invocation = invocation
         seed = UInt64(try arguments.number(Hunt.seed, in: 0...Int.max, of: verb) ?? .random(in: 1...999_999))
         clusterCount = try arguments.number(Hunt.clusters, in: 1...64, of: verb) ?? Self.usualClusterCount
+        isClusterCountFixed = arguments[Hunt.clusters] != nil
         layout = try invocation.announcedLayout()
         cluster = try layout.loadPlan()
         invocation.noteUnused(by: cluster, in: layout)

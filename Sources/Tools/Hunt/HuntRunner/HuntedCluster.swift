@@ -196,6 +196,7 @@ final class HuntedCluster {
     func obstacle(to kind: Fault.Kind) throws(Failure) -> String? {
         if kind.needsWire, mesh.plan.wire == .off { return "`wire: off` in cluster.yaml forbids it" }
         if kind.needsWire, !kind.isOfNode, nodes.count == 1 { return "one node has no links" }
+        if kind == .race, !Race.nodeCounts.contains(nodes.count) { return Race.needOfNodes }
         if kind == .disk || kind == .power { return mesh.obstacle }
         do {
             let client = try ControlClient(mesh.layout, waiter)

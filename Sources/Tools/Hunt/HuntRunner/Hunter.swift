@@ -28,15 +28,12 @@ final class Hunter {
     private(set) var lives = 0
     /// The life that has been accused, and whose cluster runs on in case it is only slow.
     private var suspect: Life?
-    private var survey: Survey?
     let loop: HuntLoop
-    private var clusters: [HuntedCluster] = []
+    private let pool: ClusterPool
     private var formation = Hunter.formationTime
     private var startDuration = Duration.zero
     private var longestLull = Duration.zero
     private var failedStarts = 0
-    /// How many lives run side by side. It falls if clusters fail to start beside each other.
-    private lazy var width = setup.clusterCount
     private var hasNotedCopy = false
 
     /// Calls `body` with a hunter, whose clusters are gone afterwards in any case.
@@ -47,8 +44,7 @@ final class Hunter {
             return try body(hunter)
         }
         hunter.suspect?.end()
-        let endings = hunter.clusters.map { Result(catching: $0.end) }
-        for ending in endings { try ending.get() }
+        try hunter.pool.end()
         return try result.get()
     }
 
@@ -57,18 +53,17 @@ final class Hunter {
         generator = StoryGenerator(seed: setup.seed, nodes: setup.cluster.nodes)
         (generator.keys, generator.reads) = (setup.plan.keys, setup.plan.keep.needs.readsDuringFaults)
         (settle, generator.compares, generator.canTrigger) = (setup.plan.settle, setup.plan.canCompare, false)
-        generator.hasSeenMessages = false
         generator.maxClockLead = setup.plan.settle / 2
         loop = try HuntLoop(until: setup.invocation.deadline)
+        pool = ClusterPool(setup, loop)
     }
 
     /// Finds out in one cluster, without faults, how the program behaves, how fast it is, and which faults are possible.
     private func calibrate() throws(Failure) {
-        let (cluster, plan) = (try addCluster(), setup.plan)
+        let (cluster, plan) = (try pool.cluster(besides: []), setup.plan)
         let surveyed = Result { () throws(Failure) in try Survey(of: cluster, formation: formation, fullWaits, loop) }
         if case .failure(let failure) = surveyed { try checkForRefusedWrite(in: cluster, after: failure.message) }
         let survey = try surveyed.get()
-        self.survey = survey
         cluster.adapt(to: survey)
         if !survey.wasFormed { formation = .zero }
         for kind in Set(setup.kinds + [.hold]) { obstacles[kind] = try cluster.obstacle(to: kind) }
@@ -90,12 +85,15 @@ final class Hunter {
             generator.isTempoFixed = plan.life != nil
             generator.tempo =
                 plan.life.map { Int($0 / .milliseconds(1)) }
-                ?? StoryGenerator.tempo(startingIn: startDuration)
+                ?? StoryGenerator.tempo(startingIn: startDuration - life.timeOfLostWrites)
             return true
         }
         generator.kinds = setup.kinds.filter { obstacles[$0] == nil && (sendsDatagrams || !$0.needsDatagrams) }
         cluster.sendsDatagrams = sendsDatagrams
-        while clusters.count < setup.clusterCount { try addCluster() }
+        pool.prepare = { [sendsDatagrams] in
+            $0.adapt(to: survey)
+            $0.sendsDatagrams = sendsDatagrams
+        }
         remarks = survey.notes
         for remark in try survey.notes + newRemarks() { setup.invocation.console.note(remark) }
     }
@@ -109,21 +107,10 @@ final class Hunter {
     /// machine that the programs use.
     func newRemarks() throws(Failure) -> [String] {
         let before = remarks.count
-        for cluster in clusters {
+        for cluster in pool.clusters {
             for remark in try cluster.remarks() where !remarks.contains(remark) { remarks.append(remark) }
         }
         return Array(remarks[before...])
-    }
-
-    @discardableResult
-    private func addCluster() throws(Failure) -> HuntedCluster {
-        let cluster = try HuntedCluster(setup, like: clusters.first, loop.transport, loop.signals)
-        for warning in cluster.mesh.warnings where clusters.isEmpty { setup.invocation.console.note(warning) }
-        clusters.append(cluster)
-        if let survey { cluster.adapt(to: survey) }
-        cluster.sendsDatagrams = sendsDatagrams
-        try cluster.start()
-        return cluster
     }
 
     var fullWaits: Waits { Waits(settle: settle, start: max(startDuration, generator.slowFailover ?? .zero)) }
@@ -133,43 +120,57 @@ final class Hunter {
 
     /// Gives each story a life.
     ///
-    /// - Parameter judged: called while the life's cluster is still as the life has left it. Returns whether to go on;
-    ///   otherwise unfinished lives are given up. They are given up too once a suspect turns out to be only slow.
+    /// - Parameters:
+    ///   - isSearch: whether many lives count for more than each. Otherwise a race is played while no other cluster starts
+    ///     a node, because it has to beat the program's timeouts, and a node restarts slowly on a busy machine.
+    ///   - judged: called while the life's cluster is still as the life has left it. Returns whether to go on; otherwise
+    ///     unfinished lives are given up. They are given up too once a suspect turns out to be only slow.
     func run(
         _ stories: some Sequence<Story>,
         waiting waits: @autoclosure () -> Waits,
+        isSearch: Bool = false,
         judged: (Life, Breach?) throws(Failure) -> Bool
     ) throws(Failure) {
-        var stories = stories.makeIterator()
-        func begin(_ story: Story, _ cluster: HuntedCluster) -> Life {
-            Life(story, in: cluster, waits(), formation: formation)
-        }
-        if clusters.allSatisfy({ $0 === suspect?.cluster }) { try addCluster() }
-        let free = clusters.filter { $0 !== suspect?.cluster }.prefix(width)
+        var (stories, hasStories) = (stories.makeIterator(), true)
         var (running, postponed): ([Life], [Story]) = ([], [])
-        for cluster in free {
-            if let story = stories.next() { running.append(begin(story, cluster)) }
-        }
         defer { for life in running { life.end() } }
-        while !running.isEmpty, !isSuspectCleared {
-            guard let index = running.firstIndex(where: { $0.result != nil }) else {
-                try loop.turn()
-                continue
-            }
-            let life = running.remove(at: index)
-            life.end()
-            if deservesAnotherStart(life, beside: running.count) {
-                postponed.append(life.story)
-            } else {
+        while !isSuspectCleared {
+            if hasStories || !postponed.isEmpty, admitsLife(beside: running) {
+                guard let story = postponed.popLast() ?? stories.next() else {
+                    hasStories = false
+                    continue
+                }
+                let cluster = try pool.cluster(besides: running + [suspect].compactMap(\.self))
+                let needsQuiet = !isSearch && story.faults.contains { $0.kind == .race }
+                running.append(Life(story, in: cluster, waits(), formation: formation, needsQuiet: needsQuiet))
+                pool.crowd.lifeBegan()
+            } else if let index = running.firstIndex(where: { $0.result != nil }) {
+                let life = running.remove(at: index)
+                life.end()
+                if deservesAnotherStart(life, beside: running.count) {
+                    postponed.append(life.story)
+                    continue
+                }
                 try checkForRefusedWrite(in: life.cluster, after: life.problem)
                 let breach = try life.result?.get()
                 try learn(from: life, isBroken: breach != nil)
                 guard try judged(life, breach) else { return }
-            }
-            if running.count < width, let story = postponed.popLast() ?? stories.next() {
-                running.append(begin(story, life === suspect ? try addCluster() : life.cluster))
+            } else if running.isEmpty {
+                return
+            } else {
+                if !running.contains(where: { $0.phase == .starting || $0.phase == .playing && $0.restartsInRace }),
+                    let life = running.first(where: { $0.phase == .awaitingQuiet })
+                {
+                    life.play()
+                }
+                try loop.turn()
             }
         }
+    }
+
+    private func admitsLife(beside running: [Life]) -> Bool {
+        !running.contains { $0.needsQuiet && ($0.phase == .awaitingQuiet || $0.phase == .playing) }
+            && pool.crowd.admits(beside: running.count, starting: running.count { $0.phase == .starting })
     }
 
     private func deservesAnotherStart(_ life: Life, beside others: Int) -> Bool {
@@ -181,23 +182,20 @@ final class Hunter {
             return false
         }
         // The program has started alone, so the other clusters may have left it too little of the machine.
-        if others > 0 { width = min(width, others) } else { failedStarts += 1 }
+        if others > 0 { pool.crowd.startFailed(beside: others) } else { failedStarts += 1 }
         let reason = ReadableText.onOneLine(failure.message.replacing("\n", with: "; "))
-        let remedy = others > 0 ? ", with \(ReadableText.count(width, "cluster")) at a time" : ""
+        let remedy = others > 0 ? ", with \(ReadableText.count(pool.crowd.width, "cluster")) at a time" : ""
         setup.invocation.console.note("starting a life again\(remedy): \(reason)")
         return true
     }
 
-    /// Notes how slowly the program may converge, and the types of its messages.
+    /// Notes how slowly the program may converge, and what the life has shown.
     private func learn(from life: Life, isBroken: Bool) throws(Failure) {
         if !isBroken { longestLull = max(longestLull, life.judge.longestLull) }
         lives += 1
         let isCensus =
             generator.canTrigger && (lives < Self.censusInterval || lives.isMultiple(of: Self.censusInterval))
-        guard isCensus || setup.plan.needsMessages else { return }
-        let messages = try life.messages()
-        if !messages.isEmpty { generator.hasSeenMessages = true }
-        for type in messages.compactMap(\.type) { generator.saw(type: type) }
+        generator.saw(life.story, life.history, isCensus || setup.plan.needsMessages ? try life.messages() : [])
     }
 
     /// Looks for a refused write in the first life, and in each that has gone wrong. Otherwise a program that could not

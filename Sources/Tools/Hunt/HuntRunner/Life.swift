@@ -13,10 +13,16 @@ final class Life {
     /// The values of the writes after healing follow those of the warm-up.
     private static let firstValueAfterHealing = 2 * (Story.maxValue + 1)
 
+    enum Phase { case starting, awaitingQuiet, playing, judging }
+
     let story: Story
     let cluster: HuntedCluster
+    /// Whether the story begins only when ``play()`` is called.
+    let needsQuiet: Bool
+    private(set) var phase = Phase.starting
     private let began = MonotonicClock.now()
     private var warmUp: WarmUp?
+    private var start: WarmUp.Start?
     private var player: StoryPlayer?
     /// The last message of earlier lives.
     private var messageCursor = 0
@@ -33,18 +39,20 @@ final class Life {
     private(set) var judge: Judge
     /// The time from the reset to the story; nil if the cluster has not come so far.
     private(set) var startDuration: Duration?
-    private(set) var firstWriteDelay = Duration.zero
+    var firstWriteDelay: Duration { start?.firstWriteDelay ?? .zero }
+    var timeOfLostWrites: Duration { start?.timeOfLostWrites ?? .zero }
     /// The beginning of the story, in microseconds since 1970.
     private(set) var storyStart: Int64 = 0
     /// The time from healing to the latest look or write.
     private(set) var timeSinceHealing = Duration.zero
+    /// Whether the story plays a race in which a node restarts.
+    var restartsInRace: Bool { story.faults.contains { $0.race?.restarts == true } }
     var history: History { observation.history }
     var breach: Breach? { if case .success(let breach) = result { breach } else { nil } }
 
     /// - Parameter formation: how long to wait for the links of the new cluster.
-    init(_ story: Story, in cluster: HuntedCluster, _ waits: Waits, formation: Duration) {
-        self.story = story
-        self.cluster = cluster
+    init(_ story: Story, in cluster: HuntedCluster, _ waits: Waits, formation: Duration, needsQuiet: Bool) {
+        (self.story, self.cluster, self.needsQuiet) = (story, cluster, needsQuiet)
         judge = Judge(cluster.plan.checkers, nodes: cluster.nodes.count, waits)
         cluster.reset(formation: formation, for: story.faults) { [unowned self] in
             proceed(after: $0, to: wasReset)
@@ -87,15 +95,21 @@ final class Life {
     }
 
     private func wasWarmedUp(_ start: WarmUp.Start) {
-        (origin, storyStart) = (MonotonicClock.now(), Timestamp.microsecondsNow())
-        (startDuration, firstWriteDelay) = (origin - began, start.firstWriteDelay)
-        player = StoryPlayer(story, in: cluster, after: start, at: origin) { [unowned self] in
+        (self.start, startDuration, phase) = (start, MonotonicClock.now() - began, .awaitingQuiet)
+        if !needsQuiet { play() }
+    }
+
+    func play() {
+        guard let start else { preconditionFailure("the cluster is not warmed up") }
+        (origin, storyStart, phase) = (MonotonicClock.now(), Timestamp.microsecondsNow(), .playing)
+        player = StoryPlayer(story.unrolled, in: cluster, after: start, at: origin) { [unowned self] in
             proceed(after: $0, to: wasPlayed)
         }
     }
 
     private func wasPlayed(_ played: (history: History, leader: Int)) {
         (observation.history, leader) = played
+        phase = .judging
         observation.history.healed = MonotonicClock.now() - origin
         takeNextStep()
     }
@@ -157,6 +171,13 @@ final class Life {
         observation.history.crashes = try cluster.crashes(origin: storyStart).filter { $0.at >= .zero }
         let (all, breach) = judge.verdicts(on: observation)
         verdicts = all
-        return breach
+        guard var found = breach, let sent = found.messages.last.flatMap({ Timestamp.microseconds(in: $0.time) }) else {
+            return breach
+        }
+        found.precedingFault = history.faults.filter { $0.time.lowerBound <= .microseconds(sent - storyStart) }
+            .sorted { $0.time.lowerBound < $1.time.lowerBound }.map(\.active.fault).last(
+                where: story.unrolled.faults.contains
+            )
+        return found
     }
 }

@@ -17,19 +17,28 @@ final class StoryPlayer {
     /// Longer than any fault, so that the story starts a killed node again, and not the restart policy.
     private static let secondsDead = 3_600
 
-    /// Faults are named by their place in the story.
+    /// Faults are named by their place in the ``script``.
     private enum Step {
         case request(ClientRequest)
         case arm(Int, Fault.Trigger)
+        case awaitMessage(Int, Milliseconds)
         case disarm(Int)
         case begin(Int, HeldMessage?)
         case end(Int)
+    }
+
+    /// What the story's clock stands still for.
+    private enum Wait: Equatable {
+        case answer(to: ClientRequest)
+        case message(until: Instant)
     }
 
     typealias Done = (Result<(history: History, leader: Int), Failure>) -> Void
 
     private let start: Instant
     private let story: Story
+    /// The faults of the story, then the kills with which its races have restarted nodes.
+    private var script: [Fault]
     private let cluster: HuntedCluster
     private var done: Done?
     private lazy var timer = DeadlineTimer(cluster.loop) { [unowned self] in advance() }
@@ -37,9 +46,7 @@ final class StoryPlayer {
     /// The story's time at the latest step, and when that step was complete.
     private lazy var clock: (time: Milliseconds, since: Instant) = (0, start)
     private var unconfirmed = 0
-    private var unanswered = 0
-    /// The request for whose answer the clock stands still.
-    private var awaited: ClientRequest?
+    private var awaited: Wait?
     private var active: [Int: (fault: ActiveFault, since: Duration)] = [:]
     private var past: [Int: (fault: ActiveFault, time: ClosedRange<Duration>)] = [:]
     /// The faults that have met a message or a process.
@@ -47,18 +54,20 @@ final class StoryPlayer {
     private var losses: [Int: [FileLoss]] = [:]
     /// The faults of the links that the daemon was told of last.
     private var ofLinks: [Int: ActiveFault] = [:]
-    private var leader: Int
-    /// The latest value of each key that a client has written or read.
-    private var latest: [String: String] = [:]
-    private var history: History
+    /// The race under way, and the kill with which it restarts a node.
+    private var race: (index: Int, player: RacePlayer, restart: Int?)?
+    private var raceRecords: [Int: RaceRecord] = [:]
+    private let warmUp: WarmUp.Start
+    private lazy var clients = StoryClients(in: cluster, after: warmUp, since: start) { [unowned self] in answered($0) }
+    private var restarts = 0
+    private var leader: Int { clients.leader }
     private var elapsed: Duration { MonotonicClock.now() - start }
 
     /// - Parameter done: called when all faults are over and all requests are answered.
     init(_ story: Story, in cluster: HuntedCluster, after warmUp: WarmUp.Start, at start: Instant, done: @escaping Done)
     {
         (self.story, self.cluster, self.start, self.done) = (story, cluster, start, done)
-        (leader, history) = (warmUp.leader, warmUp.history)
-        latest[ClientRequest.key(1)] = history.initial
+        (self.warmUp, script) = (warmUp, story.faults)
         for (index, fault) in story.faults.enumerated() {
             plan(fault.trigger.map { .arm(index, $0) } ?? .begin(index, nil), at: fault.at)
         }
@@ -73,6 +82,10 @@ final class StoryPlayer {
     }
 
     private func advance() {
+        if case .message(let deadline) = awaited {
+            guard deadline <= MonotonicClock.now() else { return timer.set(to: deadline) }
+            stopWaiting()
+        }
         while unconfirmed == 0, awaited == nil, let (time, step) = agenda.first {
             let (due, now) = (clock.since + .milliseconds(time - clock.time), MonotonicClock.now())
             guard due <= now else { return timer.set(to: due) }
@@ -81,41 +94,39 @@ final class StoryPlayer {
             switch step {
             case .request(let request): ask(request)
             case .arm(let index, let trigger): arm(index, trigger)
+            case .awaitMessage(let index, let timeout):
+                guard disarming(of: index) != nil else { continue }
+                awaited = .message(until: now + .milliseconds(timeout))
+                return advance()
             case .disarm(let index): release(index)
             case .begin(let index, let message): begin(index, at: message)
-            case .end(let index): end(index)
+            case .end(let index):
+                end(index)
+                if race?.restart == index { race?.player.restarted() }
             }
         }
-        guard unconfirmed == 0, unanswered == 0 else { return }
+        guard unconfirmed == 0, clients.unanswered == 0 else { return }
+        var history = warmUp.history
+        (history.calls, history.restarts) = (clients.calls, restarts)
         history.faults = past.sorted { $0.value.time.upperBound < $1.value.time.upperBound }.map { index, fault in
             var past = History.PastFault(fault.fault, time: fault.time, hasMet: met.contains(index))
-            past.losses = losses[index] ?? []
+            (past.losses, past.race) = (losses[index] ?? [], raceRecords[index])
             return past
         }
-        history.omittedFaults = story.faults.indices.filter { past[$0] == nil }.map { story.faults[$0].kind }
+        history.omittedFaults = script.indices.filter { past[$0] == nil }.map { script[$0].kind }
         done.take()?(.success((history, leader)))
     }
 
     // MARK: Clients
 
     private func ask(_ request: ClientRequest) {
-        let (node, operation) = (request.node.number(leader: leader), request.operation(latest: latest[request.key]))
-        let order = operation == .read ? [node] : [node, leader] + cluster.nodes
-        unanswered += 1
-        if request.isAwaited { awaited = request }
-        cluster.client.call(operation, key: request.key, trying: order, since: start) { [unowned self] call in
-            var call = call
-            call.step = request
-            history.calls.append(call)
-            if call.isAcknowledged {
-                if !call.isRead { leader = NodeName.number(in: call.node) ?? leader }
-                // Only values of the hunt may go into a request.
-                if let value = operation.value ?? call.found, ClientRequest.isValue(value) { latest[call.key] = value }
-            }
-            unanswered -= 1
-            if awaited == request { stopWaiting() }
-            advance()
-        }
+        if request.isAwaited { awaited = .answer(to: request) }
+        clients.ask(request)
+    }
+
+    private func answered(_ request: ClientRequest) {
+        if awaited == .answer(to: request) { stopWaiting() }
+        advance()
     }
 
     private func stopWaiting() {
@@ -132,38 +143,86 @@ final class StoryPlayer {
         let call = APICall(
             .setTrap,
             on: trap(of: index),
-            ["nth": trigger.nth, "half": story.faults[index].kind == .tear, "type": trigger.type, "from": sender]
+            ["nth": trigger.nth, "half": script[index].kind == .tear, "type": trigger.type, "from": sender]
         )
+        // The requests of the same millisecond come first, because they may cause the message.
+        if let timeout = trigger.timeout { plan(.awaitMessage(index, timeout), at: clock.time) }
         plan(.disarm(index), at: story.end + Self.lastChance)
         cluster.control.sendAside(call) { [unowned self] in sprang(index, $0) }
     }
 
+    /// Returns the place in the agenda of the step that disarms a fault's trap; nil unless the trap waits for its message.
+    private func disarming(of index: Int) -> Int? {
+        agenda.firstIndex { if case .disarm(index) = $0.step { true } else { false } }
+    }
+
     private func sprang(_ index: Int, _ answer: Result<[UInt8], Failure>) {
-        let disarming = agenda.firstIndex { if case .disarm(index) = $0.step { true } else { false } }
-        guard let disarming else { return }
+        guard let disarming = disarming(of: index) else { return }
         do {
             let bytes = try answer.get()
             let message = try ControlClient.read(HeldMessage(parsing: bytes))
-            // The answer may depend on the message that is now held.
-            stopWaiting()
-            let passed = unconfirmed > 0 ? 0 : Int((MonotonicClock.now() - clock.since) / .milliseconds(1))
-            let time = min(clock.time + passed, agenda[0].at)
-            agenda.remove(at: disarming)
-            agenda.insert((time, .begin(index, message)), at: 0)
-            advance()
+            takeAtOnce(.begin(index, message), inPlaceOf: disarming)
         } catch {
             done.take()?(.failure(error))
         }
+    }
+
+    /// Takes a step that no time was planned for.
+    ///
+    /// - Parameter place: that of a planned step which is no longer needed.
+    private func takeAtOnce(_ step: Step, inPlaceOf place: Int?) {
+        // The awaited answer may depend on a message that is held.
+        stopWaiting()
+        let passed = unconfirmed > 0 ? 0 : Int((MonotonicClock.now() - clock.since) / .milliseconds(1))
+        let time = min(clock.time + passed, agenda.first?.at ?? .max)
+        if let place { agenda.remove(at: place) }
+        agenda.insert((time, step), at: 0)
+        advance()
     }
 
     private func release(_ index: Int) { order(APICall(.releaseTrap, on: trap(of: index))) }
 
     private func trap(of index: Int) -> String { "fault-\(index)" }
 
+    // MARK: Races
+
+    private func begin(_ order: Race, _ index: Int, of fault: ActiveFault) {
+        if let earlier = race?.index { end(earlier) }
+        let director = RaceDirector(order, of: fault, leader: leader, nodes: story.nodes)
+        let player = RacePlayer(director, named: trap(of: index), in: cluster, since: start) { [weak self] in
+            self?.grant($0, toRace: index)
+        }
+        race = (index, player, nil)
+        player.begin()
+    }
+
+    private func grant(_ request: RacePlayer.Request, toRace index: Int) {
+        switch request {
+        case .fail(let failure): done.take()?(.failure(failure))
+        case .restart(let node):
+            script.append(script[index].restart(of: node))
+            race?.restart = script.count - 1
+            takeAtOnce(.begin(script.count - 1, nil), inPlaceOf: nil)
+        case .finish:
+            let place = agenda.firstIndex { if case .end(index) = $0.step { true } else { false } }
+            // If nothing else goes on, the story skips the rest of the race's time.
+            if place == 0, active.count == 1 { clock.time = agenda[0].at }
+            takeAtOnce(.end(index), inPlaceOf: place)
+        }
+    }
+
+    private func endRace() {
+        guard let (index, player, _) = race.take() else { return }
+        let (record, releases) = player.end()
+        for call in releases { order(call) }
+        raceRecords[index] = record
+        if record.hasHeld { met.insert(index) }
+    }
+
     // MARK: Faults
 
     private func begin(_ index: Int, at message: HeldMessage?) {
-        var fault = ActiveFault(story.faults[index], leader: leader, message: message)
+        var fault = ActiveFault(script[index], leader: leader, message: message)
         fault.meetsDatagrams = cluster.sendsDatagrams
         let kind = fault.fault.kind
         if kind == .power, fault.nodes.isEmpty { fault.nodes = Array(cluster.nodes) }
@@ -176,6 +235,8 @@ final class StoryPlayer {
         } else if kind.isOfNode {
             // The daemon refuses if the node is dead. Then this fault has not happened.
             set(kind, on: fault.nodes, from: others) { [unowned self] in active[index] = nil }
+        } else if let order = fault.fault.race {
+            begin(order, index, of: fault)
         } else if kind != .hold {
             setLinks()
         }
@@ -188,6 +249,7 @@ final class StoryPlayer {
         retire(index)
         switch fault.fault.kind {
         case .hold: release(index)
+        case .race: endRace()
         case .kill, .power: wasDead.subtracting(dead).sorted().forEach(restart)
         case let kind where kind.isOfNode: set(kind, on: fault.nodes, from: before) {}
         default: setLinks()
@@ -228,7 +290,7 @@ final class StoryPlayer {
     }
 
     private func restart(_ node: Int) {
-        history.restarts += 1
+        restarts += 1
         order(APICall(.start, on: NodeName.name(of: node)), refused: {})
         // A new process has the right time.
         if !faults(.clock, on: [node]).isEmpty { set(.clock, on: [node], from: []) {} }
@@ -240,7 +302,7 @@ final class StoryPlayer {
     /// - Parameter before: those that were active until now.
     private func set(_ kind: Fault.Kind, on nodes: [Int], from before: [Int], refused: @escaping () -> Void) {
         let now = faults(kind, on: nodes)
-        let amount = now.last.map { story.faults[$0].amount } ?? 0
+        let amount = now.last.map { script[$0].amount } ?? 0
         func act(_ operation: Route.Operation, _ parameters: APICall.Parameters = [:], then: Answered? = nil) {
             order(APICall(operation, on: NodeName.name(of: nodes[0]), parameters), refused: refused, then: then)
         }
@@ -290,7 +352,7 @@ final class StoryPlayer {
 }
 
 extension HeldMessage {
-    fileprivate init(parsing bytes: [UInt8]) throws(DocumentError) {
+    init(parsing bytes: [UInt8]) throws(DocumentError) {
         let fields = try FieldReader(parsing: bytes)
         guard let from = NodeName.number(in: try fields.string("from")),
             let to = NodeName.number(in: try fields.string("to"))

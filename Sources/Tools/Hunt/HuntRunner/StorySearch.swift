@@ -20,28 +20,31 @@ final class StorySearch: Laboratory {
     private static let newStoriesInRound = 16
 
     private let hunter: Hunter
-    private let promise: String
+    private let original: Breach
+    /// Whether the original life has shown that nodes can still catch up after the shortened waits have ended.
+    private let areWaitsTooShort: Bool
     private let budget: Duration
     private let tell: (Progress) throws(Failure) -> Void
     private var deadline = Instant.origin
     /// Of the latest life that ``firstBreaking(of:)`` has returned.
     private var evidence: Evidence?
 
-    init(_ hunter: Hunter, for promise: String, tell: @escaping (Progress) throws(Failure) -> Void) {
-        (self.hunter, self.promise, self.tell) = (hunter, promise, tell)
+    init(_ hunter: Hunter, from first: Evidence, tell: @escaping (Progress) throws(Failure) -> Void) {
+        (self.hunter, original, self.tell) = (hunter, first.breach, tell)
+        areWaitsTooShort = first.longestLull > hunter.shortWaits.quiet
         budget = .seconds(45) + .milliseconds(hunter.generator.tempo * 30)
     }
 
     /// - Parameter first: the life that has broken the promise, as a trial of one life.
-    func shortest(from first: Trial, _ breach: Breach) throws(Failure) -> Trial {
+    func shortest(from first: Trial) throws(Failure) -> Trial {
         var best: Trial?
         var shrinker = Shrinker(self, isStrict: true)
-        var rounds = openingRounds(for: first.story, breach)[...]
+        var rounds = openingRounds(for: first.story, original)[...]
         let end = MonotonicClock.now() + budget
         while MonotonicClock.now() < end, best?.isGood != true, !hunter.isSuspectCleared {
             deadline = end
             let stories = rounds.popFirst() ?? newStories()
-            guard let steady = try shrinker.firstSteady(of: stories) else { continue }
+            guard let steady = try shrinker.firstSteady(of: stories, steadier: steadier) else { continue }
             if best == nil, steady.story.stepCount < first.story.stepCount { try noteShorter(steady.story) }
             let trial = try shrink(steady, with: &shrinker, isFirst: best == nil)
             if trial.breaches > 0, best.map({ trial.rank > $0.rank }) != false { best = trial }
@@ -49,7 +52,7 @@ final class StorySearch: Laboratory {
         }
         if let best { return best }
         shrinker = Shrinker(self, isStrict: false)
-        var last = try shrink((first.story, breach), with: &shrinker, isFirst: true)
+        var last = try shrink((first.story, original), with: &shrinker, isFirst: true)
         if last.breaches > 0 { return last }
         if last.story != first.story { last = try hunter.trial(of: first.story, lives: Self.trialLives) }
         return Trial(story: first.story, lives: last.lives + 1, breaches: last.breaches + 1, evidence: first.evidence)
@@ -58,10 +61,24 @@ final class StorySearch: Laboratory {
     /// Returns the first rounds of candidates. The original story runs after the guesses, because it would often finish
     /// first and hide a shorter one. A series shrinks slowly, so it also runs after some new stories.
     private func openingRounds(for story: Story, _ breach: Breach) -> [[Story]] {
-        let guesses = story.guesses(from: breach).filter { !$0.isSeries }
+        let generator = hunter.generator
+        let guesses = story.guesses(from: breach)
+        let ordered = story.orderedGuesses(
+            from: breach,
+            types: generator.typesByRarity,
+            mayHold: generator.kinds.contains(.hold),
+            timeout: 1_000 + 2 * generator.tempo
+        )
+        let (short, long) = (guesses.filter { $0.stepCount <= 4 }, guesses.filter { $0.stepCount > 4 })
         let widest = guesses.first { $0.faults.count == guesses.map(\.faults.count).max() }
         let widened = [guesses.first, widest].compactMap(\.self).flatMap(steadier)
-        return [guesses, widened]
+        let cautious = story.cautiousGuesses(from: breach).filter { !$0.isSeries }
+        // Where messages show the breach, an election is the likeliest cause, whatever has started it.
+        let elections = breach.messages.isEmpty ? [] : generator.elections
+        // A fault that has begun at a message is likely to need the order.
+        let needsOrder = guesses.first?.faults.first?.trigger != nil
+        let bold = generator.canTrigger ? needsOrder ? ordered + short : short + ordered : short
+        return [bold + elections, long + widened, cautious]
             + (story.isSeries ? [story.periods, newStories(), [story]] : [[story] + steadier(story)])
     }
 
@@ -99,11 +116,17 @@ final class StorySearch: Laboratory {
 
     var hasTime: Bool { MonotonicClock.now() < deadline && !hunter.isSuspectCleared }
 
+    /// Returns whether a breach counts. If the waits are too short, one about another value may only be a slow node.
+    private func isLikeOriginal(_ breach: Breach) -> Bool {
+        breach.promise == original.promise
+            && (!areWaitsTooShort || breach.property == .safety || breach.values.first == original.values.first)
+    }
+
     func firstBreaking(of stories: inout [Story]) throws(Failure) -> (story: Story, breach: Breach)? {
         var found: (Story, Breach)?
         try hunter.run(stories, waiting: hunter.shortWaits) { life, breach throws(Failure) in
             stories.removeAll { $0 == life.story }
-            if let breach, breach.promise == promise {
+            if let breach, isLikeOriginal(breach) {
                 (found, evidence) = ((life.story, breach), try Evidence(of: breach, in: life, hunter.setup))
             }
             return found == nil && hasTime
@@ -114,7 +137,7 @@ final class StorySearch: Laboratory {
     func breaks(_ story: Story, atLeast needed: Int, of lives: Int) throws(Failure) -> Bool {
         var (broken, kept) = (0, 0)
         try hunter.run(repeatElement(story, count: lives), waiting: hunter.shortWaits) { _, breach in
-            if breach?.promise == promise { broken += 1 } else { kept += 1 }
+            if breach.map(isLikeOriginal) == true { broken += 1 } else { kept += 1 }
             return broken < needed && kept <= lives - needed
         }
         return broken >= needed

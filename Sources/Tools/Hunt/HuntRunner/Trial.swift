@@ -18,7 +18,8 @@ struct Trial {
 
     mutating func count(_ life: Life) {
         lives += 1
-        if life.history.omittedFaults.isEmpty { wasComplete = true }
+        let areRacesComplete = life.history.faults.allSatisfy { $0.race?.isComplete != false }
+        if life.history.omittedFaults.isEmpty, areRacesComplete { wasComplete = true }
         if story.faults.isEmpty || life.history.faults.contains(where: \.hasMet) { wasTouched = true }
     }
 

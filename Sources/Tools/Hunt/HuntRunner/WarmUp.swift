@@ -15,6 +15,8 @@ final class WarmUp {
         let history: History
         /// How long the ready nodes took to acknowledge any write.
         let firstWriteDelay: Duration
+        /// How long the warm-up has waited for earlier writes that were acknowledged, but did not reach all nodes.
+        let timeOfLostWrites: Duration
     }
 
     private let cluster: HuntedCluster
@@ -82,7 +84,12 @@ final class WarmUp {
         guard let (problem, call) = flaw(write, reads) else {
             (history.initial, history.firstLeader) = (write.answer.values.first ?? write.operation.value, write.node)
             let leader = NodeName.number(in: write.node) ?? 1
-            return done(.success(Start(leader: leader, history: history, firstWriteDelay: firstWriteDelay ?? .zero)))
+            let (delay, began) = (firstWriteDelay ?? .zero, write.time.lowerBound)
+            return done(
+                .success(
+                    Start(leader: leader, history: history, firstWriteDelay: delay, timeOfLostWrites: began - delay)
+                )
+            )
         }
         let delay = write.time.upperBound
         if waits.isStartOverdue(after: elapsed) {

@@ -41,6 +41,8 @@
  * @property {string} text
  * @property {boolean} met
  * @property {{from: string, to: string, name: string}} [message]
+ * @property {{from: string, to: string, type: string | null, began: number, ended: number}[]} [held] the links that a race has blocked
+ * @property {{from: string, to: string, name: string, at: number}[]} [passed] what a race has let through
  * @property {number} began
  * @property {number} ended
  *
@@ -68,8 +70,9 @@
  * @property {number} [delay_seconds]
  * @property {number} began when it was sent
  * @property {number} ended when a fault released it; otherwise the same as `began`
- * @property {'lost' | 'torn' | 'held' | 'stalled' | 'queued' | 'endangered' | 'delayed' | 'caught'} [fate]
+ * @property {'lost' | 'torn' | 'held' | 'withheld' | 'stalled' | 'queued' | 'endangered' | 'delayed' | 'caught'} [fate]
  * @property {PastFault} [fault] the fault that began at this message
+ * @property {boolean} [isMove] whether a race has let the message through, or the message answers one of those
  * @property {string} [letter]
  *
  * @typedef {PastCall | PastFault | PastCrash | PastMessage} PastItem

@@ -16,6 +16,9 @@ const ARROW_LIMITS = {
 /** @param {PastFault} fault */
 const closesConnections = ({ kind }) => ['cut', 'silence', 'tear', 'kill', 'power'].includes(kind);
 
+/** @type {(fault: PastFault, node: string) => boolean} */
+const kills = ({ kind, nodes }, node) => (kind === 'kill' || kind === 'power') && (!nodes.length || nodes.includes(node));
+
 /**
  * Marks each message with its fate, and returns them in order of time, with those that only a fault names.
  * @param {PastMessage[]} recorded in order of time
@@ -35,7 +38,39 @@ function withFates(recorded, faults) {
     // Several faults can begin at one message. The one that destroys it counts.
     if (message.fate !== 'lost' && message.fate !== 'torn') Object.assign(message, { fault }, fateAt(fault, message, faults));
   }
+  for (const pass of faults.flatMap(({ passed }) => passed ?? [])) markMove(pass, recorded);
   return messages.sort(byBeginning);
+}
+
+/**
+ * Marks the first message that a move of a race has let through, and the answer to it.
+ * @param {{from: string, to: string, at: number}} pass
+ * @param {PastMessage[]} messages
+ */
+function markMove({ from, to, at }, messages) {
+  const first = messages.find((one) => one.from === from && one.to === to && one.fate === 'held' && one.ended === at);
+  // A type that the receiver has sent on this link before the move is more likely a heartbeat than the answer.
+  const back = messages.filter((one) => one.from === to && one.to === from);
+  const later = back.filter((one) => one.began > at && !one.fate);
+  const answer = later.find(({ type }) => !back.some((one) => one.began < at && one.type === type)) ?? later[0];
+  for (const message of [first, answer]) if (message) message.isMove = true;
+}
+
+/**
+ * Returns what a race did to a message; null if it did nothing.
+ * @param {PastFault} race
+ * @param {PastMessage} message
+ * @param {PastFault[]} faults
+ * @returns {Partial<PastMessage> | null}
+ */
+function fateInRace({ held = [], passed = [] }, message, faults) {
+  const { from, to, type, began, datagram } = message;
+  const holds = held.filter((hold) => hold.from === from && hold.to === to && hold.began <= began && began < hold.ended);
+  const ends = holds.filter((hold) => hold.type === null || hold.type.toLowerCase() === type?.toLowerCase()).map((hold) => hold.ended);
+  if (!ends.length) return holds.length && !datagram ? { fate: 'queued' } : null;
+  const ended = Math.max(...ends), meanwhile = faults.filter((fault) => began <= fault.began && fault.began <= ended);
+  if (isCutBetween(began, ended, message, faults) || (!datagram && meanwhile.some((fault) => kills(fault, to)))) return { fate: 'lost' };
+  return passed.some((pass) => pass.from === from && pass.to === to && pass.at === ended) ? { fate: 'held', ended } : { fate: 'withheld' };
 }
 
 /**
@@ -48,8 +83,9 @@ function fateUnder(faults, message) {
   const { from, to, began, lost, datagram, delay_seconds: delay } = message;
   if (lost) return { fate: 'lost' };
   const current = faults.filter((fault) => fault.began < began && began < fault.ended);
-  const isReceiverKilled = current.some(({ kind, nodes }) => (kind === 'kill' || kind === 'power') && (!nodes.length || nodes.includes(to)));
-  if (isReceiverKilled || isCutBetween(-Infinity, began, message, current)) return { fate: 'endangered' };
+  if (current.some((fault) => kills(fault, to)) || isCutBetween(-Infinity, began, message, current)) return { fate: 'endangered' };
+  const race = current.find(({ kind }) => kind === 'race'), raced = race && fateInRace(race, message, faults);
+  if (raced) return raced;
   // The record does not say that a message has waited in a blocked direction, or behind a held one.
   const active = current.filter(({ nodes }) => nodes[0] === from && nodes[1] === to);
   if (active.some(({ kind }) => kind === 'oneway')) return { fate: 'stalled' };
@@ -122,7 +158,7 @@ function echoDetector() {
  * @param {boolean} wantsAll
  */
 function chooseArrows({ messages, faults, breach, witnesses, history }, wantsAll) {
-  const isEssential = (/** @type {PastMessage} */ message) => Boolean(message.letter || message.fault);
+  const isEssential = (/** @type {PastMessage} */ message) => Boolean(message.letter || message.fault || message.isMove);
   if (wantsAll) return messages.filter((message, index) => index < ARROW_LIMITS.all || isEssential(message));
   const kindOf = (/** @type {PastMessage} */ { from, to, type }) => `${from} ${to} ${type}`;
   if (messages.length <= ARROW_LIMITS.few) {
@@ -138,6 +174,8 @@ function chooseArrows({ messages, faults, breach, witnesses, history }, wantsAll
   const borders = faults.flatMap(({ began, ended }) => [began, ended]), seen = new Set(), isEcho = echoDetector();
   // Of many lost writes, follows only the first, which is the witness.
   const subjects = new Set(breach.promise === 'acknowledged' && breach.values.length > LABEL_VALUES ? breach.values.slice(0, 1) : breach.values);
+  // Where messages show the breach, nothing after the last of them has a part in it.
+  const proven = breach.messages?.length ? Math.max(...witnesses.map(({ began }) => began)) : Infinity;
   // The most telling messages have the rank 0. A repeat has the kind and the values of an earlier one under the same faults.
   const rankOf = (/** @type {PastMessage} */ message) => {
     const kind = kindOf(message), phase = borders.filter((time) => time <= message.began).length;
@@ -147,7 +185,9 @@ function chooseArrows({ messages, faults, breach, witnesses, history }, wantsAll
     seen.add(key);
     const echoes = isEcho(message, phase), isOffTopic = subjects.size > 0 && values.length > 0 && !subject;
     if (isEssential(message)) return 0;
-    if (echoes) return Infinity;
+    // A race holds dozens of messages, and only those of its moves matter.
+    const isInRace = faults.some((fault) => fault.kind === 'race' && fault.began < message.began && message.began < fault.ended);
+    if (echoes || (isInRace && !subject) || message.began > proven) return Infinity;
     const isRare = !isOffTopic && (totals.get(kind) ?? 0) <= ARROW_LIMITS.rare;
     if (isRepeat) return isRare ? 3 : Infinity;
     if (subject) return 1;

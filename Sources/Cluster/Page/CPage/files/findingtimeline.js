@@ -205,7 +205,7 @@ class LifeTimeline {
    */
   #arrow({ from, to, fate, letter, began }, { top, bottom }) {
     const [x, goal] = [from, to].map((node) => this.columns[this.#columnOf(node)].middle), way = Math.sign(goal - x);
-    const isGone = fate === 'lost' || fate === 'torn', waits = fate === 'stalled' || fate === 'queued';
+    const isGone = fate === 'lost' || fate === 'torn', waits = fate === 'withheld' || fate === 'stalled' || fate === 'queued';
     const endsEarly = isGone || waits || fate === 'caught' || fate === 'endangered';
     const [end, y] = endsEarly ? [goal - way * Math.min(56, Math.abs(goal - x) / 5), top] : [goal - way * 2, bottom];
     const turn = `translate(${end} ${y}) rotate(${(Math.atan2(y - top, end - x) * 180) / Math.PI})`;

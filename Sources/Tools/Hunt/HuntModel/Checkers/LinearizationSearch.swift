@@ -10,9 +10,11 @@ struct Register {
 /// before one that had ended when it began.
 ///
 /// The search walks through time, and keeps every state that the register can be in. It puts off each choice until a call
-/// ends (Lowe, "Testing for linearizability", 2017). Take a write of v1 that is open from 0 to 9, and reads from 1 to 2
-/// and from 3 to 4. If the first read returns v1, the write has happened by 2, and only the state "v1, write done" is
-/// left. If the second read then returns the old value, no state is left, and that read is the violation.
+/// ends (Lowe, "Testing for linearizability", 2017). In this example the register begins with v0:
+///
+///     time 0 to 9   write v1        the register holds v0 or v1
+///     time 1 to 2   read gets v1    the write has taken effect, so the register holds v1
+///     time 3 to 4   read gets v0    no state explains this read, so it is the violation
 ///
 /// The problem is NP-complete. Three rules keep the states of usual histories few:
 /// 1. A call that changes nothing happens as soon as the value suits it.

@@ -119,10 +119,27 @@ extension History.PastFault {
             "text": .string(active.beginning),
         ]
         if kind == .power { members["lost"] = .array(losses.map(\.json)) }
-        members["message"] = active.message.map {
-            ["from": .string(nodeName($0.from)), "to": .string(nodeName($0.to)), "name": .string($0.name)]
-        }
+        members["held"] = race.map { .array($0.holds.map(\.json)) }
+        members["passed"] = race.map { .array($0.passes.map { $0.message.json(at: $0.at) }) }
+        members["message"] = active.message?.json(at: nil)
         return .object(members)
+    }
+}
+
+extension HeldMessage {
+    fileprivate func json(at time: Duration?) -> JSONValue {
+        var members: JSONObject = ["from": .string(nodeName(from)), "to": .string(nodeName(to)), "name": .string(name)]
+        members["at"] = time.map(JSONValue.microseconds)
+        return .object(members)
+    }
+}
+
+extension RaceRecord.Hold {
+    fileprivate var json: JSONValue {
+        [
+            "from": .string(nodeName(from)), "to": .string(nodeName(to)), "type": .optional(type, JSONValue.string),
+            "began": .microseconds(time.lowerBound), "ended": .microseconds(time.upperBound),
+        ]
     }
 }
 

@@ -16,11 +16,13 @@ extension History {
         let lastStart = (calls.map(\.began) + faults.map(\.time.lowerBound)).max() ?? .zero
         var sentences: [Sentence] = faults.flatMap { fault in
             ([fault.active.beginning] + fault.sentencesOnLosses).map { (fault.time.lowerBound, $0) }
+                + moves(of: fault)
         }
         // An end is worth a sentence only if something follows it, and no fault like it goes on.
         let ends = faults.filter { fault in
             let end = fault.time.upperBound
-            return end < lastStart
+            // The sentence about a short kill has already said that the node starts again.
+            return end < lastStart && !(fault.kind == .kill && fault.active.fault.length == 0)
                 && !faults.contains {
                     ($0.kind, $0.active.nodes) == (fault.kind, fault.active.nodes) && $0.kind != .hold
                         && $0.time.contains(end) && $0.time.upperBound > end
@@ -43,11 +45,39 @@ extension History {
         return sentences.sorted { $0.at < $1.at }
     }
 
-    /// Returns this life with only the latest witnesses, and the few faults that are closest to them.
-    package func excerpt(around witnesses: [Call]) -> History {
+    /// Returns a sentence for each run of moves in which a race has let one sender's messages through.
+    private func moves(of fault: PastFault) -> [Sentence] {
+        var runs: [(first: RaceRecord.Pass, receivers: [Int])] = []
+        for pass in fault.race?.passes ?? [] {
+            guard let (first, receivers) = runs.last,
+                (first.message.from, first.message.name) == (pass.message.from, pass.message.name),
+                !faults.contains(where: { (first.at...pass.at).contains($0.time.lowerBound) })
+            else {
+                runs.append((pass, [pass.message.to]))
+                continue
+            }
+            if !receivers.contains(pass.message.to) { runs[runs.count - 1].receivers.append(pass.message.to) }
+        }
+        return runs.map { first, receivers in
+            let subject = "\(nodeName(first.message.from))'s \(first.message.name)"
+            let deed = "\(subject) is let through to \(ReadableText.list(receivers.map(nodeName)))"
+            return (first.at, deed + (first.areSeveral ? ", together with a later one" : ""))
+        }
+    }
+
+    /// Returns this life with only one fault of its story, and what that has caused.
+    package func only(_ fault: Fault) -> History {
         var excerpt = self
-        excerpt.calls = calls.filter(witnesses.contains).suffix(Self.maxExcerpted)
-        let last = excerpt.calls.last?.time ?? (healed ?? .zero)...(healed ?? .zero)
+        (excerpt.calls, excerpt.faults) = ([], faults.filter { $0.active.fault.at == fault.at })
+        return excerpt
+    }
+
+    /// Returns this life with only the latest witnesses, and the few faults that are closest to them.
+    package func excerpt(around breach: Breach) -> History {
+        var excerpt = self
+        excerpt.calls = calls.filter(breach.witnesses.contains).suffix(Self.maxExcerpted)
+        let preceding = faults.first { $0.active.fault == breach.precedingFault }
+        let last = excerpt.calls.last?.time ?? preceding?.time ?? (healed ?? .zero)...(healed ?? .zero)
         func distance(_ fault: PastFault) -> Duration {
             max(.zero, fault.time.lowerBound - last.upperBound, last.lowerBound - fault.time.upperBound)
         }
@@ -160,6 +190,9 @@ extension ActiveFault {
             case .tear where meetsDatagrams: "the link breaks for \(length), and \(subject ?? "") does not get through"
             case .tear: "the link breaks for \(length), in the middle of \(subject ?? "")"
             case .hold: "\(subject ?? "") is \(length) late"
+            case .race:
+                "all \(fault.race?.type.map { "\($0) " } ?? "")messages are held"
+                    + (nodes.isEmpty ? "" : ", and so is everything from \(who)")
             case .delay: "messages \(way) take \(amount) ms"
             case .loss where meetsDatagrams: "\(amount) % of the packets \(way) are lost; only TCP sends them again"
             case .loss: "\(amount) % of the packets \(way) have to be sent again"
@@ -182,6 +215,7 @@ extension ActiveFault {
         case .cut, .silence: "\(who) can be reached again"
         case .tear: "\(who) can reach each other again"
         case .hold: "\(subject ?? "") arrives"
+        case .race: "all held messages are let through"
         case .oneway, .delay, .loss, .drop, .duplicate, .reorder: "messages \(way) pass as usual again"
         case .disk: "the disk of \(who) is fast again"
         case .clock: "the clock of \(who) is right again"

@@ -10,6 +10,7 @@ package struct History: Sendable {
         package var hasMet: Bool
         /// What a power cut has taken from the files.
         package var losses: [FileLoss] = []
+        package var race: RaceRecord?
 
         package init(_ active: ActiveFault, time: ClosedRange<Duration>, hasMet: Bool) {
             (self.active, self.time, self.hasMet) = (active, time, hasMet)

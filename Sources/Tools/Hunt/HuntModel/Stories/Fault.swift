@@ -1,6 +1,3 @@
-import ClusterConfig
-import ControlAPI
-
 /// Something that goes wrong for a while.
 package struct Fault: Hashable, Sendable {
     package enum Kind: String, CaseIterable, Sendable {
@@ -23,6 +20,8 @@ package struct Fault: Hashable, Sendable {
         case duplicate, reorder
         /// Kills nodes at once, and takes from their files what was not synchronised.
         case power
+        /// Holds all messages of a type, and lets them through in the order of a ``Race``.
+        case race
 
         /// A program may rely on TCP, which never drops a message from the middle of a connection. And most small programs
         /// have never promised to survive a power cut.
@@ -52,6 +51,7 @@ package struct Fault: Hashable, Sendable {
             case .cut, .silence: Array(1...nodes)
             case .power: Array(0...nodes)
             case .oneway: [2]
+            case .race: [0, 1]
             case .tear, .hold: [0]
             case .delay, .loss, .drop, .duplicate, .reorder: [0, 2]
             }
@@ -60,7 +60,7 @@ package struct Fault: Hashable, Sendable {
         /// The unit and the range of ``Fault/amount``; nil if the fault has none.
         var measure: (unit: String, range: ClosedRange<Int>)? {
             switch self {
-            case .kill, .pause, .cut, .silence, .oneway, .tear, .hold: nil
+            case .kill, .pause, .cut, .silence, .oneway, .tear, .hold, .race: nil
             case .delay, .disk: ("ms", 1...10_000)
             case .loss, .drop, .duplicate, .reorder: ("%", 1...100)
             // The share of an unsynchronised append that stays. A story leaves it out if it is 0.
@@ -77,6 +77,9 @@ package struct Fault: Hashable, Sendable {
         /// Counted from ``Fault/at``.
         package var nth = 1
         package var from: Role?
+        /// If set, the story's time stands still until the message comes, for at most so long. The following steps then
+        /// happen during the fault, however late that begins.
+        package var timeout: Milliseconds?
     }
 
     /// A length that does not matter to the story.
@@ -88,89 +91,9 @@ package struct Fault: Hashable, Sendable {
     package var roles: [Role] = []
     package var amount = 0
     package var trigger: Trigger?
+    /// Nil unless the kind is `race`.
+    package var race: Race?
+
+    /// Returns the kill with which this race restarts a node.
+    package func restart(of node: Int) -> Fault { Fault(kind: .kill, at: at, length: 0, roles: [.node(node)]) }
 }
-
-/// A fault that has begun, with nodes in place of roles.
-package struct ActiveFault: Equatable, Sendable {
-    /// Shows whether links can have faults, without doing harm.
-    package static let slightDelay = ActiveFault(Fault(kind: .delay, at: 0, length: 1, amount: 1), leader: 1)
-
-    package let fault: Fault
-    package var nodes: [Int]
-    package let message: HeldMessage?
-    /// Whether the nodes send datagrams, to which some faults do something else than to a connection.
-    package var meetsDatagrams = false
-    /// How much longer than planned the fault has lasted, because the story has waited for answers.
-    package var overtime = Duration.zero
-
-    package init(_ fault: Fault, leader: Int, message: HeldMessage? = nil) {
-        self.fault = fault
-        self.message = message
-        let roles = fault.kind.needsTrigger ? [.sender, .receiver] : fault.roles
-        nodes = roles.map { $0.number(leader: leader, message: message) }
-    }
-
-    /// Returns whether this fault has done what the wire reports.
-    package func explains(_ contact: FaultContact) -> Bool {
-        let effect: FaultContact.Effect? =
-            switch fault.kind {
-            case .kill, .pause, .disk, .clock, .power, .hold: nil
-            case .cut, .silence, .tear: .cut
-            case .oneway, .loss, .drop: .loss
-            case .delay: .delay
-            case .duplicate: .duplicate
-            case .reorder: .reorder
-            }
-        guard let from = NodeName.number(in: contact.from), let to = NodeName.number(in: contact.to) else {
-            return false
-        }
-        return effect == contact.effect && concerns(from: from, to: to)
-    }
-
-    private func concerns(from: Int, to: Int) -> Bool {
-        switch fault.kind {
-        case .kill, .pause, .disk, .clock, .power, .hold: false
-        case .cut, .silence: nodes.contains(from) != nodes.contains(to)
-        case .tear: nodes.contains(from) && nodes.contains(to)
-        case .oneway, .delay, .loss, .drop, .duplicate, .reorder: nodes.isEmpty || nodes == [from, to]
-        }
-    }
-
-    /// Returns the state of all links under these faults together.
-    package static func network(under active: [ActiveFault], nodes: Int) -> Faults {
-        var network = Faults()
-        network.revision = nil
-        // The first cut becomes the partition, so that the page draws it. `divide` refuses a cut of all nodes.
-        if let cut = active.first(where: { [.cut, .silence].contains($0.fault.kind) }) {
-            let groups = [true, false].map { side in (1...nodes).filter { cut.nodes.contains($0) == side }.map(nodeName)
-            }
-            try? network.divide(into: groups, silently: cut.fault.kind == .silence)
-        }
-        for from in 1...nodes {
-            for to in 1...nodes where from != to && !network.isCut(nodeName(from), nodeName(to)) {
-                let faults = active.filter { $0.concerns(from: from, to: to) }.map(\.fault)
-                // Only a link from a node to itself would be refused.
-                if let cut = faults.first(where: { [.cut, .silence, .tear].contains($0.kind) }) {
-                    try? network.takeDown(nodeName(from), nodeName(to), silently: cut.kind == .silence)
-                } else if !faults.isEmpty {
-                    try? network.impair(from: nodeName(from), to: nodeName(to), impairment(under: faults))
-                }
-            }
-        }
-        return network
-    }
-
-    private static func impairment(under faults: [Fault]) -> LinkImpairment {
-        let amount = { (kind: Fault.Kind) in faults.filter { $0.kind == kind }.map(\.amount).max() ?? 0 }
-        let isBlocked = faults.contains { $0.kind == .oneway }
-        let percent = isBlocked ? 100 : max(amount(.loss), amount(.drop))
-        var impairment = LinkImpairment(delayMilliseconds: amount(.delay), loss: Double(percent) / 100)
-        impairment.retransmits = percent > 0 && (isBlocked || amount(.drop) == 0)
-        (impairment.duplication, impairment.reordering) = (
-            Double(amount(.duplicate)) / 100, Double(amount(.reorder)) / 100
-        )
-        return impairment
-    }
-}
-
-func nodeName(_ node: Int) -> String { "node-\(node)" }

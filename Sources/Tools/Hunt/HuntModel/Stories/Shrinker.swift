@@ -18,7 +18,6 @@ package struct Shrinker<Lab: Laboratory> {
     package typealias Finding = (story: Story, breach: Breach)
 
     private static var proofs: Int { 4 }
-    private static var maxShortSteps: Int { 4 }
 
     private let lab: Lab
     private let needed: Int
@@ -31,35 +30,62 @@ package struct Shrinker<Lab: Laboratory> {
     }
 
     /// Returns the first story that breaks the promise steadily.
-    package mutating func firstSteady(of stories: [Story]) throws(Lab.Problem) -> Finding? {
+    ///
+    /// - Parameter steadier: returns variants of a story that has broken it only by luck. They are tried too.
+    package mutating func firstSteady(of stories: [Story], steadier: (Story) -> [Story] = { _ in [] })
+        throws(Lab.Problem) -> Finding?
+    {
         var untried = stories.filter { tried.insert($0).inserted }
         defer { tried.subtract(untried) }
         while lab.hasTime, let found = try lab.firstBreaking(of: &untried) {
             if try lab.breaks(found.story, atLeast: needed, of: Self.proofs) { return found }
+            // Variants of variants would grow without end.
+            guard stories.contains(found.story) else { continue }
+            untried += steadier(found.story).filter { tried.insert($0).inserted }
         }
         return nil
     }
 
+    /// Returns the shortest steady story that the finding leads to.
+    ///
+    /// Most stories break the promise every time. So the first descent takes each shorter story on one breach, and proves
+    /// only the last. If that proof fails, shrinking goes on from the last story that passes it, and proves each step.
+    ///
     /// - Parameter progress: called with each shorter story.
     package mutating func shrink(_ finding: Finding, progress: (Story) throws(Lab.Problem) -> Void) throws(Lab.Problem)
         -> Story
     {
-        var best = finding
-        let passes: [(Finding) -> [Story]] = [
-            { $0.story.guesses(from: $0.breach) + $0.story.periods + $0.story.withFewerFaults },
-            { $0.story.withFewerRequests },
-            { $0.story.withFewerFaults + $0.story.withSimplerFaults },
-        ]
-        for pass in passes {
-            while true {
-                // A short story has so few variants that all can run side by side.
-                let isShort = best.story.stepCount <= Self.maxShortSteps
-                let variants = (isShort ? passes : [pass]).flatMap { $0(best) }.filter { $0 != best.story }
-                guard let shorter = try firstSteady(of: variants) else { break }
-                best = shorter
+        var (best, unproven): (Finding, [Finding]) = (finding, [])
+        while lab.hasTime {
+            var untried = variants(of: unproven.last ?? best).filter { tried.insert($0).inserted }
+            let shorter = try lab.firstBreaking(of: &untried)
+            tried.subtract(untried)
+            guard let shorter else { break }
+            unproven.append(shorter)
+        }
+        // Going back by halves bounds the proofs that a long unlucky descent costs.
+        while let last = unproven.last {
+            if try lab.breaks(last.story, atLeast: needed, of: Self.proofs) {
+                best = last
                 try progress(best.story)
+                break
             }
+            tried.subtract(unproven.dropLast().map(\.story))
+            unproven.removeLast((unproven.count + 1) / 2)
+        }
+        while let shorter = try firstSteady(of: variants(of: best)) {
+            best = shorter
+            try progress(best.story)
         }
         return best.story
+    }
+
+    /// Returns the stories to try in place of one, the boldest first.
+    private func variants(of finding: Finding) -> [Story] {
+        let (story, breach) = finding
+        let bold = story.guesses(from: breach) + story.cautiousGuesses(from: breach) + story.periods
+        return
+            (bold.filter { $0.stepCount < story.stepCount } + story.withFewerFaults + story.withFewerRequests
+            + story.withSimplerFaults).filter { $0 != story && $0.isWorthTrying }
     }
 }

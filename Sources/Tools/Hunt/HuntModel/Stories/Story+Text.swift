@@ -1,5 +1,4 @@
 import Basics
-import ClusterConfig
 
 /// A mistake in the text of a story.
 package struct StoryError: Error, Equatable, Sendable {
@@ -11,6 +10,7 @@ package struct StoryError: Error, Equatable, Sendable {
 /// The text of a story, as docs/reference/hunt.md describes it. Users commit such files, so the form is a promise.
 extension Story {
     package static let nodeCounts = 1...50
+    private static let maxRounds = 20
     private static let maxSteps = 1_000
     /// Each fault that waits for a message takes one of the 256 connections that a daemon allows a client.
     private static let maxTriggers = 250
@@ -22,7 +22,9 @@ extension Story {
             $0.0 < $1.0
         }
         let lines = steps.map { "\($0)ms \($1.joined(separator: " "))" }
-        let head = comments.map { "# " + ReadableText.onOneLine($0) } + ["nodes \(nodes)"]
+        let head =
+            comments.map { "# " + ReadableText.onOneLine($0) } + ["nodes \(nodes)"]
+            + (rounds > 1 ? ["rounds \(rounds)"] : [])
         return (head + lines).map { $0 + "\n" }.joined()
     }
 
@@ -33,18 +35,33 @@ extension Story {
         guard head.skip("nodes") else { throw head.expected("the number of nodes, such as \"nodes 3\"") }
         self.init(nodes: try head.number(in: Self.nodeCounts))
         try head.end()
+        var second = lines.first ?? head
+        if second.skip("rounds") {
+            rounds = try second.number(in: 1...Self.maxRounds)
+            try second.end()
+            lines.removeFirst()
+        }
         for var line in lines {
-            guard requests.count + faults.count < Self.maxSteps else {
-                throw line.mistake("a story has at most \(Self.maxSteps) steps")
+            guard stepCount < Self.maxSteps / rounds else {
+                throw line.mistake("a story has at most \(Self.maxSteps) steps" + inAllRounds)
             }
             line.nodes = nodes
             try read(&line)
             try line.end()
-            guard faults.count(where: { $0.trigger != nil }) <= Self.maxTriggers else {
-                throw line.mistake("at most \(Self.maxTriggers) faults of a story can wait for a message with \"on\"")
+            let limit = Self.maxTriggers - (faults.contains { $0.race != nil } ? Race.maxTraps : 0)
+            guard faults.count(where: { $0.trigger != nil }) * rounds <= limit else {
+                throw line.mistake(
+                    "at most \(limit) faults of a story can wait for a message with \"on\"" + inAllRounds
+                )
+            }
+            // Each round, and the write before it, takes new values.
+            guard rounds * (highestValue + 1) - 1 <= Self.maxValue else {
+                throw line.mistake("with \(rounds) rounds, the highest value is v\((Self.maxValue + 1) / rounds - 1)")
             }
         }
     }
+
+    private var inAllRounds: String { rounds > 1 ? " in all its rounds" : "" }
 
     private mutating func read(_ line: inout StoryLine) throws(StoryError) {
         let at = try line.milliseconds(in: Self.times)
@@ -59,12 +76,17 @@ extension Story {
             )
         }
         let from = isCAS && line.skip("from") ? "v\(try line.number(in: 0...Self.maxValue, prefix: "v"))" : nil
-        guard line.skip("at"), let node = line.role(ofMessage: false) else { throw line.expected("\"at\" and a node") }
+        guard line.skip("at"),
+            let node = line.skip(Role.formerLeader.word) ? .formerLeader : line.role(ofMessage: false)
+        else { throw line.expected("\"at\" and a node") }
         let key = line.skip("key") ? try line.number(in: 1...Self.maxValue, prefix: "k") : 1
         var request = ClientRequest(at: at, value: value, key: ClientRequest.key(key), node: node)
         if isCAS { request.expectation = from.map { .value($0) } ?? .latest }
         request.isAwaited = line.skip("and")
         guard !request.isAwaited || line.skip("wait") else { throw line.expected("\"wait\"") }
+        if request.isAwaited, value != nil, line.words.first?.first?.isNumber == true {
+            request.leaderSearch = try ClientRequest.LeaderSearch(&line)
+        }
         requests.append(request)
     }
 
@@ -77,19 +99,33 @@ extension ClientRequest {
         var words = value.map { [expectation == nil ? "write" : "cas", $0] } ?? ["read"]
         if case .value(let from) = expectation { words += ["from", from] }
         return words + ["at", node.word] + (key == Self.key(1) ? [] : ["key", key])
-            + (isAwaited ? ["and", "wait"] : [])
+            + (isAwaited ? ["and", "wait"] : []) + (leaderSearch?.words ?? [])
+    }
+}
+
+extension ClientRequest.LeaderSearch {
+    fileprivate var words: [String] { ["\(timeout)ms", "for", "a"] + (wantsNew ? ["new"] : []) + ["leader"] }
+
+    fileprivate init(_ line: inout StoryLine) throws(StoryError) {
+        let wanted = "\"for a leader\" or \"for a new leader\""
+        timeout = try line.milliseconds(in: 1...Story.times.upperBound)
+        guard line.skip("for"), line.skip("a") else { throw line.expected(wanted) }
+        wantsNew = line.skip("new")
+        guard line.skip("leader") else { throw line.expected(wanted) }
+        if wantsNew, line.nodes == 1 { throw line.mistake("a new leader needs more than one node") }
     }
 }
 
 extension Fault {
     fileprivate var words: [String] {
-        var words = [kind.rawValue] + roles.map(\.word)
+        var words = [kind.rawValue] + (race == nil || roles.isEmpty ? [] : ["without"]) + roles.map(\.word)
         if let unit = kind.measure?.unit, kind != .power || amount > 0 {
             words += [kind.preposition, "\(amount)\(unit)"]
         }
         words += ["for", "\(length)ms"]
-        guard let trigger else { return words }
+        guard let trigger else { return words + (race?.words ?? []) }
         return words + ["on", "\(trigger.nth)", trigger.type ?? "*"] + (trigger.from.map { ["from", $0.word] } ?? [])
+            + (trigger.timeout.map { ["and", "wait", "\($0)ms"] } ?? [])
     }
 
     /// A comment for the two kinds whose names would lead to the wrong option of `supervisor link`.
@@ -103,6 +139,17 @@ extension Fault {
 
     fileprivate init(_ kind: Kind, at: Milliseconds, _ line: inout StoryLine) throws(StoryError) {
         self.init(kind: kind, at: at, length: 0)
+        if kind == .race {
+            guard Race.nodeCounts.contains(line.nodes) else { throw line.mistake(Race.needOfNodes) }
+            if line.skip("without") {
+                guard let role = line.role(ofMessage: false) else { throw line.expected("a node") }
+                roles = [role]
+            }
+            guard line.skip("for") else { throw line.expected("\"without\" and a node, or \"for\"") }
+            length = try line.milliseconds(in: 1...Story.times.upperBound)
+            race = try Race(&line)
+            return
+        }
         while let role = line.role(ofMessage: true) { roles.append(role) }
         if let (unit, range) = kind.measure, kind != .power || line.words.first == kind.preposition[...] {
             guard line.skip(kind.preposition) else { throw line.expected("one of the \(line.nodes) nodes, or \"by\"") }
@@ -139,19 +186,23 @@ extension Fault.Trigger {
 
     fileprivate init(_ line: inout StoryLine) throws(StoryError) {
         let nth = try line.number(in: 1...1_000)
-        guard let type = line.words.popFirst() else { throw line.expected("a type of message, or *") }
-        self.init(type: type == "*" ? nil : String(type), nth: nth)
-        guard line.skip("from") else { return }
-        guard let role = line.role(ofMessage: false) else { throw line.expected("a node") }
-        from = role
+        self.init(type: try line.type(), nth: nth)
+        if line.skip("from") {
+            guard let role = line.role(ofMessage: false) else { throw line.expected("a node") }
+            from = role
+        }
+        guard line.skip("and") else { return }
+        guard line.skip("wait") else { throw line.expected("\"wait\"") }
+        timeout = try line.milliseconds(in: 1...Story.times.upperBound)
     }
 }
 
 extension Role {
-    fileprivate var word: String {
+    var word: String {
         switch self {
         case .node(let number): nodeName(number)
         case .leader: "leader"
+        case .formerLeader: "former-leader"
         case .follower(let place): "follower-\(place)"
         case .sender: "sender"
         case .receiver: "receiver"
@@ -162,71 +213,4 @@ extension Role {
     static func all(nodes: Int, hasLeader: Bool) -> [Role] {
         hasLeader ? [.leader] + (1..<nodes).map(Role.follower) : (1...nodes).map(Role.node)
     }
-}
-
-/// The words of a line that are not read yet.
-private struct StoryLine {
-    let number: Int
-    var words: ArraySlice<Substring>
-    var nodes = 1
-
-    init(number: Int, _ text: Substring) {
-        self.number = number
-        words = text.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace)[...]
-    }
-
-    mutating func skip(_ word: String) -> Bool { words.first == word[...] && words.popFirst() != nil }
-
-    mutating func role(ofMessage: Bool) -> Role? {
-        let roles = Role.all(nodes: nodes, hasLeader: false) + Role.all(nodes: nodes, hasLeader: true)
-        return (roles + (ofMessage ? [.sender, .receiver] : [])).first { skip($0.word) }
-    }
-
-    mutating func number(in range: ClosedRange<Int>, prefix: String = "", unit: String = "") throws(StoryError) -> Int {
-        guard let word = words.first, word.hasPrefix(prefix), word.hasSuffix(unit),
-            let number = Int(word.dropFirst(prefix.count).dropLast(unit.count)), range.contains(number)
-        else { throw expected("\(prefix)\(range.lowerBound)\(unit) to \(prefix)\(range.upperBound)\(unit)") }
-        words.removeFirst()
-        return number
-    }
-
-    /// Reads a duration, and rounds it up to whole milliseconds.
-    mutating func milliseconds(in range: ClosedRange<Int>) throws(StoryError) -> Milliseconds {
-        let millisecond = Duration.milliseconds(1).attoseconds
-        guard let exact = duration?.attoseconds, exact >= 0,
-            case let whole = Int((exact + millisecond - 1) / millisecond),
-            range.contains(whole)
-        else {
-            let bounds = [range.lowerBound, range.upperBound].map { DurationFormat.text(.milliseconds($0)) }
-            throw expected("a duration such as 100ms or 1.5s, from \(bounds[0]) to \(bounds[1])")
-        }
-        words.removeFirst()
-        return whole
-    }
-
-    /// Reads a duration of whole seconds, which may be negative.
-    mutating func seconds(in range: ClosedRange<Int>) throws(StoryError) -> Int {
-        guard let (seconds, fraction) = duration?.components, fraction == 0, range.contains(Int(seconds)) else {
-            throw expected("whole seconds such as 30s or -2m, from \(range.lowerBound)s to \(range.upperBound)s")
-        }
-        words.removeFirst()
-        return Int(seconds)
-    }
-
-    /// The next word as a duration of cluster.yaml, perhaps with a sign.
-    private var duration: Duration? {
-        guard let word = words.first else { return nil }
-        let length = DurationFormat.parse(String(word.dropFirst(word.first == "-" || word.first == "+" ? 1 : 0)))
-        return word.first == "-" ? length.map { .zero - $0 } : length
-    }
-
-    func end() throws(StoryError) {
-        if !words.isEmpty { throw expected("the end of the line") }
-    }
-
-    func expected(_ wanted: String) -> StoryError {
-        mistake("expected \(wanted), found " + (words.first.map { "\"\($0.prefix(40))\"" } ?? "nothing"))
-    }
-
-    func mistake(_ message: String) -> StoryError { StoryError(line: number, message: message) }
 }

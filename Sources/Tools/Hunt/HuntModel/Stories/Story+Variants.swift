@@ -1,7 +1,8 @@
 /// The stories that a ``Shrinker`` tries in place of one that has broken a promise.
 extension Story {
     /// How many of the faults next to a breach are tried alone, and together.
-    private static let maxSuspects = 4
+    static let maxSuspects = 4
+    private static let steadyRounds = 4
     /// How long a shortened story pauses between two steps before its first fault.
     private static let maxIdle: Milliseconds = 100
 
@@ -9,35 +10,16 @@ extension Story {
     /// Whether the story has too many faults to try each alone.
     package var isSeries: Bool { faults.count > Self.maxSuspects }
 
-    /// Returns the boldest guesses, the shortest first: the requests that show the breach, and the faults next to them.
-    package func guesses(from breach: Breach) -> [Story] {
-        let witnesses = requests.filter(breach.witnesses.compactMap(\.step).contains)
-        guard let last = witnesses.last else { return [] }
-        func distance(_ fault: Fault, _ request: ClientRequest) -> Milliseconds {
-            max(0, fault.at - request.at, request.at - fault.at - fault.length)
-        }
-        func rank(_ fault: Fault) -> (Milliseconds, Milliseconds) {
-            (witnesses.suffix(2).map { distance(fault, $0) }.min() ?? 0, distance(fault, last))
-        }
-        let suspects = Array(faults.sorted { rank($0) < rank($1) }.prefix(Self.maxSuspects))
-        let alone = suspects.map { Story(nodes: nodes, requests: witnesses, faults: [$0]) }
-        let together = suspects.indices.map { Story(nodes: nodes, requests: witnesses, faults: Array(suspects[...$0])) }
-        // A write often matters only because another has gone before it.
-        let writes = requests.filter { $0.at <= last.at && $0.value != nil && !witnesses.contains($0) }
-        let afterOthers = [1, 3, 8].map {
-            Story(nodes: nodes, requests: writes.suffix($0) + witnesses, faults: suspects)
-        }
-        let bold = alone.prefix(1).flatMap { [$0] + $0.changingEachFault { $0.trigger?.nth = 1 } } + alone + together
-        return (bold + [Story(nodes: nodes, requests: witnesses, faults: suspects)] + afterOthers).map(\.hurried)
-            + [changed { $0.requests = witnesses }, changed { $0.requests.removeAll { $0.at > last.at } }]
-    }
-
     /// Returns stories that widen the moment which this one hits only by luck.
     ///
     /// - Parameters:
     ///   - kinds: the faults that may be added.
     ///   - tempo: about how long the program takes to choose a leader.
     package func steadier(using kinds: [Fault.Kind], tempo: Milliseconds) -> [Story] {
+        // The order of a race does not depend on its times.
+        if stepCount == 1, faults.first?.kind == .race {
+            return rounds == 1 ? [changed { $0.rounds = Self.steadyRounds }] : []
+        }
         let slower = retimed { 2 * $0 }
         // Whether a fault hits the leader may be chance. After an election that makes no difference.
         let patient = faults.first.map { first in retimed { $0 > first.at ? $0 + 3 * tempo : $0 } }
@@ -46,7 +28,8 @@ extension Story {
         let inTurn = changed { story in
             for index in requests.indices { story.requests[index].isAwaited = true }
         }
-        return [inTurn] + (kinds.contains(.delay) ? [late] : []) + [slower, patient].compactMap(\.self) + longer
+        return [inTurn] + (kinds.contains(.delay) ? [late] : [])
+            + [slower, patient].compactMap(\.self) + longer
     }
 
     /// Of a story with many faults: each third of its time, and then two thirds.
@@ -63,7 +46,7 @@ extension Story {
     }
 
     /// Without the idle time before the first fault.
-    private var hurried: Story {
+    var hurried: Story {
         guard let first = faults.first?.at else { return self }
         let times = requests.map(\.at).filter { $0 < first } + [first]
         let gaps = zip(times, times.dropFirst()).map { (end: $1, excess: max(0, $1 - $0 - Self.maxIdle)) }
@@ -71,13 +54,13 @@ extension Story {
     }
 
     /// Returns the story with other times for the requests, and for both ends of the faults.
-    private func retimed(_ time: (Milliseconds) -> Milliseconds) -> Story {
+    func retimed(_ time: (Milliseconds) -> Milliseconds) -> Story {
         var (requests, faults) = (requests, faults)
         for index in requests.indices { requests[index].at = time(requests[index].at) }
         for (index, fault) in faults.enumerated() {
             (faults[index].at, faults[index].length) = (time(fault.at), time(fault.at + fault.length) - time(fault.at))
         }
-        return Story(nodes: nodes, requests: requests, faults: faults)
+        return changed { ($0.requests, $0.faults) = (requests, faults) }
     }
 
     var withFewerFaults: [Story] {
@@ -97,15 +80,23 @@ extension Story {
     }
 
     var withSimplerFaults: [Story] {
-        changingEachFault { $0.length = min($0.length, Fault.moment) } + changingEachFault { $0.trigger?.nth = 1 }
+        // A race ends by itself, so its length is only a limit.
+        changingEachFault { if $0.kind != .race { $0.length = min($0.length, Fault.moment) } }
+            + changingEachFault { $0.trigger?.nth = 1 }
             + changingEachFault { if $0.kind == .power { $0.amount = 0 } }
+            + changingEachFault { $0.race?.count = 1 }
+            // The other moves of a race stay. Without one of them it often still breaks the promise, but only by luck.
+            + changingEachFault { $0.race?.moves.removeAll(where: \.isRestart) }
     }
 
-    private func changingEachFault(_ change: (inout Fault) -> Void) -> [Story] {
+    /// Whether a life is worth its time. Without a fault, a wait for a new leader would last to its limit.
+    var isWorthTrying: Bool { !faults.isEmpty || !requests.contains { $0.leaderSearch?.wantsNew == true } }
+
+    func changingEachFault(_ change: (inout Fault) -> Void) -> [Story] {
         faults.indices.map { index in changed { change(&$0.faults[index]) } }
     }
 
-    private func changed(_ change: (inout Story) -> Void) -> Story {
+    func changed(_ change: (inout Story) -> Void) -> Story {
         var story = self
         change(&story)
         return story

@@ -1,6 +1,8 @@
 /// What happens to a cluster in one life: the requests of clients, and the faults.
 package struct Story: Hashable, Sendable {
     package var nodes: Int
+    /// How often a life plays the steps. A race can fail when the program's own timers are against it, but hardly always.
+    package var rounds = 1
     /// Both are ordered by time.
     package var requests: [ClientRequest] { didSet { requests.sort { $0.at < $1.at } } }
     package var faults: [Fault] { didSet { faults.sort { $0.at < $1.at } } }
@@ -15,6 +17,34 @@ package struct Story: Hashable, Sendable {
 
     /// When the last request is made or the last fault ends, if no fault has to wait for its message.
     package var end: Milliseconds { (requests.map(\.at) + faults.map { $0.at + $0.length }).max() ?? 0 }
+
+    /// The steps of all rounds.
+    package var unrolled: Story {
+        var round = self
+        round.rounds = 1
+        return repeatElement(round, count: rounds - 1).reduce(round) {
+            $0.followed(by: $1, within: max(2_000, 2 * end))
+        }
+    }
+
+    /// Returns this story, and then another, once the cluster has a leader again. The other's writes get new values.
+    ///
+    /// - Parameter timeout: how long to wait for the leader.
+    func followed(by other: Story, within timeout: Milliseconds) -> Story {
+        if stepCount == 0 { return other }
+        let offset = highestValue + 1
+        let write = ClientRequest(at: end + 1, value: "v\(offset)", seeking: .init(wantsNew: false, timeout: timeout))
+        // The pause lets the write reach all nodes.
+        let later = other.retimed { $0 + write.at + timeout / 20 }
+        let renamed = later.requests.map { request in
+            var request = request
+            request.value = request.number.map { "v\(offset + $0)" }
+            return request
+        }
+        return Story(nodes: nodes, requests: requests + [write] + renamed, faults: faults + later.faults)
+    }
+
+    var highestValue: Int { requests.compactMap(\.number).max() ?? 0 }
 }
 
 /// Stories count in whole milliseconds, so that their text holds them exactly.
@@ -28,6 +58,14 @@ package struct ClientRequest: Hashable, Sendable {
         case value(String)
     }
 
+    /// Sends an awaited write again and again, until a node acknowledges it. So the story goes on exactly when the program
+    /// has a leader.
+    package struct LeaderSearch: Hashable, Sendable {
+        /// Whether the present leader is left out.
+        package var wantsNew: Bool
+        package var timeout: Milliseconds
+    }
+
     package var at: Milliseconds
     /// What is written; nil for a read.
     package var value: String?
@@ -38,10 +76,21 @@ package struct ClientRequest: Hashable, Sendable {
     package var node: Role
     /// Whether the story's time stands still until the answer. An order of steps repeats where milliseconds do not.
     package var isAwaited: Bool
+    /// Nil for a request that is sent only once.
+    package var leaderSearch: LeaderSearch?
 
     package init(at: Milliseconds, value: String?, key: String = Self.key(1), node: Role, isAwaited: Bool = false) {
         (self.at, self.value, self.key, self.node, self.isAwaited) = (at, value, key, node, isAwaited)
     }
+
+    /// Returns a write that waits for a leader.
+    init(at: Milliseconds, value: String, seeking search: LeaderSearch) {
+        self.init(at: at, value: value, node: search.wantsNew ? .follower(1) : .leader, isAwaited: true)
+        leaderSearch = search
+    }
+
+    /// The number in the value.
+    var number: Int? { value.flatMap { Int($0.dropFirst()) } }
 
     package static func key(_ number: Int) -> String { "k\(number)" }
 
@@ -66,6 +115,8 @@ package enum Role: Hashable, Sendable {
     case node(Int)
     /// The node that has acknowledged the latest write.
     case leader
+    /// The node that has led before, or the leader if no other has.
+    case formerLeader
     /// One of the others, counted from 1.
     case follower(Int)
     /// The ends of the message at which a fault begins.
@@ -73,10 +124,11 @@ package enum Role: Hashable, Sendable {
     case receiver
 
     /// Returns the number of the node.
-    package func number(leader: Int, message: HeldMessage? = nil) -> Int {
+    package func number(leader: Int, before former: Int? = nil, message: HeldMessage? = nil) -> Int {
         switch (self, message) {
         case (.node(let number), _): number
         case (.leader, _): leader
+        case (.formerLeader, _): former ?? leader
         case (.follower(let place), _): place < leader ? place : place + 1
         case (.sender, let message?): message.from
         case (.receiver, let message?): message.to

@@ -72,16 +72,18 @@ import Testing
     @Test func aLeaderStaysAwayLongerUntilAnotherTakesOver() throws {
         var generator = StoryGenerator(seed: 1, nodes: 3)
         generator.hasLeader = true
-        func nextAbsence(within seconds: Int) -> Story? {
-            (0..<500).lazy.map { _ in generator.next(within: .seconds(seconds)) }.first {
-                $0.end >= 2_000 && $0.requests.count == 40
-            }
+        func nextAbsence(within seconds: Int) -> ClientRequest? {
+            let stories = (0..<500).lazy.map { _ in generator.next(within: .seconds(seconds)) }
+            return stories.first { $0.stepCount == 3 }?.requests.last
         }
         #expect(nextAbsence(within: 1) == nil)
-        #expect(nextAbsence(within: 60)?.faults == [Fault(kind: .cut, at: 0, length: 2_000, roles: [.leader])])
-        #expect(nextAbsence(within: 60)?.end == 6_000)
-        generator.saw(life([fault(.cut, 0...6_000)], writeAt: 3_999, by: 2))
+        #expect(nextAbsence(within: 60)?.leaderSearch?.timeout == 2_000)
+        let second = try #require(nextAbsence(within: 60))
+        #expect(second.leaderSearch == .init(wantsNew: true, timeout: 6_000))
+        var history = life([fault(.cut, 0...4_001)], writeAt: 3_999, by: 2)
+        history.calls[0].step = second
+        generator.sawLeaders(in: history)
         #expect(generator.slowFailover == .seconds(4) && generator.tempo == 6_000)
-        #expect(nextAbsence(within: 60)?.faults.first?.length != 45_000)
+        #expect(nextAbsence(within: 60) == nil)
     }
 }

@@ -56,3 +56,10 @@ func append(from node: String, term: Int) -> NodeMessage {
     let text = #"POST / {"data":{"term":\#(term)}}"#
     return NodeMessage(cursor: 0, time: "", from: node, to: "", type: "APPEND", bytes: 0, text: text)
 }
+
+/// Returns the messages with which one of three nodes tells the other two.
+func broadcast(_ type: String, from node: Int) -> [NodeMessage] {
+    (1...3).filter { $0 != node }.map {
+        NodeMessage(cursor: 0, time: "", from: nodeName(node), to: nodeName($0), type: type, bytes: 0, text: nil)
+    }
+}

@@ -66,6 +66,29 @@ import Testing
         #expect(guesses.first?.text(comments: []) == text)
     }
 
+    @Test func orderedGuessesPutTheWitnessBesideAMessage() throws {
+        let lucky = try Story(
+            parsing: "nodes 3\n0ms cut leader for 60ms\n20ms write v1 at leader\n70ms write v2 at leader"
+        )
+        var witness = call(0...1, write: "v2")
+        witness.step = lucky.requests[1]
+        let breach = Breach(of: "acknowledged", .convergence, "", witnesses: [witness])
+        let guesses = lucky.orderedGuesses(from: breach, types: ["COPY"], mayHold: true, timeout: 900)
+        #expect(
+            guesses.map { $0.text(comments: []) } == [
+                "nodes 3\n0ms cut leader for 60ms on 1 COPY and wait 900ms\n0ms write v2 at leader\n",
+                "nodes 3\n0ms cut leader for 60ms\n20ms write v1 at leader\n"
+                    + "60ms hold for 100ms on 1 COPY and wait 900ms\n61ms write v2 at leader\n",
+            ]
+        )
+    }
+
+    @Test func aLuckyRaceIsPlayedInRounds() throws {
+        let race = try Story(parsing: "nodes 3\n0ms race for 1s on 1 VOTE then first to second")
+        var shrinker = Shrinker(Program { $0.rounds }, isStrict: true)
+        #expect(shrinker.firstSteady(of: [race]) { $0.steadier(using: [], tempo: 60) }?.story.rounds == 4)
+    }
+
     @Test func aSeriesShrinksToItsOneFault() {
         var generator = StoryGenerator(seed: 1, nodes: 3)
         generator.tempo = 1_000

@@ -1,3 +1,4 @@
+import ControlAPI
 import Testing
 
 @testable import HuntModel
@@ -18,7 +19,8 @@ import Testing
         -> [Story]
     {
         var generator = StoryGenerator(seed: seed, nodes: nodes)
-        for type in ["VOTE", "two words"] + Array(repeating: "APPEND", count: 50) { generator.saw(type: type) }
+        let types = ["VOTE", "VOTE", "two words"] + Array(repeating: "APPEND", count: 50)
+        generator.saw(Story(nodes: nodes), History(), types.enumerated().flatMap { broadcast($1, from: $0 % 2 + 1) })
         change(&generator)
         return (0..<250).map { _ in generator.next() }
     }
@@ -44,6 +46,62 @@ import Testing
             stories { ($0.tempo, $0.isTempoFixed) = (1_000, fixed) }.prefix(40).flatMap(\.faults).count
         }
         #expect(faults(fixed: false) > 5 * faults(fixed: true))
+    }
+
+    @Test func noSeriesBeginsNearTheEndOfTheSearch() {
+        func mostFaults(within seconds: Int) -> Int? {
+            var generator = StoryGenerator(seed: 1, nodes: 3)
+            generator.tempo = 1_000
+            return (0..<12).map { _ in generator.next(within: .seconds(seconds)).faults.count }.max()
+        }
+        #expect(mostFaults(within: 19) == 1)
+        #expect(mostFaults(within: 20) ?? 0 > 4)
+    }
+
+    @Test func aStoryThatShowsSomethingNewGetsSequels() {
+        func sequels(showing messages: [NodeMessage]) -> Int {
+            var generator = StoryGenerator(seed: 1, nodes: 3)
+            generator.saw(Story(nodes: 3), History(), broadcast("A", from: 1) + broadcast("B", from: 1))
+            let story = (0..<20).map { _ in generator.next() }[10]
+            generator.saw(story, History(), messages)
+            return (0..<40).count { _ in Set(generator.next().faults).isStrictSuperset(of: story.faults) }
+        }
+        #expect(sequels(showing: broadcast("A", from: 2) + broadcast("B", from: 2)) == 0)
+        #expect(sequels(showing: broadcast("A", from: 1) + broadcast("B", from: 1) + broadcast("A", from: 1)) == 3)
+    }
+
+    @Test func electionsRaceOnceTheLeaderHasChanged() throws {
+        func elections(after leader: Int) -> [Story] {
+            var life = history([call(0...1, write: "v1", at: leader)])
+            life.firstLeader = "node-1"
+            let drawn = stories {
+                $0.hasLeader = true
+                $0.sawLeaders(in: life)
+            }
+            return drawn.filter { $0.faults.count > 4 && $0.faults.allSatisfy { $0.kind == .race } }
+        }
+        #expect(elections(after: 1).isEmpty)
+        let series = elections(after: 2)
+        #expect(series.count == 50 && series.count { $0.faults[0].race?.type == "VOTE" } > 40)
+        for story in series { #expect(try Story(parsing: story.text(comments: [])) == story) }
+    }
+
+    @Test func eachRoundFollowsALeaderAndWritesNewValues() throws {
+        let story = try Story(parsing: "nodes 3\nrounds 2\n0ms cut leader for 9ms\n5ms write v1 at leader")
+        let text = """
+            nodes 3
+            0ms cut leader for 9ms
+            5ms write v1 at leader
+            10ms write v2 at leader and wait 2000ms for a leader
+            110ms cut leader for 9ms
+            115ms write v3 at leader
+
+            """
+        #expect(story.unrolled.text(comments: []) == text)
+        #expect(try Story(parsing: story.text(comments: [])) == story)
+        #expect(throws: StoryError(line: 3, message: "with 2 rounds, the highest value is v4999")) {
+            try Story(parsing: "nodes 3\nrounds 2\n0ms write v5000 at leader")
+        }
     }
 
     @Test func aSlowClientGetsFewerRequests() {
@@ -78,6 +136,15 @@ import Testing
         ("1.5s pause node-2 for 2m", "1500ms pause node-2 for 120000ms"),
         ("1s cas v2 from v0 at leader key k2", "1000ms cas v2 from v0 at leader key k2"),
         ("1s write v1 at leader key k2 and wait", "1000ms write v1 at leader key k2 and wait"),
+        (
+            "1s write v1 at former-leader and wait 2s for a new leader",
+            "1000ms write v1 at former-leader and wait 2000ms for a new leader"
+        ),
+        ("1s hold for 1s on 2 * and wait 1s", "1000ms hold for 1000ms on 2 * and wait 1000ms"),
+        (
+            "0s race without leader for 1s on 2 VOTE then first to leader then first to second then restart leader",
+            "0ms race without leader for 1000ms on 2 VOTE then first to leader second then restart leader"
+        ),
         ("1s power for 1s", "1000ms power for 1000ms"),
         ("1s power leader node-3 torn 30% for 1s", "1000ms power leader node-3 torn 30% for 1000ms"),
         ("0s delay by 0.25s for 0.1h", "0ms delay by 250ms for 360000ms"),
@@ -97,6 +164,14 @@ import Testing
             "expected whole seconds such as 30s or -2m, from -86400s to 86400s, found \"0.5s\""
         ),
         ("5ms kill node-4 for 9ms", "expected one of the 3 nodes, or \"for\", found \"node-4\""),
+        ("5ms race for 9ms", "expected the messages, such as \"on 1 VOTE\", found nothing"),
+        ("5ms race for 9ms on 1 VOTE then first to first", "first sends nothing to itself"),
+        (
+            "5ms race for 9ms on 1 VOTE then first to",
+            "expected first, second, leader, or other-1 to other-2, found nothing"
+        ),
+        ("5ms race for 9ms on 1 VOTE then first to second leader other-1", "the race names more than the 3 nodes"),
+        ("5ms write v1 at leader and wait 1s", "expected \"for a leader\" or \"for a new leader\", found nothing"),
         ("5ms kill for 9ms", "kill cannot name 0 nodes"),
         ("5ms kill sender for 9ms", "expected the message, such as \"on 1 VOTE\", found nothing"),
         ("5ms write v2 at sender", "expected \"at\" and a node, found \"sender\""),

@@ -1,0 +1,60 @@
+/// Tells from /proc and the cgroups how much of the machine is free for this process.
+package struct Machine {
+    /// Returns the text of a file; nil if there is none.
+    package typealias Reader = (String) -> String?
+
+    private let read: Reader
+    /// The limits of memory in this process's cgroups, each with the file that tells how much of it is used.
+    private var memoryLimits: [(bytes: Int, usage: String)] = []
+
+    /// Fails if a quota or an affinity keeps this process from using processors that /proc shows as idle.
+    package init?(reading read: @escaping Reader) {
+        self.read = read
+        let processors = lines(of: "/proc/stat").count { $0.hasPrefix("cpu") } - 1
+        let mask = words(after: "Cpus_allowed:", in: "/proc/self/status").joined().compactMap(\.hexDigitValue)
+        guard processors > 0, mask.map(\.nonzeroBitCount).reduce(0, +) >= processors else { return nil }
+        for folder in cgroupFolders {
+            if number(in: "\(folder)/cpu.max") ?? number(in: "\(folder)/cpu.cfs_quota_us") != nil { return nil }
+            for (limit, usage) in [("max", "current"), ("limit_in_bytes", "usage_in_bytes")] {
+                guard let bytes = number(in: "\(folder)/memory.\(limit)") else { continue }
+                memoryLimits.append((bytes, "\(folder)/memory.\(usage)"))
+            }
+        }
+    }
+
+    /// Returns the clock ticks of all processors since the boot.
+    package func ticks() -> (idle: Int, all: Int) {
+        let ticks = words(after: "cpu ", in: "/proc/stat").prefix(8).compactMap { Int($0) }
+        return (ticks.dropFirst(3).first ?? 0, ticks.reduce(0, +))
+    }
+
+    package func availableBytes() -> Int {
+        let kilobytes = words(after: "MemAvailable:", in: "/proc/meminfo").first.flatMap { Int($0) } ?? 0
+        return memoryLimits.map { $0.bytes - (number(in: $0.usage) ?? $0.bytes) }.reduce(kilobytes * 1_024, min)
+    }
+
+    /// The folders of this process's cgroups and of their ancestors, in both versions of the interface.
+    private var cgroupFolders: [String] {
+        lines(of: "/proc/self/cgroup").flatMap { line -> [String] in
+            let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
+            guard fields.count == 3 else { return [] }
+            let root: [Substring] = ["/sys/fs/cgroup"] + (fields[1].isEmpty ? [] : [fields[1]])
+            let names = fields[2].split(separator: "/")
+            return (0...names.count).map { (root + names.prefix($0)).joined(separator: "/") }
+        }
+    }
+
+    /// Returns nil for `max` and for -1, with which a cgroup says that it has no limit.
+    private func number(in path: String) -> Int? {
+        words(after: "", in: path).first.flatMap { UInt($0) }.map { Int(clamping: $0) }
+    }
+
+    private func words(after label: String, in path: String) -> [Substring] {
+        lines(of: path).first { $0.hasPrefix(label) }?.dropFirst(label.count).split(whereSeparator: \.isWhitespace)
+            ?? []
+    }
+
+    private func lines(of path: String) -> [Substring] {
+        read(path)?.utf8.split(separator: UInt8(ascii: "\n")).map(Substring.init) ?? []
+    }
+}

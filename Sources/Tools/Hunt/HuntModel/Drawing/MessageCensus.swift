@@ -1,0 +1,41 @@
+import ControlAPI
+
+/// Counts the types of message that the nodes have sent, so that faults can wait for the rare ones.
+struct MessageCensus: Sendable {
+    private static let maxTypes = 200
+
+    private struct Count {
+        var all = 0
+        /// The messages that directly followed one of their type to another node.
+        var fannedOut = 0
+        var senders: Set<String> = []
+    }
+
+    private var counts: [String: Count] = [:]
+    /// Whether the nodes have sent each other anything. Otherwise a fault that waits for a message would be wasted.
+    private(set) var hasMessages = false
+
+    mutating func count(_ messages: [NodeMessage]) {
+        var previous: [String: NodeMessage] = [:]
+        for message in messages {
+            hasMessages = true
+            let before = previous.updateValue(message, forKey: message.from)
+            guard let type = message.type,
+                counts[type] != nil || counts.count < Self.maxTypes && Fault.Trigger.canName(type)
+            else { continue }
+            counts[type, default: Count()].all += 1
+            counts[type]?.senders.insert(message.from)
+            if before?.type == type, before?.to != message.to { counts[type]?.fannedOut += 1 }
+        }
+    }
+
+    var types: [String] { counts.keys.sorted() }
+    /// The rarest first.
+    var typesByRarity: [String] { counts.sorted { ($0.value.all, $0.key) < ($1.value.all, $1.key) }.map(\.key) }
+
+    /// The types that several nodes send, the rarest first. Only these can race.
+    var contestedTypes: [String] { typesByRarity.filter { counts[$0]?.senders.count ?? 0 > 1 } }
+
+    /// Returns whether a node usually sends this type to several others at once, as it does a request for votes.
+    func isBroadcast(_ type: String) -> Bool { counts[type].map { 3 * $0.fannedOut > $0.all } ?? false }
+}

@@ -1,0 +1,104 @@
+/// Draws episodes: a few faults, and the requests of clients that aim at them.
+extension StoryGenerator {
+    /// A power cut comes no earlier, so that clients can write before it.
+    static let minPowerCutTime: Milliseconds = 10
+
+    /// Adds faults from a time on, and requests around them.
+    mutating func addEpisode(
+        to story: inout Story,
+        at start: Milliseconds,
+        span: Milliseconds,
+        faults count: Int,
+        requests: ClosedRange<Int>
+    ) {
+        var faults = (0..<count).map { _ in fault(within: span) }
+        var times = (0..<number(in: requests)).map { _ in number(in: 0...span) }
+        // Bugs hide at the edges of a fault.
+        for fault in faults {
+            times += [fault.at + 5, fault.at + number(in: 1...fault.length), fault.at + fault.length + 5]
+            // A fault that waits for its message needs a request that causes one.
+            if fault.trigger?.timeout != nil { times.append(fault.at) }
+        }
+        var aimed: [ClientRequest] = []
+        // A power cut takes what was written last. Without a slow disk, it would hardly ever come during a sync.
+        for cut in faults where cut.kind == .power {
+            let role = cut.roles.first(where: roles.contains) ?? roles[0]
+            aimed.append(ClientRequest(at: cut.at - 1, value: "v", node: role, isAwaited: true))
+            guard pick([true, false]) else { continue }
+            faults.append(Fault(kind: .disk, at: 0, length: cut.at + cut.length, roles: [role], amount: 100))
+        }
+        // Another leader may need much longer than a fault lasts, so some faults wait for one.
+        if let timeout = failoverTimeout, let fault = faults.first(where: \.removesLeader), pick([true, false, false]) {
+            aimed += failover(at: fault.at + 2, within: timeout)
+        }
+        var requests = times.sorted().map { request(at: $0) }
+        requests += rivals(of: requests) + aimed + faults.flatMap { staleReads(during: $0) }
+        faults += faults.flatMap(otherSenders)
+        add(requests, faults, to: &story, at: start)
+    }
+
+    /// Adds steps to a story from a time on, and gives each write a value of its own.
+    func add(_ requests: [ClientRequest], _ faults: [Fault], to story: inout Story, at start: Milliseconds) {
+        for (place, var request) in zip((story.requests.count + 1)..., requests) {
+            (request.at, request.value) = (start + request.at, request.value.map { _ in "v\(place)" })
+            if hasKeyForEachWrite { request.key = ClientRequest.key(place + 1) }
+            story.requests.append(request)
+        }
+        for var fault in faults {
+            fault.at += start
+            story.faults.append(fault)
+        }
+    }
+
+    /// Returns the requests for a fault that has just removed the leader. The old leader may go on acknowledging writes,
+    /// or answering reads, while another takes over.
+    func failover(at time: Milliseconds, within timeout: Milliseconds) -> [ClientRequest] {
+        let seeking = ClientRequest(at: time + 1, value: "v", seeking: .init(wantsNew: true, timeout: timeout))
+        return [ClientRequest(at: time, value: "v", node: .leader), seeking]
+            + (reads ? [ClientRequest(at: time + 2, value: nil, node: .formerLeader)] : [])
+    }
+
+    /// Returns a request whose value, if it has one, is still to be numbered.
+    private mutating func request(at time: Milliseconds) -> ClientRequest {
+        let value = reads && pick([true, false]) ? nil : "v"
+        let node = hasLeader && value != nil && pick([true, false]) ? .leader : pick(roles)
+        let key = hasKeyForEachWrite ? 1 : number(in: 1...keys)
+        var request = ClientRequest(at: time, value: value, key: ClientRequest.key(key), node: node)
+        if compares, value != nil, pick([true, false]) { request.expectation = .latest }
+        return request
+    }
+
+    /// Returns a concurrent write for some of these writes. Such pairs reveal lost updates and duplicate ids.
+    private mutating func rivals(of requests: [ClientRequest]) -> [ClientRequest] {
+        requests.filter { $0.value != nil && number(in: 1...($0.expectation == nil ? 8 : 2)) == 1 }.map { request in
+            var rival = request
+            if pick([true, false]) { rival.node = pick(roles) }
+            return rival
+        }
+    }
+
+    /// Returns a write that a fault keeps from a node, and reads at that node, where a stale answer is then likely.
+    private mutating func staleReads(during fault: Fault) -> [ClientRequest] {
+        guard reads, nodes > 1, fault.kind != .clock, fault.kind != .race, fault.trigger == nil else { return [] }
+        let victim = fault.roles.last ?? pick(roles)
+        let others = roles.filter { $0 != victim && !(fault.kind.isOutage && fault.roles.contains($0)) }
+        guard !others.isEmpty else { return [] }
+        let (key, writer) = (ClientRequest.key(number(in: 1...keys)), others.contains(.leader) ? .leader : pick(others))
+        // A node that stands still can answer only afterwards.
+        let isAway = fault.kind.isOfNode && fault.kind.isOutage
+        return [
+            ClientRequest(at: fault.at + 1, value: "v", key: key, node: writer, isAwaited: true),
+            ClientRequest(
+                at: fault.at + 2 + (isAway ? fault.length : 0),
+                value: nil,
+                key: key,
+                node: victim,
+                isAwaited: fault.kind == .oneway
+            ),
+        ]
+    }
+}
+
+extension Fault {
+    fileprivate var removesLeader: Bool { kind.isOutage && roles == [.leader] && trigger == nil && length > 5 }
+}

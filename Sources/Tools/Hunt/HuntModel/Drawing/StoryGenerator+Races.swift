@@ -1,0 +1,68 @@
+/// Draws races.
+extension StoryGenerator {
+    /// Whether silencing the leader is known to cause an election whose messages can race.
+    var canRaceElections: Bool {
+        kinds.contains(.race) && nodes > 2 && failoverTimeout != nil && !census.contestedTypes.isEmpty
+    }
+
+    /// A story for each of the usual races in an election; none if no election is known.
+    package var elections: [Story] { canRaceElections ? elections(of: racingTypes.first) : [] }
+
+    /// Returns a story of several elections, one after the other, with a race in each.
+    ///
+    /// Nothing else happens meanwhile. A write would leave the logs uneven, and then only one rival can win.
+    mutating func seriesOfElections() -> Story {
+        let type = pick([racingTypes.first, racingTypes.first, rare(among: racingTypes, orAny: false)])
+        var unusual = elections(of: type)[0]
+        unusual.faults[0].race?.moves = anyMoves(among: audience(without: .leader))
+        return (elections(of: type).shuffled(using: &random) + [unusual])
+            .reduce(Story(nodes: nodes)) { $0.followed(by: $1, within: failoverTimeout ?? tempo) }
+    }
+
+    /// Returns a race for an episode with writes and other faults.
+    mutating func race(within span: Milliseconds) -> Fault {
+        let silenced = nodes > 2 ? pick([nil, nil, pick(roles)]) : nil
+        let type = rare(among: pick([racingTypes, census.contestedTypes]), orAny: false)
+        var race = pick(
+            Race.usual(of: type, among: nodes, audience(without: silenced), mayRestart: kinds.contains(.kill))
+        )
+        if pick([true, false, false]) { race.moves = anyMoves(among: audience(without: silenced)) }
+        return Fault(
+            kind: .race,
+            at: number(in: 0...span / 3),
+            length: span,
+            roles: silenced.map { [$0] } ?? [],
+            race: race
+        )
+    }
+
+    private func elections(of type: String?) -> [Story] {
+        Race.usual(of: type, among: nodes, audience(without: .leader), mayRestart: kinds.contains(.kill)).map { race in
+            let length = (failoverTimeout ?? tempo) / 2
+            return Story(
+                nodes: nodes,
+                faults: [Fault(kind: .race, at: 0, length: length, roles: [.leader], race: race)]
+            )
+        }
+    }
+
+    /// The types with which a node may ask for votes, the rarest first.
+    private var racingTypes: [String] {
+        let broadcasts = census.contestedTypes.filter(census.isBroadcast)
+        return broadcasts.isEmpty ? census.contestedTypes : broadcasts
+    }
+
+    /// Returns the parties besides the rivals. A silenced leader comes last: it never stands for election, so it can wait.
+    private func audience(without silenced: Role?) -> [Race.Party] {
+        (0..<max(0, nodes - (silenced == nil ? 2 : 3))).map { .other($0 + 1) } + (silenced == .leader ? [.leader] : [])
+    }
+
+    private mutating func anyMoves(among audience: [Race.Party]) -> [Race.Move] {
+        let parties = [.first, .second] + audience
+        return (0..<number(in: 0...2 * nodes - 2)).map { _ in
+            if kinds.contains(.kill), number(in: 1...6) == 1 { return .restart(pick(parties)) }
+            let sender = pick([Race.Party.first, .second])
+            return .pass(from: sender, to: pick(parties.filter { $0 != sender }))
+        }
+    }
+}

@@ -1,0 +1,52 @@
+// A race makes an order of messages happen that timing alone rarely gives, and never twice.
+//
+//     Race           the order, as a story names it
+//     RaceDirector   decides which traps to set and to release, so that the order happens
+//     RaceRecord     what has happened in one life
+//
+// In this race two candidates ask for votes in one term, and a voter restarts between their requests:
+//
+//     race without leader for 2s on 1 VOTE
+//         then first to other-1 other-2 then restart other-2 then second to leader other-2
+
+/// The order in which the held messages of one type are let through.
+package struct Race: Hashable, Sendable {
+    /// Names a node by its part in the race. Chance decides who sends first, so numbers would not repeat.
+    package enum Party: Hashable, Sendable {
+        /// The nodes that send the type first and second.
+        case first, second
+        /// The leader when the race begins.
+        case leader
+        /// A node that has no other part, counted from 1. Nodes that have not sent the type are preferred.
+        case other(Int)
+    }
+
+    package enum Move: Hashable, Sendable {
+        /// Lets through what waits on a link. Later messages on that link wait again.
+        case pass(from: Party, to: Party)
+        case restart(Party)
+
+        var isRestart: Bool { if case .restart = self { true } else { false } }
+
+        var parties: [Party] {
+            switch self {
+            case .pass(let from, let to): [from, to]
+            case .restart(let party): [party]
+            }
+        }
+    }
+
+    /// A race sets several traps on each link, and a daemon allows 256.
+    package static let nodeCounts = 2...7
+    static let maxTraps = 128
+    static let maxMoves = 16
+    static let counts = 1...10
+
+    /// Nil for all messages.
+    package var type: String?
+    /// How many messages have to wait on a link before a move lets them through. With 2, a retry arrives with its original.
+    package var count = 1
+    package var moves: [Move] = []
+
+    package var restarts: Bool { moves.contains(where: \.isRestart) }
+}

@@ -1,0 +1,90 @@
+/// The boldest stories that a ``Shrinker`` tries: only the witnesses of a breach, and the faults next to them.
+extension Story {
+    /// How many types of message are tried as the moment that matters.
+    private static let maxGuessedTypes = 3
+    /// How long a guess holds a message. A request has to fit into that time.
+    private static let holdTime: Milliseconds = 100
+
+    /// Returns the guesses, the shortest first.
+    package func guesses(from breach: Breach) -> [Story] {
+        if rounds > 1 { return [] }
+        let witnesses = witnesses(of: breach)
+        guard let last = witnesses.last else { return breach.precedingFault.map { guesses(from: $0) } ?? [] }
+        let suspects = suspects(near: witnesses)
+        let alone = suspects.map { Story(nodes: nodes, requests: witnesses, faults: [$0]) }
+        let together = suspects.indices.map { Story(nodes: nodes, requests: witnesses, faults: Array(suspects[...$0])) }
+        // A write often matters only because another has gone before it.
+        let writes = requests.filter { $0.at <= last.at && $0.value != nil && !witnesses.contains($0) }
+        let afterOthers = [1, 3, 8].map {
+            Story(nodes: nodes, requests: writes.suffix($0) + witnesses, faults: suspects)
+        }
+        let bold = alone.prefix(1).flatMap { [$0] + $0.changingEachFault { $0.trigger?.nth = 1 } } + alone + together
+        return (bold + [Story(nodes: nodes, requests: witnesses, faults: suspects)] + afterOthers).map(\.hurried)
+    }
+
+    /// Returns the whole story with fewer requests: only the witnesses, and only those up to the last witness.
+    package func cautiousGuesses(from breach: Breach) -> [Story] {
+        guard case let witnesses = witnesses(of: breach), let last = witnesses.last else { return [] }
+        return [changed { $0.requests = witnesses }, changed { $0.requests.removeAll { $0.at > last.at } }]
+    }
+
+    /// Returns guesses that name an order where this story has hit a moment by luck. Either a fault begins at the message
+    /// that the first witness causes, or the witness comes while the next message is held.
+    ///
+    /// - Parameters:
+    ///   - types: those of the messages, the rarest first.
+    ///   - timeout: how long to wait for a message.
+    package func orderedGuesses(from breach: Breach, types: [String], mayHold: Bool, timeout: Milliseconds) -> [Story] {
+        guard case let witnesses = witnesses(of: breach), let first = witnesses.first else { return [] }
+        let triggers = (types.isEmpty ? [nil] : types.prefix(Self.maxGuessedTypes).map(Optional.some)).map {
+            Fault.Trigger(type: $0, timeout: timeout)
+        }
+        let suspects = suspects(near: witnesses).filter { $0.kind != .race }.prefix(2)
+        let interrupted = suspects.flatMap { fault in
+            triggers.map { trigger in
+                var fault = fault
+                (fault.at, fault.trigger) = (first.at, trigger)
+                return Story(nodes: nodes, requests: witnesses, faults: [fault])
+            }
+        }
+        let earlier = suspects.filter { $0.at < first.at && $0.kind != .hold }
+        let overtaking = (mayHold ? earlier : []).flatMap { fault in
+            triggers.map { trigger in
+                var fault = fault
+                fault.length = max(1, min(fault.length, first.at - 1 - fault.at))
+                let hold = Fault(kind: .hold, at: fault.at + fault.length, length: Self.holdTime, trigger: trigger)
+                let later = Story(nodes: nodes, requests: witnesses).retimed { $0 - first.at + hold.at + 1 }
+                // The nodes often notice a fault only by a write that fails.
+                let during = requests.filter { $0.value != nil && (fault.at..<hold.at).contains($0.at) }.prefix(1)
+                return Story(nodes: nodes, requests: during + later.requests, faults: [fault, hold])
+            }
+        }
+        return (interrupted + overtaking).map(\.hurried)
+    }
+
+    /// Returns the guesses for a breach that messages show: the fault before them, alone and with its neighbours.
+    private func guesses(from fault: Fault) -> [Story] {
+        let suspects = Array(faults.filter { $0.at <= fault.at + fault.length }.suffix(Self.maxSuspects))
+        let period = (suspects.first ?? fault).at...fault.at + fault.length
+        let alone = ([fault] + suspects.reversed().prefix(2)).map { Story(nodes: nodes, faults: [$0]) }
+        return (alone + [Story(nodes: nodes, requests: requests.filter { period.contains($0.at) }, faults: suspects)])
+            .map(\.hurried)
+    }
+
+    private func witnesses(of breach: Breach) -> [ClientRequest] {
+        let steps = breach.witnesses.compactMap(\.step)
+        guard let first = steps.map(\.at).min() else { return [] }
+        // A wait for a new leader decides how long the faults around it last.
+        let search = requests.first { $0.leaderSearch?.wantsNew == true && abs($0.at - first) <= Fault.moment }
+        return requests.filter { steps.contains($0) || $0 == search }
+    }
+
+    /// Returns the faults next to the latest witnesses, the nearest first.
+    private func suspects(near witnesses: [ClientRequest]) -> [Fault] {
+        func rank(_ fault: Fault) -> (Milliseconds, Milliseconds) {
+            let distances = witnesses.suffix(2).map { max(0, fault.at - $0.at, $0.at - fault.at - fault.length) }
+            return (distances.min() ?? 0, distances.last ?? 0)
+        }
+        return Array(faults.sorted { rank($0) < rank($1) }.prefix(Self.maxSuspects))
+    }
+}

@@ -1,0 +1,74 @@
+import ClusterConfig
+
+/// The unread words of a line in the text of a story.
+struct StoryLine {
+    let number: Int
+    var words: ArraySlice<Substring>
+    var nodes = 1
+
+    init(number: Int, _ text: Substring) {
+        self.number = number
+        words = text.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace)[...]
+    }
+
+    mutating func skip(_ word: String) -> Bool { words.first == word[...] && words.popFirst() != nil }
+
+    mutating func role(ofMessage: Bool) -> Role? {
+        let roles = Role.all(nodes: nodes, hasLeader: false) + Role.all(nodes: nodes, hasLeader: true)
+        return (roles + (ofMessage ? [.sender, .receiver] : [])).first { skip($0.word) }
+    }
+
+    /// Reads a type of message; nil stands for any.
+    mutating func type() throws(StoryError) -> String? {
+        guard let type = words.popFirst() else { throw expected("a type of message, or *") }
+        return type == "*" ? nil : String(type)
+    }
+
+    mutating func number(in range: ClosedRange<Int>, prefix: String = "", unit: String = "") throws(StoryError) -> Int {
+        guard let word = words.first, word.hasPrefix(prefix), word.hasSuffix(unit),
+            let number = Int(word.dropFirst(prefix.count).dropLast(unit.count)), range.contains(number)
+        else { throw expected("\(prefix)\(range.lowerBound)\(unit) to \(prefix)\(range.upperBound)\(unit)") }
+        words.removeFirst()
+        return number
+    }
+
+    /// Reads a duration, and rounds it up to whole milliseconds.
+    mutating func milliseconds(in range: ClosedRange<Int>) throws(StoryError) -> Milliseconds {
+        let millisecond = Duration.milliseconds(1).attoseconds
+        guard let exact = duration?.attoseconds, exact >= 0,
+            case let whole = Int((exact + millisecond - 1) / millisecond),
+            range.contains(whole)
+        else {
+            let bounds = [range.lowerBound, range.upperBound].map { DurationFormat.text(.milliseconds($0)) }
+            throw expected("a duration such as 100ms or 1.5s, from \(bounds[0]) to \(bounds[1])")
+        }
+        words.removeFirst()
+        return whole
+    }
+
+    /// Reads a duration of whole seconds, which may be negative.
+    mutating func seconds(in range: ClosedRange<Int>) throws(StoryError) -> Int {
+        guard let (seconds, fraction) = duration?.components, fraction == 0, range.contains(Int(seconds)) else {
+            throw expected("whole seconds such as 30s or -2m, from \(range.lowerBound)s to \(range.upperBound)s")
+        }
+        words.removeFirst()
+        return Int(seconds)
+    }
+
+    /// The next word as a duration of cluster.yaml, perhaps with a sign.
+    private var duration: Duration? {
+        guard let word = words.first else { return nil }
+        let length = DurationFormat.parse(String(word.dropFirst(word.first == "-" || word.first == "+" ? 1 : 0)))
+        return word.first == "-" ? length.map { .zero - $0 } : length
+    }
+
+    func end() throws(StoryError) {
+        if !words.isEmpty { throw expected("the end of the line") }
+    }
+
+    func expected(_ wanted: String) -> StoryError {
+        mistake("expected \(wanted), found " + (words.first.map { "\"\($0.prefix(40))\"" } ?? "nothing"))
+    }
+
+    func mistake(_ message: String) -> StoryError { StoryError(line: number, message: message) }
+}

@@ -1,0 +1,61 @@
+import Basics
+import ClusterFiles
+import CommandKit
+import EventLoop
+import HuntModel
+import Posix
+
+/// The clusters of a hunt. It makes another whenever a life needs one, and watches the machine for its ``Crowd``.
+final class ClusterPool {
+    private(set) var clusters: [HuntedCluster] = []
+    var crowd: Crowd
+    /// Applied to each new cluster before it starts.
+    var prepare: (HuntedCluster) -> Void = { _ in }
+
+    private let setup: HuntSetup
+    private let loop: HuntLoop
+    private let machine = Machine { path in
+        (try? File.read(path, limitInBytes: 1 << 20)).map { String(decoding: $0, as: UTF8.self) }
+    }
+    private var ticks = (idle: 0, all: 0)
+    private var firstFreeBytes: [Double]?
+    private lazy var timer = DeadlineTimer(loop.transport.loop) { [unowned self] in watch() }
+
+    init(_ setup: HuntSetup, _ loop: HuntLoop) {
+        (self.setup, self.loop) = (setup, loop)
+        crowd = Crowd(width: setup.clusterCount, grows: !setup.isClusterCountFixed)
+        watch()
+    }
+
+    /// Returns a cluster that none of these lives uses.
+    func cluster(besides lives: [Life]) throws(Failure) -> HuntedCluster {
+        if let free = clusters.first(where: { cluster in !lives.contains { $0.cluster === cluster } }) { return free }
+        let cluster = try HuntedCluster(setup, like: clusters.first, loop.transport, loop.signals)
+        for warning in cluster.mesh.warnings where clusters.isEmpty { setup.invocation.console.note(warning) }
+        clusters.append(cluster)
+        prepare(cluster)
+        try cluster.start()
+        return cluster
+    }
+
+    /// Stops and deletes all clusters, even if one of them fails to.
+    func end() throws(Failure) {
+        for ending in clusters.map({ Result(catching: $0.end) }) { try ending.get() }
+    }
+
+    private func watch() {
+        guard crowd.grows, let machine else { return }
+        let (before, free) = (exchange(&ticks, with: machine.ticks()), freeBytes(on: machine))
+        let first = firstFreeBytes ?? free
+        firstFreeBytes = first
+        let idleShare = Double(ticks.idle - before.idle) / Double(max(1, ticks.all - before.all))
+        let freeShare = zip(free, first).map { $0 / max(1, $1) }.min() ?? 0
+        crowd.saw(Crowd.Room(idleShare: idleShare, freeShare: freeShare))
+        timer.set(after: Crowd.interval)
+    }
+
+    /// Returns the free memory and the free disk space. A disk that cannot be asked counts as full.
+    private func freeBytes(on machine: Machine) -> [Double] {
+        [Double(machine.availableBytes()), Double((try? FreeSpace(at: TemporaryRoot.parent))?.bytes ?? 0)]
+    }
+}

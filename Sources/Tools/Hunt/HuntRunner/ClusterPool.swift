@@ -7,6 +7,9 @@ import Posix
 
 /// The clusters of a hunt. It makes another whenever a life needs one, and watches the machine for its ``Crowd``.
 final class ClusterPool {
+    /// Each trap of a race takes a connection to the daemon.
+    private static let descriptorsPerLife = 160
+
     private(set) var clusters: [HuntedCluster] = []
     var crowd: Crowd
     /// Applied to each new cluster before it starts.
@@ -23,7 +26,9 @@ final class ClusterPool {
 
     init(_ setup: HuntSetup, _ loop: HuntLoop) {
         (self.setup, self.loop) = (setup, loop)
-        crowd = Crowd(width: setup.clusterCount, grows: !setup.isClusterCountFixed)
+        CurrentProcess.raiseDescriptorLimit()
+        let hasDescriptors = CurrentProcess.maxDescriptors >= Crowd.maxLives * Self.descriptorsPerLife
+        crowd = Crowd(width: setup.clusterCount, grows: !setup.isClusterCountFixed && hasDescriptors)
         watch()
     }
 

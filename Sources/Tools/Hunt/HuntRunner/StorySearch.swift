@@ -62,7 +62,10 @@ final class StorySearch: Laboratory {
     /// first and hide a shorter one. A series shrinks slowly, so it also runs after some new stories.
     private func openingRounds(for story: Story, _ breach: Breach) -> [[Story]] {
         let generator = hunter.generator
-        let guesses = story.guesses(from: breach)
+        var guesses = story.guesses(from: breach)
+        if breach.property == .safety, !generator.hasLeader {
+            guesses = guesses.map { $0.inTurn(tempo: generator.tempo) } + guesses
+        }
         let ordered = story.orderedGuesses(
             from: breach,
             types: generator.typesByRarity,

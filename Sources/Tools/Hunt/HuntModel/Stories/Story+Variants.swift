@@ -25,11 +25,20 @@ extension Story {
         let patient = faults.first.map { first in retimed { $0 > first.at ? $0 + 3 * tempo : $0 } }
         let longer = changingEachFault { $0.length *= 3 }.prefix(Self.maxSuspects)
         let late = changed { $0.faults.append(Fault(kind: .delay, at: 0, length: end + 100, amount: 40)) }
-        let inTurn = changed { story in
-            for index in requests.indices { story.requests[index].isAwaited = true }
-        }
-        return [inTurn] + (kinds.contains(.delay) ? [late] : [])
+        return [inTurn(tempo: tempo)] + (kinds.contains(.delay) ? [late] : [])
             + [slower, patient].compactMap(\.self) + longer
+    }
+
+    /// Returns the story in which each request waits for the one before it, and each write is sent until it is acknowledged.
+    /// Then it does not matter whether a fault happens to hit a leader that clients cannot see.
+    package func inTurn(tempo: Milliseconds) -> Story {
+        changed { story in
+            for (index, request) in requests.enumerated() where request.leaderSearch == nil {
+                story.requests[index].isAwaited = true
+                guard request.value != nil, request.expectation == nil else { continue }
+                story.requests[index].leaderSearch = .init(wantsNew: false, timeout: 5_000 + 4 * tempo)
+            }
+        }
     }
 
     /// Of a story with many faults: each third of its time, and then two thirds.

@@ -72,3 +72,17 @@ def test_a_step_waits_for_the_message_of_a_fault(raft):
     history = raft.history()
     hold = next(fault for fault in history["faults"] if fault["kind"] == "hold")
     assert hold["began"] < history["calls"][0]["began"] < hold["ended"]
+
+
+def test_a_story_is_played_to_its_end_when_a_race_restarts_a_dead_node(store):
+    steps = "0ms kill node-1 for 300ms", "5ms race for 100ms on 1 VOTE then restart other-1", "5ms hold for 10ms on 1 NEVER and wait 50ms"
+    store.story(*steps)
+    assert not store.report(*AGAIN)["broken"]
+
+
+def test_a_value_that_the_old_leader_has_acknowledged_is_not_sent_again(store):
+    store.runs("redirects", "loses")
+    store.promises(settle="1s")
+    store.finding("0ms write v10 at leader and wait", "1ms write v1 at follower-1 and wait 2s for a new leader")
+    values = [call["value"] for call in store.history()["calls"] if call["outcome"] == "acknowledged"]
+    assert values[:2] == ["v10", "v1"] and len(values) > 2 and len(set(values)) == len(values)

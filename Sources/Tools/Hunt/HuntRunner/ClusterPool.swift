@@ -26,7 +26,6 @@ final class ClusterPool {
 
     init(_ setup: HuntSetup, _ loop: HuntLoop) {
         (self.setup, self.loop) = (setup, loop)
-        CurrentProcess.raiseDescriptorLimit()
         let hasDescriptors = CurrentProcess.maxDescriptors >= Crowd.maxLives * Self.descriptorsPerLife
         crowd = Crowd(width: setup.clusterCount, grows: !setup.isClusterCountFixed && hasDescriptors)
         watch()

@@ -21,7 +21,15 @@ extension Hunt {
                 if try follow(life.story, evidence, hunter) { break }
                 count(life.history, hunter)
             }
+            noteUntriedRaces(hunter.generator)
         }
+    }
+
+    private func noteUntriedRaces(_ generator: StoryGenerator) {
+        guard !report.isBroken, !Set(setup.kinds).isSuperset(of: Fault.Kind.usual), !generator.hasContestedTypes,
+            generator.kinds.contains(.race), Set(generator.kinds).count > 1
+        else { return }
+        report.notes.append("not tried: race (no type of message is sent by several nodes)")
     }
 
     private func noteObstacles(_ hunter: Hunter) throws(Failure) {

@@ -18,8 +18,9 @@ struct HuntSetup {
     var plan: HuntPlan
     let seed: UInt64
     var kinds: [Fault.Kind]
-    /// How many lives run side by side whatever the load, and whether no more may.
+    /// How many lives run side by side whatever the load.
     var clusterCount: Int
+    /// Whether `--clusters` forbids more.
     let isClusterCountFixed: Bool
     /// What the cluster's directory holds when the hunt begins. A command that judges may put files beside these.
     let usersFiles: [String]

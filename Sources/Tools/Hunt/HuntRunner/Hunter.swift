@@ -121,8 +121,8 @@ final class Hunter {
     /// Gives each story a life.
     ///
     /// - Parameters:
-    ///   - isSearch: whether many lives count for more than each. Otherwise a race is played while no other cluster starts
-    ///     a node, because it has to beat the program's timeouts, and a node restarts slowly on a busy machine.
+    ///   - isSearch: whether many lives count for more than each. Otherwise a race begins only while no other cluster is
+    ///     starting, because it has to beat the program's timeouts, and a node restarts slowly on a busy machine.
     ///   - judged: called while the life's cluster is still as the life has left it. Returns whether to go on; otherwise
     ///     unfinished lives are given up. They are given up too once a suspect turns out to be only slow.
     func run(

@@ -7,13 +7,18 @@ import Workload
 
 /// Makes the requests of a story, and learns from the answers which node leads.
 final class StoryClients {
+    /// Lower values belong to the story, the warm-up and the writes after healing.
+    private static let firstSpareValue = 3 * (Story.maxValue + 1)
+
     private let cluster: HuntedCluster
     private let start: Instant
     private let answered: (ClientRequest) -> Void
     private var formerLeader: Int?
     /// The latest value of each key that a client has written or read.
     private var latest: [String: String] = [:]
-    private var retries: [ClientRequest: DeadlineTimer] = [:]
+    /// The timers of the attempts that are still to come, by their numbers.
+    private var retries: [Int: DeadlineTimer] = [:]
+    private var retryCount = 0
 
     private(set) var leader: Int
     private(set) var calls: [Call] = []
@@ -35,13 +40,8 @@ final class StoryClients {
         unanswered += 1
         if let search = request.leaderSearch {
             let others = cluster.nodes.filter { $0 != leader || !search.wantsNew }
-            let order = others.drop { $0 != node } + others.prefix { $0 != node }
-            return seekLeader(
-                with: request,
-                among: Array(order),
-                since: MonotonicClock.now(),
-                for: .milliseconds(search.timeout)
-            )
+            let order = Array(others.drop { $0 != node } + others.prefix { $0 != node })
+            return seekLeader(for: request, sending: request, among: order, since: MonotonicClock.now())
         }
         send(request, trying: request.value == nil ? [node] : [node, leader] + cluster.nodes) { [unowned self] in
             calls.append($0)
@@ -50,17 +50,31 @@ final class StoryClients {
     }
 
     /// Sends a write again and again, until one of these nodes acknowledges it or the time is up.
-    private func seekLeader(with request: ClientRequest, among nodes: [Int], since began: Instant, for time: Duration) {
-        send(request, trying: nodes) { [unowned self] call in
+    private func seekLeader(
+        for step: ClientRequest,
+        sending write: ClientRequest,
+        among nodes: [Int],
+        since began: Instant
+    ) {
+        send(write, trying: nodes) { [unowned self] call in
+            var (call, write) = (call, write)
+            call.step = step
             let waited = MonotonicClock.now() - began
-            let isLast = call.isAcknowledged && nodes.contains(leader) || waited >= time
+            let isLast =
+                call.isAcknowledged && nodes.contains(leader)
+                || waited >= .milliseconds(step.leaderSearch?.timeout ?? 0)
             if isLast || call.outcome != .refused { calls.append(call) }
-            if isLast { return finish(request) }
+            if isLast { return finish(step) }
+            retryCount += 1
+            // A node has redirected to the old leader. The program may ignore a value that it has acknowledged before.
+            if call.isAcknowledged { write.value = "v\(Self.firstSpareValue + retryCount)" }
             // Each attempt begins at another node, because one that neither accepts nor refuses would hide the others.
-            retries[request] = DeadlineTimer(cluster.loop) { [unowned self] in
-                seekLeader(with: request, among: Array(nodes[1...]) + [nodes[0]], since: began, for: time)
+            let timer = DeadlineTimer(cluster.loop) { [unowned self, write, number = retryCount] in
+                retries[number] = nil
+                seekLeader(for: step, sending: write, among: Array(nodes[1...]) + [nodes[0]], since: began)
             }
-            retries[request]?.set(after: Waits.pause(afterWaiting: waited))
+            timer.set(after: Waits.pause(afterWaiting: waited))
+            retries[retryCount] = timer
         }
     }
 

@@ -14,6 +14,7 @@ import Workload
 final class StoryPlayer {
     /// How long after the story's end a fault still waits for its message.
     private static let lastChance: Milliseconds = 50
+    private static let maxUnnotedDelay: Duration = .milliseconds(20)
     /// Longer than any fault, so that the story starts a killed node again, and not the restart policy.
     private static let secondsDead = 3_600
 
@@ -90,6 +91,8 @@ final class StoryPlayer {
             let (due, now) = (clock.since + .milliseconds(time - clock.time), MonotonicClock.now())
             guard due <= now else { return timer.set(to: due) }
             agenda.removeFirst()
+            // On a busy machine a step can be late, and the story must not understate its faults.
+            if now - due > Self.maxUnnotedDelay { extendFaults(by: now - due) }
             clock = (time, now)
             switch step {
             case .request(let request): ask(request)
@@ -105,7 +108,7 @@ final class StoryPlayer {
                 if race?.restart == index { race?.player.restarted() }
             }
         }
-        guard unconfirmed == 0, clients.unanswered == 0 else { return }
+        guard agenda.isEmpty, unconfirmed == 0, clients.unanswered == 0 else { return }
         var history = warmUp.history
         (history.calls, history.restarts) = (clients.calls, restarts)
         history.faults = past.sorted { $0.value.time.upperBound < $1.value.time.upperBound }.map { index, fault in
@@ -132,8 +135,12 @@ final class StoryPlayer {
     private func stopWaiting() {
         guard awaited.take() != nil else { return }
         let now = MonotonicClock.now()
-        for index in active.keys { active[index]?.fault.overtime += now - clock.since }
+        extendFaults(by: now - clock.since)
         clock.since = now
+    }
+
+    private func extendFaults(by time: Duration) {
+        for index in active.keys { active[index]?.fault.overtime += time }
     }
 
     // MARK: Messages

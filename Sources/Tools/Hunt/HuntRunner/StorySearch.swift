@@ -26,8 +26,8 @@ final class StorySearch: Laboratory {
     private let budget: Duration
     private let tell: (Progress) throws(Failure) -> Void
     private var deadline = Instant.origin
-    /// Of the latest life that ``firstBreaking(of:)`` has returned.
-    private var evidence: Evidence?
+    /// For the stories that ``firstBreaking(of:)`` has returned since the latest progress.
+    private var evidence: [Story: Evidence] = [:]
 
     init(_ hunter: Hunter, from first: Evidence, tell: @escaping (Progress) throws(Failure) -> Void) {
         (self.hunter, original, self.tell) = (hunter, first.breach, tell)
@@ -42,7 +42,7 @@ final class StorySearch: Laboratory {
         var rounds = openingRounds(for: first.story, original)[...]
         let end = MonotonicClock.now() + budget
         while MonotonicClock.now() < end, best?.isGood != true, !hunter.isSuspectCleared {
-            deadline = end
+            (deadline, evidence) = (end, [:])
             let stories = rounds.popFirst() ?? newStories()
             guard let steady = try shrinker.firstSteady(of: stories, steadier: steadier) else { continue }
             if best == nil, steady.story.stepCount < first.story.stepCount { try noteShorter(steady.story) }
@@ -94,7 +94,7 @@ final class StorySearch: Laboratory {
     }
 
     private func noteShorter(_ story: Story) throws(Failure) {
-        if let evidence { try tell(.shorter(story, evidence)) }
+        if let own = exchange(&evidence, with: [:])[story] { try tell(.shorter(story, own)) }
     }
 
     /// - Parameter isFirst: whether no story is confirmed yet. Later ones are only told if they turn out better.
@@ -130,7 +130,7 @@ final class StorySearch: Laboratory {
         try hunter.run(stories, waiting: hunter.shortWaits) { life, breach throws(Failure) in
             stories.removeAll { $0 == life.story }
             if let breach, isLikeOriginal(breach) {
-                (found, evidence) = ((life.story, breach), try Evidence(of: breach, in: life, hunter.setup))
+                (found, evidence[life.story]) = ((life.story, breach), try Evidence(of: breach, in: life, hunter.setup))
             }
             return found == nil && hasTime
         }

@@ -16,7 +16,7 @@ const FATE_MEANINGS = {
   lost: 'a fault has discarded it',
   torn: 'the link was cut after half of it',
   held: 'a fault has held it back',
-  withheld: 'a race has held it back until its end',
+  withheld: 'a race has held it back until its end, unless it passed before the trap was set',
   delayed: 'a fault has delayed it',
   stalled: 'it has waited until this direction was open again, unless it passed before the fault took effect',
   queued: 'it has waited behind the held message, if it took the same connection',

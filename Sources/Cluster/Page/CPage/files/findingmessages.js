@@ -70,7 +70,8 @@ function fateInRace({ held = [], passed = [] }, message, faults) {
   if (!ends.length) return holds.length && !datagram ? { fate: 'queued' } : null;
   const ended = Math.max(...ends), meanwhile = faults.filter((fault) => began <= fault.began && fault.began <= ended);
   if (isCutBetween(began, ended, message, faults) || (!datagram && meanwhile.some((fault) => kills(fault, to)))) return { fate: 'lost' };
-  return passed.some((pass) => pass.from === from && pass.to === to && pass.at === ended) ? { fate: 'held', ended } : { fate: 'withheld' };
+  // A move to a silenced node also opens the way back.
+  return passed.some((pass) => pass.at === ended && [from, to].every((node) => node === pass.from || node === pass.to)) ? { fate: 'held', ended } : { fate: 'withheld' };
 }
 
 /**

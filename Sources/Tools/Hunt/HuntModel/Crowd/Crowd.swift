@@ -19,7 +19,7 @@ package struct Crowd: Sendable {
     }
 
     package static let maxLives = 24
-    /// How often to look at the machine. A new cluster has shown its appetite by then.
+    /// How often to look at the machine. By then a new cluster's load is visible.
     package static let interval: Duration = .milliseconds(100)
     private static let minIdleShare = 0.4
     private static let minFreeShare = 0.5

@@ -44,7 +44,7 @@ extension StoryGenerator {
         // The receiver of a one-way cut keeps serving reads, but misses new writes.
         case .oneway: reads ? 3 : 1
         // A race needs messages with types.
-        case .race: census.contestedTypes.isEmpty && kinds.count > 1 ? 0 : 1
+        case .race: !hasContestedTypes && kinds.contains { $0 != .race } ? 0 : 1
         default: 1
         }
     }

@@ -2,7 +2,7 @@
 extension StoryGenerator {
     /// Whether silencing the leader is known to cause an election whose messages can race.
     var canRaceElections: Bool {
-        kinds.contains(.race) && nodes > 2 && failoverTimeout != nil && !census.contestedTypes.isEmpty
+        kinds.contains(.race) && nodes > 2 && failoverTimeout != nil && hasContestedTypes
     }
 
     /// A story for each of the usual races in an election; none if no election is known.
@@ -15,8 +15,14 @@ extension StoryGenerator {
         let type = pick([racingTypes.first, racingTypes.first, rare(among: racingTypes, orAny: false)])
         var unusual = elections(of: type)[0]
         unusual.faults[0].race?.moves = anyMoves(among: audience(without: .leader))
-        return (elections(of: type).shuffled(using: &random) + [unusual])
-            .reduce(Story(nodes: nodes)) { $0.followed(by: $1, within: failoverTimeout ?? tempo) }
+        var story = Story(nodes: nodes)
+        for election in (elections(of: type) + [unusual]).shuffled(using: &random) {
+            guard story.faults.isEmpty || .milliseconds(story.end + election.end) <= Self.minTimeForSeries else {
+                break
+            }
+            story = story.followed(by: election, within: failoverTimeout ?? tempo)
+        }
+        return story
     }
 
     /// Returns a race for an episode with writes and other faults.

@@ -12,13 +12,14 @@ package struct StoryGenerator: Sendable {
     private static let maxStretch: Milliseconds = 8_000
     /// How long the stories that look for the program's timeout keep the leader away at most.
     private static let absences: [Milliseconds] = [2_000, 6_000, 20_000, 45_000]
+    private static let maxFailoverTimeout: Milliseconds = 120_000
     /// A program whose tempo reaches `minSeriesTempo` gets a series of faults in every life except one in
     /// `seriesCycle`. A series lasts `seriesLength` times the tempo.
     private static let minSeriesTempo: Milliseconds = 400
     private static let seriesCycle = 4
     private static let seriesLength = 6
     /// A series takes long to play and to judge, so the hunt begins none near the end of its search.
-    private static let minTimeForSeries: Duration = .seconds(20)
+    static let minTimeForSeries: Duration = .seconds(20)
     private static let episodeSpans: [Milliseconds] = [60, 60, 150, 150, 150, 400, 400, 1_000]
     /// Where a program elects its leader, one life in `electionCycle` is a series of elections with races.
     private static let electionCycle = 5
@@ -78,6 +79,9 @@ package struct StoryGenerator: Sendable {
     /// The types of message that a fault can wait for.
     package var types: [String] { canTrigger ? census.types : [] }
 
+    /// Whether several nodes send a type of message, which a race needs.
+    package var hasContestedTypes: Bool { !census.contestedTypes.isEmpty }
+
     package var typesByRarity: [String] { census.typesByRarity }
 
     /// Learns the types of message from a life, and whether its story is worth a sequel.
@@ -106,7 +110,8 @@ package struct StoryGenerator: Sendable {
     /// How long a fault may wait for a new leader; nil until the program has shown that it replaces one.
     var failoverTimeout: Milliseconds? {
         guard hasLeaderChanged else { return nil }
-        return max(Self.absences[0], 4 * tempo, slowFailover.map { 3 * Int($0 / .milliseconds(1)) } ?? 0)
+        let measured = slowFailover.map { 3 * Int($0 / .milliseconds(1)) } ?? 0
+        return min(max(Self.absences[0], 4 * tempo, measured), Self.maxFailoverTimeout)
     }
 
     // MARK: Drawing

@@ -21,8 +21,8 @@ extension History {
         // An end is worth a sentence only if something follows it, and no fault like it goes on.
         let ends = faults.filter { fault in
             let end = fault.time.upperBound
-            // The sentence about a short kill has already said that the node starts again.
-            return end < lastStart && !(fault.kind == .kill && fault.active.fault.length == 0)
+            // The sentence about a restart has already said that the node starts again.
+            return end < lastStart && !fault.active.fault.isRestartInRace
                 && !faults.contains {
                     ($0.kind, $0.active.nodes) == (fault.kind, fault.active.nodes) && $0.kind != .hold
                         && $0.time.contains(end) && $0.time.upperBound > end
@@ -48,7 +48,7 @@ extension History {
     /// Returns a sentence for each run of moves in which a race has let one sender's messages through.
     private func moves(of fault: PastFault) -> [Sentence] {
         var runs: [(first: RaceRecord.Pass, receivers: [Int])] = []
-        for pass in fault.race?.passes ?? [] {
+        for pass in fault.race?.passes ?? [] where !mayBeLost(pass, in: fault) {
             guard let (first, receivers) = runs.last,
                 (first.message.from, first.message.name) == (pass.message.from, pass.message.name),
                 !faults.contains(where: { (first.at...pass.at).contains($0.time.lowerBound) })
@@ -61,7 +61,17 @@ extension History {
         return runs.map { first, receivers in
             let subject = "\(nodeName(first.message.from))'s \(first.message.name)"
             let deed = "\(subject) is let through to \(ReadableText.list(receivers.map(nodeName)))"
-            return (first.at, deed + (first.areSeveral ? ", together with a later one" : ""))
+            return (first.at, deed + (first.areSeveral ? ", together with what followed it" : ""))
+        }
+    }
+
+    /// Returns whether another fault may have discarded the message before the race let it through.
+    private func mayBeLost(_ pass: RaceRecord.Pass, in race: PastFault) -> Bool {
+        faults.contains { other in
+            let (from, to) = (pass.message.from, pass.message.to)
+            let isCut = [.cut, .silence, .tear].contains(other.kind) && other.active.concerns(from: from, to: to)
+            let isKill = other.kind.kills && other.active.nodes.contains(to) && !other.active.fault.isRestartInRace
+            return (isCut || isKill) && other.time.overlaps(race.time.lowerBound...pass.at)
         }
     }
 
@@ -69,6 +79,7 @@ extension History {
     package func only(_ fault: Fault) -> History {
         var excerpt = self
         (excerpt.calls, excerpt.faults) = ([], faults.filter { $0.active.fault.at == fault.at })
+        excerpt.crashes = crashes.filter { crash in excerpt.faults.contains { $0.time.contains(crash.at) } }
         return excerpt
     }
 
@@ -215,7 +226,7 @@ extension ActiveFault {
         case .cut, .silence: "\(who) can be reached again"
         case .tear: "\(who) can reach each other again"
         case .hold: "\(subject ?? "") arrives"
-        case .race: "all held messages are let through"
+        case .race: "the messages that are still held go on"
         case .oneway, .delay, .loss, .drop, .duplicate, .reorder: "messages \(way) pass as usual again"
         case .disk: "the disk of \(who) is fast again"
         case .clock: "the clock of \(who) is right again"

@@ -14,7 +14,8 @@ extension Race {
         return words
     }
 
-    init(_ line: inout StoryLine) throws(StoryError) {
+    /// - Parameter silenced: the node after `without`.
+    init(_ line: inout StoryLine, without silenced: Role?) throws(StoryError) {
         guard line.skip("on") else { throw line.expected("the messages, such as \"on 1 VOTE\"") }
         let count = try line.number(in: Self.counts)
         self.init(type: try line.type(), count: count)
@@ -32,7 +33,8 @@ extension Race {
             } while !line.words.isEmpty && line.words.first != "then"
         }
         guard moves.count <= Self.maxMoves else { throw line.mistake("a race has at most \(Self.maxMoves) moves") }
-        guard Set(moves.flatMap(\.parties)).count <= line.nodes else {
+        let parties = Set(moves.flatMap(\.parties) + (silenced == .leader ? [.leader] : []))
+        guard parties.count + (silenced == nil || silenced == .leader ? 0 : 1) <= line.nodes else {
             throw line.mistake("the race names more than the \(line.nodes) nodes")
         }
     }

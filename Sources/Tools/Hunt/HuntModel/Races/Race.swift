@@ -38,7 +38,7 @@ package struct Race: Hashable, Sendable {
 
     /// A race sets several traps on each link, and a daemon allows 256.
     package static let nodeCounts = 2...7
-    static let maxTraps = 128
+    static let reservedTraps = 150
     static let maxMoves = 16
     static let counts = 1...10
 

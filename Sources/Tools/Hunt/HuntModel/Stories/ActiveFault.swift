@@ -11,7 +11,7 @@ package struct ActiveFault: Equatable, Sendable {
     package let message: HeldMessage?
     /// Whether the nodes send datagrams, to which some faults do something else than to a connection.
     package var meetsDatagrams = false
-    /// How much longer than planned the fault has lasted, because the story has waited for answers.
+    /// How much longer than planned the fault has lasted, because the story has waited or was late.
     package var overtime = Duration.zero
 
     package init(_ fault: Fault, leader: Int, message: HeldMessage? = nil) {
@@ -38,7 +38,7 @@ package struct ActiveFault: Equatable, Sendable {
         return effect == contact.effect && concerns(from: from, to: to)
     }
 
-    private func concerns(from: Int, to: Int) -> Bool {
+    func concerns(from: Int, to: Int) -> Bool {
         switch fault.kind {
         case .kill, .pause, .disk, .clock, .power, .hold, .race: false
         case .cut, .silence: nodes.contains(from) != nodes.contains(to)

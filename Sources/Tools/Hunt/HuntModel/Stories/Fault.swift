@@ -94,6 +94,9 @@ package struct Fault: Hashable, Sendable {
     /// Nil unless the kind is `race`.
     package var race: Race?
 
+    /// No fault of a story has the length 0.
+    var isRestartInRace: Bool { length == 0 }
+
     /// Returns the kill with which this race restarts a node.
     package func restart(of node: Int) -> Fault { Fault(kind: .kill, at: at, length: 0, roles: [.node(node)]) }
 }

@@ -48,7 +48,7 @@ extension Story {
             line.nodes = nodes
             try read(&line)
             try line.end()
-            let limit = Self.maxTriggers - (faults.contains { $0.race != nil } ? Race.maxTraps : 0)
+            let limit = Self.maxTriggers - (faults.contains { $0.race != nil } ? Race.reservedTraps : 0)
             guard faults.count(where: { $0.trigger != nil }) * rounds <= limit else {
                 throw line.mistake(
                     "at most \(limit) faults of a story can wait for a message with \"on\"" + inAllRounds
@@ -147,7 +147,7 @@ extension Fault {
             }
             guard line.skip("for") else { throw line.expected("\"without\" and a node, or \"for\"") }
             length = try line.milliseconds(in: 1...Story.times.upperBound)
-            race = try Race(&line)
+            race = try Race(&line, without: roles.first)
             return
         }
         while let role = line.role(ofMessage: true) { roles.append(role) }

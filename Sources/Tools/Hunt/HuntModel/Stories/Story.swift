@@ -1,7 +1,7 @@
 /// What happens to a cluster in one life: the requests of clients, and the faults.
 package struct Story: Hashable, Sendable {
     package var nodes: Int
-    /// How often a life plays the steps. A race can fail when the program's own timers are against it, but hardly always.
+    /// How often a life plays the steps. The program's random timers can spoil one race, but rarely several in a row.
     package var rounds = 1
     /// Both are ordered by time.
     package var requests: [ClientRequest] { didSet { requests.sort { $0.at < $1.at } } }
@@ -39,6 +39,9 @@ package struct Story: Hashable, Sendable {
         let renamed = later.requests.map { request in
             var request = request
             request.value = request.number.map { "v\(offset + $0)" }
+            if case .value(let from) = request.expectation, let number = Int(from.dropFirst()) {
+                request.expectation = .value("v\(offset + number)")
+            }
             return request
         }
         return Story(nodes: nodes, requests: requests + [write] + renamed, faults: faults + later.faults)

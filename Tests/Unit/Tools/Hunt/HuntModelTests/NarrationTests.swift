@@ -21,6 +21,24 @@ import Testing
         )
     }
 
+    @Test func aMoveIsNotToldIfACutMayHaveDiscardedItsMessage() {
+        var race = fault(.race, 0...50)
+        race.race = RaceRecord(
+            passes: [2, 3].map {
+                RaceRecord.Pass(
+                    at: .milliseconds(20),
+                    message: HeldMessage(from: 1, to: $0, name: "VOTE"),
+                    areSeveral: false
+                )
+            }
+        )
+        var history = History()
+        history.faults = [race]
+        #expect(history.sentences().last?.text == "node-1's VOTE is let through to node-2 and node-3")
+        history.faults.append(fault(.cut, 5...8))
+        #expect(history.sentences().last?.text == "node-1's VOTE is let through to node-2")
+    }
+
     @Test func overlappingRequestsAreToldAsSuch() {
         let calls = [
             call(0...5, write: "v1"), call(1...6, write: "v2"), call(7...9, write: "v3", from: "v0", .mismatch),

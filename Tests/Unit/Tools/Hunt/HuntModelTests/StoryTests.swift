@@ -104,6 +104,12 @@ import Testing
         }
     }
 
+    @Test func onlyRacesAreDrawnEvenWithoutTypes() {
+        var generator = StoryGenerator(seed: 1, nodes: 2)
+        generator.kinds = [.race, .race]
+        #expect(generator.next().faults.map(\.kind) == [.race])
+    }
+
     @Test func aSlowClientGetsFewerRequests() {
         func rate(_ time: Duration) -> Double {
             let drawn = stories { ($0.tempo, $0.requestTime) = (1_000, time) }

@@ -78,10 +78,11 @@ final class StorySearch: Laboratory {
         let cautious = story.cautiousGuesses(from: breach).filter { !$0.isSeries }
         // Where messages show the breach, an election is the likeliest cause, whatever has started it.
         let elections = breach.messages.isEmpty ? [] : generator.elections
+        let isStaleRead = breach.property == .safety && breach.witnesses.last?.isRead == true
         // A fault that has begun at a message is likely to need the order.
         let needsOrder = guesses.first?.faults.first?.trigger != nil
         let bold = generator.canTrigger ? needsOrder ? ordered + short : short + ordered : short
-        return [bold + elections, long + widened, cautious]
+        return [(isStaleRead ? generator.staleReadStories : []) + bold + elections, long + widened, cautious]
             + (story.isSeries ? [story.periods, newStories(), [story]] : [[story] + steadier(story)])
     }
 

@@ -58,6 +58,20 @@ extension StoryGenerator {
             + (reads ? [ClientRequest(at: time + 2, value: nil, node: .formerLeader)] : [])
     }
 
+    /// The plainest stories of a stale read: a node that hears nothing is asked after another has acknowledged a write.
+    /// Replication alone leaves a node behind for an instant, and a life that has hit that instant never repeats.
+    package var staleReadStories: [Story] {
+        guard reads, nodes > 1, let reader = roles.last else { return [] }
+        let requests = [
+            ClientRequest(at: 1, value: "v1", node: roles[0]), ClientRequest(at: 2, value: nil, node: reader),
+        ]
+        let deaf = roles.dropLast().map { Fault(kind: .oneway, at: 0, length: Fault.moment, roles: [$0, reader]) }
+        return [[Fault(kind: .cut, at: 0, length: Fault.moment, roles: [reader])], hasLeader ? [deaf[0]] : deaf]
+            .filter { kinds.contains($0[0].kind) }.map {
+                Story(nodes: nodes, requests: requests, faults: $0).inTurn(tempo: tempo)
+            }
+    }
+
     /// Returns a request whose value, if it has one, is still to be numbered.
     private mutating func request(at time: Milliseconds) -> ClientRequest {
         let value = reads && pick([true, false]) ? nil : "v"

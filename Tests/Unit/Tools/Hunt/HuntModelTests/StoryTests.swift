@@ -110,6 +110,19 @@ import Testing
         #expect(generator.next().faults.map(\.kind) == [.race])
     }
 
+    @Test func thePlainestStaleReadUsesOnlyAllowedFaults() {
+        var generator = StoryGenerator(seed: 1, nodes: 3)
+        (generator.reads, generator.kinds) = (true, [.cut, .kill])
+        let text = """
+            nodes 3
+            0ms cut node-3 for 20ms
+            1ms write v1 at node-1 and wait 5240ms for a leader
+            2ms read at node-3 and wait
+
+            """
+        #expect(generator.staleReadStories.map { $0.text(comments: []) } == [text])
+    }
+
     @Test func aSlowClientGetsFewerRequests() {
         func rate(_ time: Duration) -> Double {
             let drawn = stories { ($0.tempo, $0.requestTime) = (1_000, time) }

@@ -127,13 +127,21 @@ final class StorySearch: Laboratory {
     }
 
     func firstBreaking(of stories: inout [Story]) throws(Failure) -> (story: Story, breach: Breach)? {
-        var found: (Story, Breach)?
-        try hunter.run(stories, waiting: hunter.shortWaits) { life, breach throws(Failure) in
+        var found: (story: Story, breach: Breach)?
+        var (waiting, running) = (stories[...], Set<Story>())
+        let next = AnyIterator<Story> {
+            guard found == nil, let story = waiting.popFirst() else { return nil }
+            running.insert(story)
+            return story
+        }
+        try hunter.run(next, waiting: hunter.shortWaits) { life, breach throws(Failure) in
             stories.removeAll { $0 == life.story }
-            if let breach, isLikeOriginal(breach) {
+            running.remove(life.story)
+            if let breach, isLikeOriginal(breach), life.story.stepCount < found?.story.stepCount ?? .max {
                 (found, evidence[life.story]) = ((life.story, breach), try Evidence(of: breach, in: life, hunter.setup))
             }
-            return found == nil && hasTime
+            // A shorter story that is still running may save a whole round.
+            return hasTime && (found.map { best in running.contains { $0.stepCount < best.story.stepCount } } ?? true)
         }
         return found
     }

@@ -4,7 +4,7 @@ package protocol Laboratory {
 
     /// Whether there is time for more lives.
     var hasTime: Bool { get }
-    /// Takes stories from the front until one of them breaks the promise. Those without a result stay.
+    /// Takes stories from the front until one breaks the promise, and returns the shortest that has. Those without a result stay.
     func firstBreaking(of stories: inout [Story]) throws(Problem) -> (story: Story, breach: Breach)?
     /// Returns whether a story breaks the promise in so many of so many lives.
     func breaks(_ story: Story, atLeast needed: Int, of lives: Int) throws(Problem) -> Bool

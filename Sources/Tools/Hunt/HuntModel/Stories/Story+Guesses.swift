@@ -18,7 +18,12 @@ extension Story {
         let afterOthers = [1, 3, 8].map {
             Story(nodes: nodes, requests: writes.suffix($0) + witnesses, faults: suspects)
         }
-        let bold = alone.prefix(1).flatMap { [$0] + $0.changingEachFault { $0.trigger?.nth = 1 } } + alone + together
+        // The first of many lost writes often lies at the very edge of the fault, so it is also tried well inside.
+        let inside = (witnesses.count == 1 ? suspects.prefix(2) : []).filter { $0.trigger == nil }.map { fault in
+            Story(nodes: nodes, requests: witnesses).retimed { _ in fault.at + 1 }.changed { $0.faults = [fault] }
+        }
+        let nearest = alone.prefix(1).flatMap { [$0] + $0.changingEachFault { $0.trigger?.nth = 1 } }
+        let bold = nearest + inside + alone + together
         return (bold + [Story(nodes: nodes, requests: witnesses, faults: suspects)] + afterOthers).map(\.hurried)
     }
 

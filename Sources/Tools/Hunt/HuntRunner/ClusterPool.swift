@@ -42,6 +42,11 @@ final class ClusterPool {
         return cluster
     }
 
+    /// Lets the clusters rest that none of these lives uses.
+    func rest(besides lives: [Life]) {
+        for cluster in clusters where !lives.contains(where: { $0.cluster === cluster }) { cluster.rest() }
+    }
+
     /// Stops and deletes all clusters, even if one of them fails to.
     func end() throws(Failure) {
         for ending in clusters.map({ Result(catching: $0.end) }) { try ending.get() }

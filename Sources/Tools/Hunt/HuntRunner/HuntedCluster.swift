@@ -15,6 +15,8 @@ final class HuntedCluster {
     /// How many crashes of one life are kept, and how many lines of a log are searched for an error.
     private static let maxCrashes = 100
     private static let searchedLogLines = 50
+    /// Longer than any fault, so that the hunt starts a killed node again, and not the restart policy.
+    static let secondsDead = 3_600
 
     let mesh: TemporaryMesh
     let plan: HuntPlan
@@ -30,6 +32,7 @@ final class HuntedCluster {
     private(set) var habits: Set<Habit> = []
     /// The last event before the latest reset.
     private var eventCursor = 0
+    private var isResting = false
     var nodes: ClosedRange<Int> { 1...mesh.plan.nodes }
 
     /// Creates the files; nothing runs yet.
@@ -83,6 +86,7 @@ final class HuntedCluster {
     ///   - faults: those that may follow. A slow disk and a power cut need calls on files to be intercepted, and a signal
     ///     can then interrupt these.
     func reset(formation: Duration, for faults: [Fault], done: @escaping (Result<ResetResult, Failure>) -> Void) {
+        isResting = false
         let kinds = faults.map(\.kind)
         let call = APICall(
             .reset,
@@ -95,6 +99,15 @@ final class HuntedCluster {
             }
             if case .success(let reset) = result { eventCursor = reset.eventCursor }
             done(result)
+        }
+    }
+
+    /// Kills the nodes of a cluster that no life uses, so that their heartbeats do not slow the others down.
+    func rest() {
+        if exchange(&isResting, with: true) { return }
+        for node in nodes {
+            // The daemon refuses if the node is dead already, and the next reset reports any other failure.
+            control.send(APICall(.kill, on: NodeName.name(of: node), ["for": Self.secondsDead])) { _ in }
         }
     }
 

@@ -12,6 +12,7 @@ final class Hunter {
     private static let maxFailedStarts = 3
     /// Messages are read in the first lives, and then in one of so many, to learn their types.
     private static let censusInterval = 16
+    private static let quietElections = 4
 
     let setup: HuntSetup
     var generator: StoryGenerator
@@ -34,6 +35,7 @@ final class Hunter {
     private var startDuration = Duration.zero
     private var longestLull = Duration.zero
     private var failedStarts = 0
+    private var elections = 0
     private var hasNotedCopy = false
 
     /// Calls `body` with a hunter, whose clusters are gone afterwards in any case.
@@ -141,7 +143,7 @@ final class Hunter {
                     continue
                 }
                 let cluster = try pool.cluster(besides: running + [suspect].compactMap(\.self))
-                let needsQuiet = !isSearch && story.faults.contains { $0.kind == .race }
+                let needsQuiet = isSearch ? countElections(in: story) : story.faults.contains { $0.kind == .race }
                 running.append(Life(story, in: cluster, waits(), formation: formation, needsQuiet: needsQuiet))
                 pool.crowd.lifeBegan()
             } else if let index = running.firstIndex(where: { $0.result != nil }) {
@@ -163,9 +165,18 @@ final class Hunter {
                 {
                     life.play()
                 }
+                if running.contains(where: \.needsQuiet) { pool.rest(besides: running + [suspect].compactMap(\.self)) }
                 try loop.turn()
             }
         }
+    }
+
+    /// Counts a series of elections of the search, and returns whether it gets a quiet machine. That holds up the other
+    /// lives, so only the first few get one, and then one in a few.
+    private func countElections(in story: Story) -> Bool {
+        guard story.faults.count > 1, story.faults.allSatisfy({ $0.kind == .race }) else { return false }
+        elections += 1
+        return elections <= Self.quietElections || elections.isMultiple(of: Self.quietElections)
     }
 
     private func admitsLife(beside running: [Life]) -> Bool {

@@ -15,8 +15,6 @@ final class StoryPlayer {
     /// How long after the story's end a fault still waits for its message.
     private static let lastChance: Milliseconds = 50
     private static let maxUnnotedDelay: Duration = .milliseconds(20)
-    /// Longer than any fault, so that the story starts a killed node again, and not the restart policy.
-    private static let secondsDead = 3_600
 
     /// Faults are named by their place in the ``script``.
     private enum Step {
@@ -284,11 +282,11 @@ final class StoryPlayer {
         guard fault.fault.kind == .power else {
             if dead.contains(nodes[0]) { return }
             // The daemon refuses if the node has crashed. Then this fault has not happened.
-            let call = APICall(.kill, on: NodeName.name(of: nodes[0]), ["for": Self.secondsDead])
+            let call = APICall(.kill, on: NodeName.name(of: nodes[0]), ["for": HuntedCluster.secondsDead])
             return order(call, refused: { [unowned self] in active[index] = nil })
         }
         let (list, share) = (nodes.map(String.init).joined(separator: ","), Double(fault.fault.amount) / 100)
-        order(APICall(.cutPower, ["nodes": list, "for": Self.secondsDead, "torn": share]), refused: nil) {
+        order(APICall(.cutPower, ["nodes": list, "for": HuntedCluster.secondsDead, "torn": share]), refused: nil) {
             [unowned self] answer throws(DocumentError) in
             let result = try PowerCutResult(parsing: answer)
             losses[index] = result.losses

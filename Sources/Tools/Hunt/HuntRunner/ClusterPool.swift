@@ -42,7 +42,7 @@ final class ClusterPool {
         return cluster
     }
 
-    /// Lets the clusters rest that none of these lives uses.
+    /// Kills the nodes of all clusters that these lives do not use.
     func rest(besides lives: [Life]) {
         for cluster in clusters where !lives.contains(where: { $0.cluster === cluster }) { cluster.rest() }
     }
@@ -63,7 +63,7 @@ final class ClusterPool {
         timer.set(after: Crowd.interval)
     }
 
-    /// Returns the free memory and the free disk space. A disk that cannot be asked counts as full.
+    /// Returns the free bytes of memory and of disk space. If `statvfs` fails, the disk counts as full.
     private func freeBytes(on machine: Machine) -> [Double] {
         [Double(machine.availableBytes()), Double((try? FreeSpace(at: TemporaryRoot.parent))?.bytes ?? 0)]
     }

@@ -171,8 +171,8 @@ final class Hunter {
         }
     }
 
-    /// Counts a series of elections of the search, and returns whether it gets a quiet machine. That holds up the other
-    /// lives, so only the first few get one, and then one in a few.
+    /// Counts a series of elections, and returns whether it waits until no other cluster is starting. Waiting delays
+    /// the other lives, so only the first few series do it, and then every few.
     private func countElections(in story: Story) -> Bool {
         guard story.faults.count > 1, story.faults.allSatisfy({ $0.kind == .race }) else { return false }
         elections += 1

@@ -68,7 +68,8 @@ final class StoryClients {
             retryCount += 1
             // A node has redirected to the old leader. The program may ignore a value that it has acknowledged before.
             if call.isAcknowledged { write.value = "v\(Self.firstSpareValue + retryCount)" }
-            // Each attempt begins at another node, because one that neither accepts nor refuses would hide the others.
+            // Each attempt starts at the next node. Otherwise a node that always times out would keep the client from
+            // trying the others.
             let timer = DeadlineTimer(cluster.loop) { [unowned self, write, number = retryCount] in
                 retries[number] = nil
                 seekLeader(for: step, sending: write, among: Array(nodes[1...]) + [nodes[0]], since: began)

@@ -53,7 +53,7 @@ final class StoryPlayer {
     private var losses: [Int: [FileLoss]] = [:]
     /// The faults of the links that the daemon was told of last.
     private var ofLinks: [Int: ActiveFault] = [:]
-    /// The race under way, and the kill with which it restarts a node.
+    /// The current race. `index` and `restart` are the places in ``script`` of the race and of its latest restart.
     private var race: (index: Int, player: RacePlayer, restart: Int?)?
     private var raceRecords: [Int: RaceRecord] = [:]
     private let warmUp: WarmUp.Start
@@ -150,7 +150,7 @@ final class StoryPlayer {
             on: trap(of: index),
             ["nth": trigger.nth, "half": script[index].kind == .tear, "type": trigger.type, "from": sender]
         )
-        // The requests of the same millisecond come first, because they may cause the message.
+        // The wait starts after the requests of this millisecond, because one of them may cause the message.
         if let timeout = trigger.timeout { plan(.awaitMessage(index, timeout), at: clock.time) }
         plan(.disarm(index), at: story.end + Self.lastChance)
         cluster.control.sendAside(call) { [unowned self] in sprang(index, $0) }
@@ -210,7 +210,8 @@ final class StoryPlayer {
             takeAtOnce(.begin(script.count - 1, nil), inPlaceOf: nil)
         case .finish:
             let place = agenda.firstIndex { if case .end(index) = $0.step { true } else { false } }
-            // If nothing else goes on, the story skips the rest of the race's time.
+            // The race has finished early. The clock jumps to its planned end, unless another step or fault needs that
+            // time.
             if place == 0, active.count == 1 { clock.time = agenda[0].at }
             takeAtOnce(.end(index), inPlaceOf: place)
         }

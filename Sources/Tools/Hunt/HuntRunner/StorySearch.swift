@@ -58,8 +58,8 @@ final class StorySearch: Laboratory {
         return Trial(story: first.story, lives: last.lives + 1, breaches: last.breaches + 1, evidence: first.evidence)
     }
 
-    /// Returns the first rounds of candidates. The original story runs after the guesses, because it would often finish
-    /// first and hide a shorter one. A series shrinks slowly, so it also runs after some new stories.
+    /// Returns the first rounds of candidates. The guesses run before the original story, which would otherwise win and
+    /// leave them untried. A series takes long to shrink, so some new stories run before it too.
     private func openingRounds(for story: Story, _ breach: Breach) -> [[Story]] {
         let generator = hunter.generator
         var guesses = story.guesses(from: breach)

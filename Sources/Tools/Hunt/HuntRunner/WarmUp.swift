@@ -58,7 +58,8 @@ final class WarmUp {
     private func write() {
         let attempts = history.earlier.count
         let value = "v\(attempts == 0 ? 0 : Story.maxValue + attempts)"
-        // Each attempt begins at another node, because one that neither accepts nor refuses would hide the others.
+        // Each attempt starts at the next node. Otherwise a node that always times out would keep the client from
+        // trying the others.
         let order = [attempts % cluster.nodes.count + 1] + cluster.nodes
         cluster.client.call(.write(value), key: key, trying: order, since: start) { [unowned self] write in
             if write.outcome != .refused { history.earlier.insert(value) }

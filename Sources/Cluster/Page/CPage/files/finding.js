@@ -148,7 +148,8 @@ class Finding {
       const step = witness.is === 'call' && !witness.isFinal ? ofCalls.find(({ at }) => at <= witness.began) : breach;
       step?.witnesses.push(witness);
     }
-    // The last sentence has the time at which the page was made. Moves it to the final reads or writes that show the breach.
+    // The hunt dates the last sentence when it saves the page. The reader needs it beside the final calls that show the
+    // breach.
     const final = this.calls.find(({ isFinal, kind }) => isFinal && breach.witnesses.some((one) => one.is === 'call' && one.kind === kind));
     if (final) breach.at = final.began;
     else if (this.witnesses.length) breach.at = Math.max(...this.witnesses.map(({ ended }) => ended));

@@ -143,7 +143,8 @@ function echoDetector() {
   const [senders, receivers] = [new Set(), new Set()];
   return (message, phase) => {
     const values = valuesIn(message);
-    // Without a type, an answer that repeats the values of its request would look like an echo.
+    // Only the type distinguishes an answer from a relayed copy of its request, so messages without a type never count
+    // as echoes.
     if (!values.length || !message.type || message.fate) return false;
     const [from, to] = [message.from, message.to].map((node) => [node, message.type, values, phase].join('\n'));
     const isEcho = receivers.has(from) && (receivers.has(to) || senders.has(to));

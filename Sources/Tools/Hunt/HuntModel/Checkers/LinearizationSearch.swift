@@ -14,7 +14,7 @@ struct Register {
 ///
 ///     time 0 to 9   write v1        the register holds v0 or v1
 ///     time 1 to 2   read gets v1    the write has taken effect, so the register holds v1
-///     time 3 to 4   read gets v0    no state explains this read, so it is the violation
+///     time 3 to 4   read gets v0    the register no longer holds v0, so the search reports this read
 ///
 /// The problem is NP-complete. Three rules keep the states of usual histories few:
 /// 1. A call that changes nothing happens as soon as the value suits it.

@@ -1,4 +1,4 @@
-/// Tells from /proc and the cgroups how much of the machine is free for this process.
+/// Reads the idle processor time and the available memory from /proc and from the cgroups of this process.
 package struct Machine {
     /// Returns the text of a file; nil if there is none.
     package typealias Reader = (String) -> String?
@@ -7,7 +7,8 @@ package struct Machine {
     /// The limits of memory in this process's cgroups, each with the file that tells how much of it is used.
     private var memoryLimits: [(bytes: Int, usage: String)] = []
 
-    /// Fails if a quota or an affinity keeps this process from using processors that /proc shows as idle.
+    /// Returns nil if a CPU quota or an affinity mask limits this process. /proc/stat would then show idle time that
+    /// the process cannot use.
     package init?(reading read: @escaping Reader) {
         self.read = read
         let processors = lines(of: "/proc/stat").count { $0.hasPrefix("cpu") } - 1

@@ -36,6 +36,6 @@ struct MessageCensus: Sendable {
     /// The types that several nodes send, the rarest first. Only these can race.
     var contestedTypes: [String] { typesByRarity.filter { counts[$0]?.senders.count ?? 0 > 1 } }
 
-    /// Returns whether a node usually sends this type to several others at once, as it does a request for votes.
+    /// Returns whether nodes usually broadcast this type, as candidates do with their requests for votes.
     func isBroadcast(_ type: String) -> Bool { counts[type].map { 3 * $0.fannedOut > $0.all } ?? false }
 }

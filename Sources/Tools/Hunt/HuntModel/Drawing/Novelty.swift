@@ -1,6 +1,7 @@
 import ControlAPI
 
-/// Notices when a life shows something that no earlier one has shown. Its story has then reached code that rarely runs.
+/// Detects behaviour that no earlier life has shown, such as a new type of message. New behaviour suggests that the
+/// story has reached rarely used code.
 struct Novelty: Sendable {
     private enum Sight: Hashable {
         case type(String)

@@ -27,7 +27,7 @@ extension StoryGenerator {
             guard pick([true, false]) else { continue }
             faults.append(Fault(kind: .disk, at: 0, length: cut.at + cut.length, roles: [role], amount: 100))
         }
-        // Another leader may need much longer than a fault lasts, so some faults wait for one.
+        // An election can take much longer than a fault, so some faults continue until a new leader has taken over.
         if let timeout = failoverTimeout, let fault = faults.first(where: \.removesLeader), pick([true, false, false]) {
             aimed += failover(at: fault.at + 2, within: timeout)
         }
@@ -58,8 +58,8 @@ extension StoryGenerator {
             + (reads ? [ClientRequest(at: time + 2, value: nil, node: .formerLeader)] : [])
     }
 
-    /// The plainest stories of a stale read: a node that hears nothing is asked after another has acknowledged a write.
-    /// Replication alone leaves a node behind for an instant, and a life that has hit that instant never repeats.
+    /// The simplest stories of a stale read: they cut a node off, write to another, and read from the first. The
+    /// original life may have hit the short lag of normal replication, which rarely happens twice.
     package var staleReadStories: [Story] {
         guard reads, nodes > 1, let reader = roles.last else { return [] }
         let requests = [
@@ -82,7 +82,8 @@ extension StoryGenerator {
         return request
     }
 
-    /// Returns a concurrent write for some of these writes. Such pairs reveal lost updates and duplicate ids.
+    /// Picks some of the writes, and returns a second write for the same moment as each. Concurrent writes reveal lost
+    /// updates and duplicate ids.
     private mutating func rivals(of requests: [ClientRequest]) -> [ClientRequest] {
         requests.filter { $0.value != nil && number(in: 1...($0.expectation == nil ? 8 : 2)) == 1 }.map { request in
             var rival = request

@@ -30,7 +30,7 @@ extension StoryGenerator {
         fault.roles = Array(cast.prefix(pick(kind.roleCounts(among: isGroup ? max(1, nodes / 2) : nodes))))
         if kind == .power {
             fault.at += Self.minPowerCutTime
-            // Where one node keeps its power, it usually has what the others lose.
+            // Half of the cuts hit all nodes, because a surviving node usually restores the data that the others lose.
             if fault.roles.count == nodes || pick([true, false]) { fault.roles = [] }
         }
         fault.amount = amount(of: kind, within: span)

@@ -20,7 +20,7 @@ extension Race {
         let half = audience.count / 2
         let apart = passes(from: .first, to: audience.prefix(half)) + passes(from: .second, to: audience.suffix(half))
         let restarting = mayRestart ? first + shared.map(Move.restart) + second : []
-        // With a count of 2 a retry arrives too, which a camp that is too small must not count as another vote.
+        // A count of 2 also delivers a retry. A candidate must not count the second answer as another vote.
         return [(restarting, 1), (first + second, 1), (sharingRival, 1), (apart, 1), (apart, 2), (first + second, 2)]
             .filter { !$0.0.isEmpty }.map { Race(type: type, count: $1, moves: $0) }
     }

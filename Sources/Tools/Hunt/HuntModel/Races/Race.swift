@@ -1,4 +1,4 @@
-// A race makes an order of messages happen that timing alone rarely gives, and never twice.
+// A race forces messages to arrive in a chosen order. Timing alone rarely produces such an order, and cannot repeat it.
 //
 //     Race           the order, as a story names it
 //     RaceDirector   decides which traps to set and to release, so that the order happens
@@ -11,9 +11,10 @@
 
 /// The order in which the held messages of one type are let through.
 package struct Race: Hashable, Sendable {
-    /// Names a node by its part in the race. Chance decides who sends first, so numbers would not repeat.
+    /// Identifies a node by what it does in the race. A node's number would not work, because a different node sends
+    /// first in each life.
     package enum Party: Hashable, Sendable {
-        /// The nodes that send the type first and second.
+        /// The first two nodes without another part that send the type.
         case first, second
         /// The leader when the race begins.
         case leader
@@ -44,7 +45,8 @@ package struct Race: Hashable, Sendable {
 
     /// Nil for all messages.
     package var type: String?
-    /// How many messages have to wait on a link before a move lets them through. With 2, a retry arrives with its original.
+    /// The number of messages that a move waits for on its link. A count of 2 delivers a request together with its
+    /// retry.
     package var count = 1
     package var moves: [Move] = []
 

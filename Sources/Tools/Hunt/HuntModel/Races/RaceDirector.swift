@@ -1,4 +1,4 @@
-/// Makes the order of a ``Race`` happen, with one trap for each link.
+/// Enforces the order of a ``Race`` by setting and releasing traps on the links.
 ///
 /// All messages of the race's type wait. So does everything from `first` and `second` once they are known, because their
 /// next message would often end the race, as a new leader's first heartbeat ends an election. Each move waits until its
@@ -110,7 +110,8 @@ package struct RaceDirector: Sendable {
         switch state {
         case .hesitating: advance(acceptsAnyReceiver: true)
         case .awaitingAnswer(let id):
-            // A datagram is lost if its receiver does not listen yet, so the move is repeated until the node answers.
+            // A restarted node loses datagrams until it listens again, so the director repeats the move until the node
+            // answers.
             let isRepeated = meetsDatagrams && gates.contains { $0.trap.id == id && starting.contains($0.trap.from) }
             endMove(repeating: isRepeated)
             advance()

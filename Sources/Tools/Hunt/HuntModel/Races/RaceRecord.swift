@@ -19,7 +19,7 @@ package struct RaceRecord: Equatable, Sendable {
 
     var holds: [Hold] = []
     var passes: [Pass] = []
-    /// Whether all moves have happened. A program need not send the messages that they wait for.
+    /// Whether the race made all its moves. False if a move waited for a message that the program never sent.
     package internal(set) var isComplete = false
 
     package var hasHeld: Bool { !holds.isEmpty }

@@ -51,7 +51,8 @@ package struct ActiveFault: Equatable, Sendable {
     package static func network(under active: [ActiveFault], nodes: Int) -> Faults {
         var network = Faults()
         network.revision = nil
-        // The first cut becomes the partition, so that the page draws it. `divide` refuses a cut of all nodes.
+        // The page draws partitions, so the first cut is set as one. `divide` fails if the cut names all nodes, and
+        // such a cut separates nothing.
         if let cut = active.first(where: { [.cut, .silence].contains($0.fault.kind) }) {
             let groups = [true, false].map { side in (1...nodes).filter { cut.nodes.contains($0) == side }.map(nodeName)
             }

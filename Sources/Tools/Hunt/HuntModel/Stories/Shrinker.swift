@@ -4,7 +4,8 @@ package protocol Laboratory {
 
     /// Whether there is time for more lives.
     var hasTime: Bool { get }
-    /// Takes stories from the front until one breaks the promise, and returns the shortest that has. Those without a result stay.
+    /// Runs stories from the front of the list until one breaks the promise, and returns the shortest that broke it.
+    /// Stories that did not finish stay in the list.
     func firstBreaking(of stories: inout [Story]) throws(Problem) -> (story: Story, breach: Breach)?
     /// Returns whether a story breaks the promise in so many of so many lives.
     func breaks(_ story: Story, atLeast needed: Int, of lives: Int) throws(Problem) -> Bool
@@ -13,7 +14,7 @@ package protocol Laboratory {
 /// Leaves out of a story what the broken promise does not need.
 ///
 /// Real processes never do quite the same twice. If one breach were enough to accept a shorter story, shrinking would
-/// drift to stories that hardly ever repeat. So each has to prove itself several times.
+/// drift to stories that hardly ever repeat. So the result has to break the promise several times.
 package struct Shrinker<Lab: Laboratory> {
     package typealias Finding = (story: Story, breach: Breach)
 
@@ -48,8 +49,9 @@ package struct Shrinker<Lab: Laboratory> {
 
     /// Returns the shortest steady story that the finding leads to.
     ///
-    /// Most stories break the promise every time. So the first descent takes each shorter story on one breach, and proves
-    /// only the last. If that proof fails, shrinking goes on from the last story that passes it, and proves each step.
+    /// Repeating every candidate takes long, and most candidates are reliable. So the first pass accepts a candidate
+    /// after one breach, and repeats only the shortest. If that story is unreliable, the shrinker goes back to a longer
+    /// one that is reliable, and repeats every candidate from there on.
     ///
     /// - Parameter progress: called with each shorter story.
     package mutating func shrink(_ finding: Finding, progress: (Story) throws(Lab.Problem) -> Void) throws(Lab.Problem)
@@ -63,7 +65,7 @@ package struct Shrinker<Lab: Laboratory> {
             guard let shorter else { break }
             unproven.append(shorter)
         }
-        // Going back by halves bounds the proofs that a long unlucky descent costs.
+        // Each failure discards half of the candidates, which limits the number of repetitions.
         while let last = unproven.last {
             if try lab.breaks(last.story, atLeast: needed, of: Self.proofs) {
                 best = last

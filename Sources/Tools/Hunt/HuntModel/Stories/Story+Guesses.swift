@@ -2,10 +2,10 @@
 extension Story {
     /// How many types of message are tried as the moment that matters.
     private static let maxGuessedTypes = 3
-    /// How long a guess holds a message. A request has to fit into that time.
+    /// How long a guess delays a message. The delay must be long enough for a client's request to finish.
     private static let holdTime: Milliseconds = 100
 
-    /// Returns the guesses, the shortest first.
+    /// Returns the guesses, beginning with those that have a single fault.
     package func guesses(from breach: Breach) -> [Story] {
         if rounds > 1 { return [] }
         let witnesses = witnesses(of: breach)

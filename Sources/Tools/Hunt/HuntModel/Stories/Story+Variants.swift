@@ -29,8 +29,8 @@ extension Story {
             + [slower, patient].compactMap(\.self) + longer
     }
 
-    /// Returns the story in which each request waits for the one before it, and each write is sent until it is acknowledged.
-    /// Then it does not matter whether a fault happens to hit a leader that clients cannot see.
+    /// Returns a copy that sends its requests one after the other, and retries each write until a node acknowledges it.
+    /// The writes then succeed even if a fault hits the leader and causes an election.
     package func inTurn(tempo: Milliseconds) -> Story {
         changed { story in
             for (index, request) in requests.enumerated() where request.leaderSearch == nil {
@@ -98,7 +98,8 @@ extension Story {
             + changingEachFault { $0.race?.moves.removeAll(where: \.isRestart) }
     }
 
-    /// Whether a life is worth its time. Without a fault, a wait for a new leader would last to its limit.
+    /// False if the story waits for a new leader but has no fault. No election would happen, and the wait would time
+    /// out.
     var isWorthTrying: Bool { !faults.isEmpty || !requests.contains { $0.leaderSearch?.wantsNew == true } }
 
     func changingEachFault(_ change: (inout Fault) -> Void) -> [Story] {

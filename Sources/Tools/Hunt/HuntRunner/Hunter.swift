@@ -123,10 +123,10 @@ final class Hunter {
     /// Gives each story a life.
     ///
     /// - Parameters:
-    ///   - isSearch: whether many lives count for more than each. Otherwise a race begins only while no other cluster is
-    ///     starting, because it has to beat the program's timeouts, and a node restarts slowly on a busy machine.
-    ///   - judged: called while the life's cluster is still as the life has left it. Returns whether to go on; otherwise
-    ///     unfinished lives are given up. They are given up too once a suspect turns out to be only slow.
+    ///   - isSearch: true during the search, where most races run on a busy machine to save time. Otherwise each race
+    ///     waits until no other cluster is starting, because a node must restart before the program's timeouts expire.
+    ///   - judged: receives each finished life before its cluster is reset. It returns false to cancel the remaining
+    ///     lives. The hunter also cancels them when an accused cluster turns out to be only slow.
     func run(
         _ stories: some Sequence<Story>,
         waiting waits: @autoclosure () -> Waits,

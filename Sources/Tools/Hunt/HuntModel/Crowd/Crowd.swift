@@ -40,7 +40,7 @@ package struct Crowd: Sendable {
 
     /// Returns whether another life may begin.
     ///
-    /// - Parameter starting: how many of the running lives are still starting their nodes.
+    /// - Parameter starting: the number of running lives whose clusters are not ready yet.
     package func admits(beside running: Int, starting: Int) -> Bool {
         running < width || grows && hasRoom && running < Self.maxLives && starting < 2 * width
     }

@@ -7,6 +7,7 @@ import Posix
 extension Hunt {
     /// A first story with more steps is printed in outline.
     private static let maxFirstSteps = 12
+    private static let maxWaitForConfirmation: Duration = .seconds(5)
 
     func search() throws(Failure) {
         let seconds = try invocation.arguments.number(Self.seconds, in: 1...1_000_000, of: invocation.verb) ?? 120
@@ -130,6 +131,12 @@ extension Hunt {
             case .shorter(let story, let evidence):
                 try keep(Trial(story: story, lives: 1, breaches: 1, evidence: evidence), doing: "shrinking")
                 report.isHastilyJudged = evidence.breach.property == .convergence
+            case .shortest(let story, let evidence):
+                // A short wait for the confirmed story is better than a step that names a shortened time.
+                guard !report.isHastilyJudged || hunter.settle > Self.maxWaitForConfirmation else { break }
+                try show(story, evidence)
+                guard report.isHastilyJudged else { break }
+                try print("  repeating it, with the whole \(ReadableText.span(hunter.settle)) to settle …")
             case .confirmed(let story, let evidence):
                 try show(story, evidence)
                 try keep(Trial(story: story, lives: 1, breaches: 1, evidence: evidence), doing: "repeating it")

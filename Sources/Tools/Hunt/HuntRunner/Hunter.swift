@@ -12,7 +12,6 @@ final class Hunter {
     private static let maxFailedStarts = 3
     /// Messages are read in the first lives, and then in one of so many, to learn their types.
     private static let censusInterval = 16
-    private static let quietElections = 4
 
     let setup: HuntSetup
     var generator: StoryGenerator
@@ -35,7 +34,6 @@ final class Hunter {
     private var startDuration = Duration.zero
     private var longestLull = Duration.zero
     private var failedStarts = 0
-    private var elections = 0
     private var hasNotedCopy = false
 
     /// Calls `body` with a hunter, whose clusters are gone afterwards in any case.
@@ -123,8 +121,7 @@ final class Hunter {
     /// Gives each story a life.
     ///
     /// - Parameters:
-    ///   - isSearch: true during the search, where most races run on a busy machine to save time. Otherwise each race
-    ///     waits until no other cluster is starting, because a node must restart before the program's timeouts expire.
+    ///   - isSearch: true during the search, where most races run on a busy machine to save time.
     ///   - judged: receives each finished life before its cluster is reset. It returns false to cancel the remaining
     ///     lives. The hunter also cancels them when an accused cluster turns out to be only slow.
     func run(
@@ -137,15 +134,14 @@ final class Hunter {
         var (running, postponed): ([Life], [Story]) = ([], [])
         defer { for life in running { life.end() } }
         while !isSuspectCleared {
-            if hasStories || !postponed.isEmpty, admitsLife(beside: running) {
+            if hasStories || !postponed.isEmpty, pool.crowd.admits(beside: running.map { $0.member }) {
                 guard let story = postponed.popLast() ?? stories.next() else {
                     hasStories = false
                     continue
                 }
                 let cluster = try pool.cluster(besides: running + [suspect].compactMap(\.self))
-                let needsQuiet = isSearch ? countElections(in: story) : story.faults.contains { $0.kind == .race }
-                running.append(Life(story, in: cluster, waits(), formation: formation, needsQuiet: needsQuiet))
-                pool.crowd.lifeBegan()
+                let member = pool.crowd.admit(story, isSearch: isSearch)
+                running.append(Life(story, in: cluster, waits(), formation: formation, as: member))
             } else if let index = running.firstIndex(where: { $0.result != nil }) {
                 let life = running.remove(at: index)
                 life.end()
@@ -160,28 +156,13 @@ final class Hunter {
             } else if running.isEmpty {
                 return
             } else {
-                if !running.contains(where: { $0.phase == .starting || $0.phase == .playing && $0.restartsInRace }),
-                    let life = running.first(where: { $0.phase == .awaitingQuiet })
-                {
-                    life.play()
+                if running.contains(where: { $0.member.needsQuiet }) {
+                    if let next = Crowd.nextToPlay(among: running.map(\.member)) { running[next].play() }
+                    pool.rest(besides: running + [suspect].compactMap(\.self))
                 }
-                if running.contains(where: \.needsQuiet) { pool.rest(besides: running + [suspect].compactMap(\.self)) }
                 try loop.turn()
             }
         }
-    }
-
-    /// Counts a series of elections, and returns whether it waits until no other cluster is starting. Waiting delays
-    /// the other lives, so only the first few series do it, and then every few.
-    private func countElections(in story: Story) -> Bool {
-        guard story.faults.count > 1, story.faults.allSatisfy({ $0.kind == .race }) else { return false }
-        elections += 1
-        return elections <= Self.quietElections || elections.isMultiple(of: Self.quietElections)
-    }
-
-    private func admitsLife(beside running: [Life]) -> Bool {
-        !running.contains { $0.needsQuiet && ($0.phase == .awaitingQuiet || $0.phase == .playing) }
-            && pool.crowd.admits(beside: running.count, starting: running.count { $0.phase == .starting })
     }
 
     private func deservesAnotherStart(_ life: Life, beside others: Int) -> Bool {

@@ -10,16 +10,9 @@ import Workload
 /// Runs a story once: resets the cluster, warms it up and plays the story. Then it reads from the nodes and writes to
 /// them until the judge has a verdict.
 final class Life {
-    /// The values of the writes after healing follow those of the warm-up.
-    private static let firstValueAfterHealing = 2 * (Story.maxValue + 1)
-
-    enum Phase { case starting, awaitingQuiet, playing, judging }
-
     let story: Story
     let cluster: HuntedCluster
-    /// Whether the story begins only when ``play()`` is called.
-    let needsQuiet: Bool
-    private(set) var phase = Phase.starting
+    private(set) var member: Crowd.Member
     private let began = MonotonicClock.now()
     private var warmUp: WarmUp?
     private var start: WarmUp.Start?
@@ -45,14 +38,12 @@ final class Life {
     private(set) var storyStart: Int64 = 0
     /// The time from healing to the latest look or write.
     private(set) var timeSinceHealing = Duration.zero
-    /// Whether the story plays a race in which a node restarts.
-    var restartsInRace: Bool { story.faults.contains { $0.race?.restarts == true } }
     var history: History { observation.history }
     var breach: Breach? { if case .success(let breach) = result { breach } else { nil } }
 
     /// - Parameter formation: how long to wait for the links of the new cluster.
-    init(_ story: Story, in cluster: HuntedCluster, _ waits: Waits, formation: Duration, needsQuiet: Bool) {
-        (self.story, self.cluster, self.needsQuiet) = (story, cluster, needsQuiet)
+    init(_ story: Story, in cluster: HuntedCluster, _ waits: Waits, formation: Duration, as member: Crowd.Member) {
+        (self.story, self.cluster, self.member) = (story, cluster, member)
         judge = Judge(cluster.plan.checkers, nodes: cluster.nodes.count, waits)
         cluster.reset(formation: formation, for: story.faults) { [unowned self] in
             proceed(after: $0, to: wasReset)
@@ -95,13 +86,13 @@ final class Life {
     }
 
     private func wasWarmedUp(_ start: WarmUp.Start) {
-        (self.start, startDuration, phase) = (start, MonotonicClock.now() - began, .awaitingQuiet)
-        if !needsQuiet { play() }
+        (self.start, startDuration, member.phase) = (start, MonotonicClock.now() - began, .awaitingQuiet)
+        if !member.needsQuiet { play() }
     }
 
     func play() {
         guard let start else { preconditionFailure("the cluster is not warmed up") }
-        (origin, storyStart, phase) = (MonotonicClock.now(), Timestamp.microsecondsNow(), .playing)
+        (origin, storyStart, member.phase) = (MonotonicClock.now(), Timestamp.microsecondsNow(), .playing)
         player = StoryPlayer(story.unrolled, in: cluster, after: start, at: origin) { [unowned self] in
             proceed(after: $0, to: wasPlayed)
         }
@@ -109,7 +100,7 @@ final class Life {
 
     private func wasPlayed(_ played: (history: History, leader: Int)) {
         (observation.history, leader) = played
-        phase = .judging
+        member.phase = .judging
         observation.history.healed = MonotonicClock.now() - origin
         takeNextStep()
     }
@@ -151,7 +142,7 @@ final class Life {
 
     private func write() {
         let first = (leader - 1 + writes) % cluster.nodes.count + 1
-        let value = "v\(Self.firstValueAfterHealing + writes)"
+        let value = OwnWrite.afterHealing.value(writes)
         writes += 1
         cluster.client.call(.write(value), key: ClientRequest.key(1), trying: [first] + cluster.nodes, since: origin) {
             [unowned self] write in

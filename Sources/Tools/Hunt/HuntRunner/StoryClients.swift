@@ -7,9 +7,6 @@ import Workload
 
 /// Makes the requests of a story, and learns from the answers which node leads.
 final class StoryClients {
-    /// Lower values belong to the story, the warm-up and the writes after healing.
-    private static let firstSpareValue = 3 * (Story.maxValue + 1)
-
     private let cluster: HuntedCluster
     private let start: Instant
     private let answered: (ClientRequest) -> Void
@@ -67,7 +64,7 @@ final class StoryClients {
             if isLast { return finish(step) }
             retryCount += 1
             // A node has redirected to the old leader. The program may ignore a value that it has acknowledged before.
-            if call.isAcknowledged { write.value = "v\(Self.firstSpareValue + retryCount)" }
+            if call.isAcknowledged { write.value = OwnWrite.leaderSearch.value(retryCount) }
             // Each attempt starts at the next node. Otherwise a node that always times out would keep the client from
             // trying the others.
             let timer = DeadlineTimer(cluster.loop) { [unowned self, write, number = retryCount] in

@@ -46,21 +46,14 @@ final class StoryPlayer {
     private lazy var clock: (time: Milliseconds, since: Instant) = (0, start)
     private var unconfirmed = 0
     private var awaited: Wait?
-    private var active: [Int: (fault: ActiveFault, since: Duration)] = [:]
-    private var past: [Int: (fault: ActiveFault, time: ClosedRange<Duration>)] = [:]
-    /// The faults that have met a message or a process.
-    private var met: Set<Int> = []
-    private var losses: [Int: [FileLoss]] = [:]
-    /// The faults of the links that the daemon was told of last.
-    private var ofLinks: [Int: ActiveFault] = [:]
     /// The current race. `index` and `restart` are the places in ``script`` of the race and of its latest restart.
     private var race: (index: Int, player: RacePlayer, restart: Int?)?
-    private var raceRecords: [Int: RaceRecord] = [:]
     private let warmUp: WarmUp.Start
     private lazy var clients = StoryClients(in: cluster, after: warmUp, since: start) { [unowned self] in answered($0) }
-    private var restarts = 0
+    private lazy var faults = FaultPlayer(in: cluster, since: start) { [unowned self] in
+        order($0, refused: $1, then: $2)
+    }
     private var leader: Int { clients.leader }
-    private var elapsed: Duration { MonotonicClock.now() - start }
 
     /// - Parameter done: called when all faults are over and all requests are answered.
     init(_ story: Story, in cluster: HuntedCluster, after warmUp: WarmUp.Start, at start: Instant, done: @escaping Done)
@@ -90,7 +83,7 @@ final class StoryPlayer {
             guard due <= now else { return timer.set(to: due) }
             agenda.removeFirst()
             // On a busy machine a step can be late, and the story must not understate its faults.
-            if now - due > Self.maxUnnotedDelay { extendFaults(by: now - due) }
+            if now - due > Self.maxUnnotedDelay { faults.extend(by: now - due) }
             clock = (time, now)
             switch step {
             case .request(let request): ask(request)
@@ -108,13 +101,8 @@ final class StoryPlayer {
         }
         guard agenda.isEmpty, unconfirmed == 0, clients.unanswered == 0 else { return }
         var history = warmUp.history
-        (history.calls, history.restarts) = (clients.calls, restarts)
-        history.faults = past.sorted { $0.value.time.upperBound < $1.value.time.upperBound }.map { index, fault in
-            var past = History.PastFault(fault.fault, time: fault.time, hasMet: met.contains(index))
-            (past.losses, past.race) = (losses[index] ?? [], raceRecords[index])
-            return past
-        }
-        history.omittedFaults = script.indices.filter { past[$0] == nil }.map { script[$0].kind }
+        history.calls = clients.calls
+        faults.enter(script, in: &history)
         done.take()?(.success((history, leader)))
     }
 
@@ -133,12 +121,8 @@ final class StoryPlayer {
     private func stopWaiting() {
         guard awaited.take() != nil else { return }
         let now = MonotonicClock.now()
-        extendFaults(by: now - clock.since)
+        faults.extend(by: now - clock.since)
         clock.since = now
-    }
-
-    private func extendFaults(by time: Duration) {
-        for index in active.keys { active[index]?.fault.overtime += time }
     }
 
     // MARK: Messages
@@ -212,7 +196,7 @@ final class StoryPlayer {
             let place = agenda.firstIndex { if case .end(index) = $0.step { true } else { false } }
             // The race has finished early. The clock jumps to its planned end, unless another step or fault needs that
             // time.
-            if place == 0, active.count == 1 { clock.time = agenda[0].at }
+            if place == 0, faults.activeCount == 1 { clock.time = agenda[0].at }
             takeAtOnce(.end(index), inPlaceOf: place)
         }
     }
@@ -221,126 +205,28 @@ final class StoryPlayer {
         guard let (index, player, _) = race.take() else { return }
         let (record, releases) = player.end()
         for call in releases { order(call) }
-        raceRecords[index] = record
-        if record.hasHeld { met.insert(index) }
+        faults.note(record, ofRace: index)
     }
 
     // MARK: Faults
 
     private func begin(_ index: Int, at message: HeldMessage?) {
-        var fault = ActiveFault(script[index], leader: leader, message: message)
-        fault.meetsDatagrams = cluster.sendsDatagrams
-        let kind = fault.fault.kind
-        if kind == .power, fault.nodes.isEmpty { fault.nodes = Array(cluster.nodes) }
-        let (others, wasDead) = (faults(kind, on: fault.nodes), dead)
-        active[index] = (fault, elapsed)
+        let fault = faults.begin(script[index], numbered: index, leader: leader, at: message)
         plan(.end(index), at: clock.time + fault.fault.length)
-        if kind.needsTrigger || kind.isOfNode && kind != .disk { met.insert(index) }
-        if kind.kills {
-            kill(index, fault, exceptFor: wasDead)
-        } else if kind.isOfNode {
-            // The daemon refuses if the node is dead. Then this fault has not happened.
-            set(kind, on: fault.nodes, from: others) { [unowned self] in active[index] = nil }
-        } else if let order = fault.fault.race {
-            begin(order, index, of: fault)
-        } else if kind != .hold {
-            setLinks()
-        }
-        if message != nil, kind != .hold { release(index) }
+        if let order = fault.fault.race { begin(order, index, of: fault) }
+        if message != nil, fault.fault.kind != .hold { release(index) }
     }
 
     private func end(_ index: Int) {
-        guard let fault = active[index]?.fault else { return }
-        let (before, wasDead) = (faults(fault.fault.kind, on: fault.nodes), dead)
-        retire(index)
-        switch fault.fault.kind {
+        switch faults.end(index) {
         case .hold: release(index)
         case .race: endRace()
-        case .kill, .power: wasDead.subtracting(dead).sorted().forEach(restart)
-        case let kind where kind.isOfNode: set(kind, on: fault.nodes, from: before) {}
-        default: setLinks()
-        }
-    }
-
-    private func retire(_ index: Int) {
-        if let (fault, since) = active.removeValue(forKey: index) { past[index] = (fault, since...elapsed) }
-    }
-
-    /// Returns the active faults of a kind on a node, the latest last.
-    private func faults(_ kind: Fault.Kind, on nodes: [Int]) -> [Int] {
-        active.filter { $0.value.fault.fault.kind == kind && $0.value.fault.nodes == nodes }
-            .sorted { $0.value.since < $1.value.since }.map(\.key)
-    }
-
-    /// The nodes that the active faults keep without a process.
-    private var dead: Set<Int> {
-        Set(active.values.filter(\.fault.fault.kind.kills).flatMap(\.fault.nodes))
-    }
-
-    private func kill(_ index: Int, _ fault: ActiveFault, exceptFor dead: Set<Int>) {
-        let nodes = fault.nodes
-        for pause in nodes.flatMap({ faults(.pause, on: [$0]) }) { retire(pause) }
-        guard fault.fault.kind == .power else {
-            if dead.contains(nodes[0]) { return }
-            // The daemon refuses if the node has crashed. Then this fault has not happened.
-            let call = APICall(.kill, on: NodeName.name(of: nodes[0]), ["for": HuntedCluster.secondsDead])
-            return order(call, refused: { [unowned self] in active[index] = nil })
-        }
-        let (list, share) = (nodes.map(String.init).joined(separator: ","), Double(fault.fault.amount) / 100)
-        order(APICall(.cutPower, ["nodes": list, "for": HuntedCluster.secondsDead, "torn": share]), refused: nil) {
-            [unowned self] answer throws(DocumentError) in
-            let result = try PowerCutResult(parsing: answer)
-            losses[index] = result.losses
-            cluster.notesOnPower.formUnion(result.notes.map { "in a power cut, \($0)" })
-        }
-    }
-
-    private func restart(_ node: Int) {
-        restarts += 1
-        order(APICall(.start, on: NodeName.name(of: node)), refused: {})
-        // A new process has the right time.
-        if !faults(.clock, on: [node]).isEmpty { set(.clock, on: [node], from: []) {} }
-    }
-
-    /// Brings a node into the state that its active faults of one kind ask for. Where they overlap, the end of one must
-    /// not end the other.
-    ///
-    /// - Parameter before: those that were active until now.
-    private func set(_ kind: Fault.Kind, on nodes: [Int], from before: [Int], refused: @escaping () -> Void) {
-        let now = faults(kind, on: nodes)
-        let amount = now.last.map { script[$0].amount } ?? 0
-        func act(_ operation: Route.Operation, _ parameters: APICall.Parameters = [:], then: Answered? = nil) {
-            order(APICall(operation, on: NodeName.name(of: nodes[0]), parameters), refused: refused, then: then)
-        }
-        switch kind {
-        // A node that the story has killed gets its clock when it starts.
-        case .clock where dead.contains(nodes[0]): break
-        case .pause where before.isEmpty: act(.pause)
-        case .pause where now.isEmpty: act(.resume)
-        case .clock: act(.clock, ["seconds": amount])
-        case .disk:
-            act(.disk, ["delay": Double(amount) / 1_000]) { [unowned self] answer throws(DocumentError) in
-                if try FieldReader(parsing: answer).integer("delayed") > 0 { met.formUnion(before) }
-            }
         default: break
         }
     }
 
-    private func setLinks() {
-        let before = ofLinks
-        ofLinks = active.mapValues(\.fault).filter { !$0.value.fault.kind.isOfNode }
-        let network = ActiveFault.network(under: ofLinks.sorted { $0.key < $1.key }.map(\.value), nodes: story.nodes)
-        order(APICall(.setFaults, body: network.json.bytes()), refused: nil) {
-            [unowned self] answer throws(DocumentError) in
-            let contacts = try FaultContact.list(inAnswer: answer)
-            met.formUnion(before.filter { contacts.contains(where: $0.value.explains) }.keys)
-        }
-    }
-
-    private typealias Answered = ([UInt8]) throws(DocumentError) -> Void
-
     /// - Parameter refused: nil if the life cannot go on after a refusal.
-    private func order(_ call: APICall, refused: (() -> Void)? = nil, then: Answered? = nil) {
+    private func order(_ call: APICall, refused: (() -> Void)? = nil, then: FaultPlayer.Answered? = nil) {
         unconfirmed += 1
         cluster.control.send(call) { [unowned self] result in
             do throws(Failure) {

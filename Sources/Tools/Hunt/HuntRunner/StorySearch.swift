@@ -12,12 +12,13 @@ final class StorySearch: Laboratory {
     enum Progress {
         /// A shorter story breaks the promise, judged with shortened waits.
         case shorter(Story, Evidence)
+        /// Nothing shorter was found.
+        case shortest(Story, Evidence)
         /// The shortest one has broken it with the whole time to settle, and goes on to be counted.
         case confirmed(Story, Evidence)
     }
 
     static let trialLives = 10
-    private static let newStoriesInRound = 16
 
     private let hunter: Hunter
     private let original: Breach
@@ -28,6 +29,7 @@ final class StorySearch: Laboratory {
     private var deadline = Instant.origin
     /// For the stories that ``firstBreaking(of:)`` has returned since the latest progress.
     private var evidence: [Story: Evidence] = [:]
+    private var shorter: (story: Story, evidence: Evidence)?
 
     init(_ hunter: Hunter, from first: Evidence, tell: @escaping (Progress) throws(Failure) -> Void) {
         (self.hunter, original, self.tell) = (hunter, first.breach, tell)
@@ -39,16 +41,18 @@ final class StorySearch: Laboratory {
     func shortest(from first: Trial) throws(Failure) -> Trial {
         var best: Trial?
         var shrinker = Shrinker(self, isStrict: true)
-        var rounds = openingRounds(for: first.story, original)[...]
+        var rounds = hunter.generator.openingRounds(for: first.story, original)[...]
         let end = MonotonicClock.now() + budget
         while MonotonicClock.now() < end, best?.isGood != true, !hunter.isSuspectCleared {
             (deadline, evidence) = (end, [:])
-            let stories = rounds.popFirst() ?? newStories()
-            guard let steady = try shrinker.firstSteady(of: stories, steadier: steadier) else { continue }
+            let stories = rounds.popFirst() ?? hunter.generator.newRound()
+            guard let steady = try shrinker.firstSteady(of: stories, steadier: hunter.generator.steadier) else {
+                continue
+            }
             if best == nil, steady.story.stepCount < first.story.stepCount { try noteShorter(steady.story) }
             let trial = try shrink(steady, with: &shrinker, isFirst: best == nil)
             if trial.breaches > 0, best.map({ trial.rank > $0.rank }) != false { best = trial }
-            rounds.insert(steadier(trial.story), at: rounds.startIndex)
+            rounds.insert(hunter.generator.steadier(trial.story), at: rounds.startIndex)
         }
         if let best { return best }
         shrinker = Shrinker(self, isStrict: false)
@@ -58,44 +62,10 @@ final class StorySearch: Laboratory {
         return Trial(story: first.story, lives: last.lives + 1, breaches: last.breaches + 1, evidence: first.evidence)
     }
 
-    /// Returns the first rounds of candidates. The guesses run before the original story, which would otherwise win and
-    /// leave them untried. A series takes long to shrink, so some new stories run before it too.
-    private func openingRounds(for story: Story, _ breach: Breach) -> [[Story]] {
-        let generator = hunter.generator
-        var guesses = story.guesses(from: breach)
-        if breach.property == .safety, !generator.hasLeader {
-            guesses = guesses.map { $0.inTurn(tempo: generator.tempo) } + guesses
-        }
-        let ordered = story.orderedGuesses(
-            from: breach,
-            types: generator.typesByRarity,
-            mayHold: generator.kinds.contains(.hold),
-            timeout: 1_000 + 2 * generator.tempo
-        )
-        let (short, long) = (guesses.filter { $0.stepCount <= 4 }, guesses.filter { $0.stepCount > 4 })
-        let widest = guesses.first { $0.faults.count == guesses.map(\.faults.count).max() }
-        let widened = [guesses.first, widest].compactMap(\.self).flatMap(steadier)
-        let cautious = story.cautiousGuesses(from: breach).filter { !$0.isSeries }
-        // Where messages show the breach, an election is the likeliest cause, whatever has started it.
-        let elections = breach.messages.isEmpty ? [] : generator.elections
-        let isStaleRead = breach.property == .safety && breach.witnesses.last?.isRead == true
-        // A fault that has begun at a message is likely to need the order.
-        let needsOrder = guesses.first?.faults.first?.trigger != nil
-        let bold = generator.canTrigger ? needsOrder ? ordered + short : short + ordered : short
-        return [(isStaleRead ? generator.staleReadStories : []) + bold + elections, long + widened, cautious]
-            + (story.isSeries ? [story.periods, newStories(), [story]] : [[story] + steadier(story)])
-    }
-
-    private func newStories() -> [Story] {
-        (0..<Self.newStoriesInRound).map { _ in hunter.generator.next(allowingSeries: false) }
-    }
-
-    private func steadier(_ story: Story) -> [Story] {
-        story.steadier(using: hunter.generator.kinds, tempo: hunter.generator.tempo)
-    }
-
     private func noteShorter(_ story: Story) throws(Failure) {
-        if let own = exchange(&evidence, with: [:])[story] { try tell(.shorter(story, own)) }
+        guard let own = exchange(&evidence, with: [:])[story] else { return }
+        shorter = (story, own)
+        try tell(.shorter(story, own))
     }
 
     /// - Parameter isFirst: whether no story is confirmed yet. Later ones are only told if they turn out better.
@@ -108,6 +78,7 @@ final class StorySearch: Laboratory {
     {
         deadline = MonotonicClock.now() + budget
         let story = try shrinker.shrink(finding) { story throws(Failure) in if isFirst { try noteShorter(story) } }
+        if isFirst, let shorter, shorter.story == story { try tell(.shortest(story, shorter.evidence)) }
         return try hunter.trial(of: story, lives: Self.trialLives) { trial, life throws(Failure) in
             if isFirst, trial.breaches == 1, life.breach != nil, let evidence = trial.evidence {
                 try tell(.confirmed(story, evidence))

@@ -57,7 +57,7 @@ final class WarmUp {
 
     private func write() {
         let attempts = history.earlier.count
-        let value = "v\(attempts == 0 ? 0 : Story.maxValue + attempts)"
+        let value = attempts == 0 ? "v0" : OwnWrite.warmUp.value(attempts - 1)
         // Each attempt starts at the next node. Otherwise a node that always times out would keep the client from
         // trying the others.
         let order = [attempts % cluster.nodes.count + 1] + cluster.nodes

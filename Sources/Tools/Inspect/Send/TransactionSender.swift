@@ -132,6 +132,9 @@ struct TransactionSender {
         }
         guard failureCount > 0 else { return }
         let all = ReadableText.count(failureCount + storedCount, "transaction")
-        throw Failure(storedCount == 0 ? .failed : .someOnly, "\(failureCount) of \(all) were not stored")
+        throw Failure(
+            storedCount == 0 ? .failed : .someOnly,
+            "\(failureCount) of \(all) \(failureCount == 1 ? "was" : "were") not stored"
+        )
     }
 }

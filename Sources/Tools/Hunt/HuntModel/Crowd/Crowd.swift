@@ -5,6 +5,9 @@ import Basics
 /// Most programs spend a life waiting for their own timeouts, so a machine can carry many more clusters than it has
 /// processors. Others, such as JVMs, need all of it to start. So a few lives always run, and more join them one by one for
 /// as long as the processors are mostly idle.
+///
+/// A race is the exception. Its node must restart before the program's timeouts expire, so it gets a quiet machine, on
+/// which no other cluster is starting.
 package struct Crowd: Sendable {
     /// One look at the machine.
     package struct Room: Sendable {
@@ -18,17 +21,36 @@ package struct Crowd: Sendable {
         }
     }
 
+    package enum Phase: Sendable { case starting, awaitingQuiet, playing, judging }
+
+    /// A running life.
+    package struct Member: Sendable {
+        package var phase = Phase.starting
+        /// Whether the story begins only when ``Crowd/nextToPlay(among:)`` names it.
+        package let needsQuiet: Bool
+        private let restartsInRace: Bool
+
+        init(_ story: Story, needsQuiet: Bool) {
+            (self.needsQuiet, restartsInRace) = (needsQuiet, story.faults.contains { $0.race?.restarts == true })
+        }
+
+        /// Whether the life is loading the machine with new processes.
+        fileprivate var isNoisy: Bool { phase == .starting || phase == .playing && restartsInRace }
+    }
+
     package static let maxLives = 24
     /// How often to look at the machine. By then a new cluster's load is visible.
     package static let interval: Duration = .milliseconds(100)
     private static let minIdleShare = 0.4
     private static let minFreeShare = 0.5
+    private static let quietElections = 4
 
     /// So many lives run whatever the load.
     package private(set) var width: Int
     /// Whether further lives may join.
     package private(set) var grows: Bool
     private var hasRoom = false
+    private var elections = 0
 
     package init(width: Int, grows: Bool) {
         (self.width, self.grows) = (width, grows)
@@ -39,13 +61,35 @@ package struct Crowd: Sendable {
     }
 
     /// Returns whether another life may begin.
-    ///
-    /// - Parameter starting: the number of running lives whose clusters are not ready yet.
-    package func admits(beside running: Int, starting: Int) -> Bool {
-        running < width || grows && hasRoom && running < Self.maxLives && starting < 2 * width
+    package func admits(beside lives: [Member]) -> Bool {
+        if lives.contains(where: { $0.needsQuiet && ($0.phase == .awaitingQuiet || $0.phase == .playing) }) {
+            return false
+        }
+        let starting = lives.count { $0.phase == .starting }
+        return lives.count < width || grows && hasRoom && lives.count < Self.maxLives && starting < 2 * width
     }
 
-    package mutating func lifeBegan() { hasRoom = false }
+    /// Notes that a life begins.
+    package mutating func admit(_ story: Story, isSearch: Bool) -> Member {
+        hasRoom = false
+        return Member(
+            story,
+            needsQuiet: isSearch ? countElections(in: story) : story.faults.contains { $0.kind == .race }
+        )
+    }
+
+    /// Counts a series of elections in a search, and returns whether it gets a quiet machine. Waiting delays the other
+    /// lives, so only the first few series wait, and then every few.
+    private mutating func countElections(in story: Story) -> Bool {
+        guard story.faults.count > 1, story.faults.allSatisfy({ $0.kind == .race }) else { return false }
+        elections += 1
+        return elections <= Self.quietElections || elections.isMultiple(of: Self.quietElections)
+    }
+
+    /// Returns the place of a waiting life whose story may begin now.
+    package static func nextToPlay(among lives: [Member]) -> Int? {
+        lives.contains(where: \.isNoisy) ? nil : lives.firstIndex { $0.phase == .awaitingQuiet }
+    }
 
     /// Notes that a cluster has failed to start beside so many others, although it has started alone.
     package mutating func startFailed(beside others: Int) { (width, grows) = (min(width, others), false) }

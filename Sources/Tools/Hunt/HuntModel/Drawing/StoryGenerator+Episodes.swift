@@ -58,20 +58,6 @@ extension StoryGenerator {
             + (reads ? [ClientRequest(at: time + 2, value: nil, node: .formerLeader)] : [])
     }
 
-    /// The simplest stories of a stale read: they cut a node off, write to another, and read from the first. The
-    /// original life may have hit the short lag of normal replication, which rarely happens twice.
-    package var staleReadStories: [Story] {
-        guard reads, nodes > 1, let reader = roles.last else { return [] }
-        let requests = [
-            ClientRequest(at: 1, value: "v1", node: roles[0]), ClientRequest(at: 2, value: nil, node: reader),
-        ]
-        let deaf = roles.dropLast().map { Fault(kind: .oneway, at: 0, length: Fault.moment, roles: [$0, reader]) }
-        return [[Fault(kind: .cut, at: 0, length: Fault.moment, roles: [reader])], hasLeader ? [deaf[0]] : deaf]
-            .filter { kinds.contains($0[0].kind) }.map {
-                Story(nodes: nodes, requests: requests, faults: $0).inTurn(tempo: tempo)
-            }
-    }
-
     /// Returns a request whose value, if it has one, is still to be numbered.
     private mutating func request(at time: Milliseconds) -> ClientRequest {
         let value = reads && pick([true, false]) ? nil : "v"

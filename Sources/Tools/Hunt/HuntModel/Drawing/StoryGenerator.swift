@@ -14,8 +14,10 @@ package struct StoryGenerator: Sendable {
     private static let absences: [Milliseconds] = [2_000, 6_000, 20_000, 45_000]
     private static let maxFailoverTimeout: Milliseconds = 120_000
     /// A program whose tempo reaches `minSeriesTempo` gets a series of faults in every life except one in
-    /// `seriesCycle`. A series lasts `seriesLength` times the tempo.
+    /// `seriesCycle`. A series lasts `seriesLength` times the tempo. With the next lower tempo, series begin after
+    /// `livesBeforeSeries`: a server whose first election happened to be quick is still expensive to start.
     private static let minSeriesTempo: Milliseconds = 400
+    private static let livesBeforeSeries = 32
     private static let seriesCycle = 4
     private static let seriesLength = 6
     /// A series takes long to play and to judge, so the hunt begins none near the end of its search.
@@ -82,8 +84,6 @@ package struct StoryGenerator: Sendable {
     /// Whether several nodes send a type of message, which a race needs.
     package var hasContestedTypes: Bool { !census.contestedTypes.isEmpty }
 
-    package var typesByRarity: [String] { census.typesByRarity }
-
     /// Learns the types of message from a life, and whether its story is worth a sequel.
     ///
     /// - Parameter messages: empty if they were not read.
@@ -139,7 +139,8 @@ package struct StoryGenerator: Sendable {
     package mutating func next(allowingSeries: Bool = true) -> Story {
         drawn += 1
         random = SeededGenerator(seed: "\(seed) \(drawn)".stableHash)
-        let isSeries = allowingSeries && tempo >= Self.minSeriesTempo && !isTempoFixed && drawn % Self.seriesCycle != 1
+        let startsSlowly = tempo >= Self.minSeriesTempo || tempo > Self.tempos[0] && drawn > Self.livesBeforeSeries
+        let isSeries = allowingSeries && startsSlowly && !isTempoFixed && drawn % Self.seriesCycle != 1
         let isElections = allowingSeries && canRaceElections && drawn.isMultiple(of: Self.electionCycle)
         let story = isElections ? seriesOfElections() : isSeries ? series() : sequel() ?? single()
         played += story.end
@@ -167,7 +168,7 @@ package struct StoryGenerator: Sendable {
     /// Returns many short episodes in one story, so that a program which starts slowly does not spend the hunt starting.
     private mutating func series() -> Story {
         var (story, time) = (Story(nodes: nodes), 0)
-        while time < min(Self.maxStretch, Self.seriesLength * tempo) {
+        while time < min(Self.maxStretch, Self.seriesLength * max(tempo, Self.minSeriesTempo)) {
             let (span, before) = (max(minSpan, min(tempo, pick(Self.episodeSpans))), story.faults.count)
             addEpisode(to: &story, at: time, span: span, faults: pick([1, 1, 2]), requests: 0...1)
             // A killed node needs time to start. Faults meanwhile would mostly meet a cluster that serves nobody.

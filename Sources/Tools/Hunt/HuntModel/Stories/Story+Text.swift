@@ -90,7 +90,7 @@ extension Story {
         requests.append(request)
     }
 
-    /// Higher values are left to the writes with which a life finds out whether the cluster works.
+    /// Higher values belong to an ``OwnWrite``.
     package static let maxValue = 9_999
 }
 

@@ -120,7 +120,11 @@ import Testing
             2ms read at node-3 and wait
 
             """
-        #expect(generator.staleReadStories.map { $0.text(comments: []) } == [text])
+        let mirrored = text.replacing("node-3", with: "node-x").replacing("node-1", with: "node-3").replacing(
+            "node-x",
+            with: "node-1"
+        )
+        #expect(generator.staleReadStories.map { $0.text(comments: []) } == [text, mirrored])
     }
 
     @Test func aSlowClientGetsFewerRequests() {

@@ -62,7 +62,7 @@ struct JSONParser: ~Copyable {
         }
         guard text[position] == UInt8(ascii: "}") else { throw unexpected(at: position, expected: .commaOrObjectEnd) }
         close(object)
-        try KeyOrder.sort(memberCount, keysOf: object, in: entries, text)
+        if !limits.allowsDuplicateKeys { try KeyOrder.sort(memberCount, keysOf: object, in: entries, text) }
     }
 
     private mutating func parseArray(depth: Int) throws(JSONError) {

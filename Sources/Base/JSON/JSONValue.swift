@@ -242,10 +242,11 @@ package struct JSONObject: Sendable, Equatable {
         }
     }
 
-    /// Compares bytes, because Swift's `==` ignores differences in Unicode normalisation and JSON does not.
+    /// Compares bytes, because Swift's `==` ignores differences in Unicode normalisation and JSON does not. Where
+    /// ``JSONLimits/allowsDuplicateKeys`` has let a key in twice, the last counts.
     private func index(of key: String) -> Int? {
         let count = key.utf8.count
-        return members.firstIndex { $0.key.utf8.count == count && $0.key.utf8.elementsEqual(key.utf8) }
+        return members.lastIndex { $0.key.utf8.count == count && $0.key.utf8.elementsEqual(key.utf8) }
     }
 
     mutating func append(uniqueKey key: String, value: JSONValue) {

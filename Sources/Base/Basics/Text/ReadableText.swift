@@ -99,9 +99,9 @@ package enum ReadableText {
         }
     }
 
-    /// Returns the number with one or two decimals; negative numbers become zero.
+    /// Returns the number with so many decimals; negative numbers become zero.
     package static func decimal(_ value: Double, places: Int) -> String {
-        let scale = places == 2 ? 100 : 10
+        let scale = (0..<places).reduce(1) { scale, _ in scale * 10 }
         let scaled = Int((max(0, value) * Double(scale)).rounded())
         let fraction = String(scaled % scale)
         return "\(scaled / scale)." + String(repeating: "0", count: places - fraction.count) + fraction

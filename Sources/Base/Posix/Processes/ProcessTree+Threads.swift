@@ -18,6 +18,9 @@ extension ProcessActivity {
         state == "S" && ["inet_csk_accept", "__skb_wait_for_more_packets"].contains { waitsIn?.hasPrefix($0) == true }
     }
 
+    /// Whether the thread waits in read(2) for a pipe.
+    package var isReadingPipe: Bool { state == "S" && waitsIn?.contains("pipe_read") == true }
+
     /// Whether the thread is known not to wait for events: it computes, or waits for a time, a lock or a child.
     package var isOccupied: Bool {
         state != "S" || isWaitingForChild || ["nanosleep", "futex_"].contains { waitsIn?.contains($0) == true }

@@ -104,20 +104,16 @@ extension SpawnRequest {
         with start: (SpawnRequest) throws(SpawnError) -> ProcessHandle = SpawnRequest.plainly,
         readingOutput take: (consuming FileDescriptor) -> Void
     ) throws(SpawnError) -> ProcessHandle {
-        var ends: [Int32] = [-1, -1]
-        do throws(SystemCallError) {
-            _ = try systemCall("pipe", command) { pipe(&ends) }
+        let pipe: Pipe
+        do {
+            pipe = try Pipe(nonblocking: .reader)
         } catch {
             throw .system(error)
         }
-        let reader = FileDescriptor(owning: ends[0])
-        let writer = FileDescriptor(owning: ends[1])
-        for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
-        _ = fcntl(reader.rawValue, F_SETFL, O_NONBLOCK)
         var request = self
-        request.output = .descriptors(output: writer.rawValue, error: writer.rawValue)
+        request.output = .descriptors(output: pipe.writer.rawValue, error: pipe.writer.rawValue)
         let process = try start(request)
-        take(reader)
+        take(pipe.reader)
         return process
     }
 

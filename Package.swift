@@ -19,8 +19,8 @@ let executables: [Target] = [
 /// What a person does with a cluster.
 let tools: [Target] = [
     .library("Tools/Hunt/HuntRunner", on: ["Inspect", "Workload"], .unoptimised),
-    .library("Tools/Hunt/Workload", on: ["HuntModel", "Transport", "WireCalls"]),
-    .library("Tools/Hunt/HuntModel", on: ["ClusterConfig", "ControlAPI"]),
+    .library("Tools/Hunt/Workload", on: ["HuntModel", "MaelstromLines", "Transport", "WireCalls"]),
+    .library("Tools/Hunt/HuntModel", on: ["ControlAPI", "MaelstromModel"]),
     // `check` sends the transactions of `bench`.
     .library("Tools/Check", on: ["Bench"], .unoptimised),
     .library("Tools/Bench", on: ["CommandKit", "Transport"]),
@@ -31,10 +31,12 @@ let tools: [Target] = [
 
 /// What keeps a cluster running, whatever program its nodes run.
 let cluster: [Target] = [
-    .library("Cluster/Daemon", on: ["Gossip", "PageFiles", "Transport", "WireCalls"]),
-    .library("Cluster/Wire/WireProcess", on: ["WireCalls"]),
+    .library("Cluster/Daemon", on: ["Gossip", "MaelstromLines", "PageFiles", "Transport", "WireCalls"]),
+    .library("Cluster/Wire/WireProcess", on: ["MaelstromLines", "WireCalls"]),
     .library("Cluster/Wire/WireCalls", on: ["ClusterFiles", "EventLoop", "WireModel"]),
     .library("Cluster/Wire/WireModel", on: ["ControlAPI", "WebSocket"]),
+    .library("Cluster/Maelstrom/MaelstromLines", on: ["EventLoop", "MaelstromModel"]),
+    .library("Cluster/Maelstrom/MaelstromModel", on: ["ClusterConfig"]),
     .library("Cluster/Page/PageFiles", on: ["CPage", "Hashing"]),
     .cLibrary("Cluster/Page/CPage", exclude: ["files"]),
     .cLibrary("Cluster/CExamples"),
@@ -75,7 +77,7 @@ let tests: [Target] =
         "Tools/CommandKit",
         "Cluster/Daemon", "Cluster/Wire/WireProcess", "Cluster/Wire/WireCalls", "Cluster/Wire/WireModel",
         "Cluster/Page/PageFiles", "Cluster/ClusterFiles", "Cluster/ClusterConfig", "Cluster/ControlAPI",
-        "Cluster/Supervision",
+        "Cluster/Supervision", "Cluster/Maelstrom/MaelstromLines", "Cluster/Maelstrom/MaelstromModel",
         "Mesh/BuiltInNode", "Mesh/Simulation", "Mesh/Gossip",
         "Network/Transport", "Network/WebSocket", "Network/HTTP1",
         "Base/EventLoop", "Base/Posix", "Base/JSON", "Base/YAML", "Base/Hashing", "Base/Basics",

@@ -88,10 +88,10 @@ def test_no_caller_spells_a_route():
 
 
 def test_only_a_node_chooses_its_driver():
-    code = files_with(r"^(?!\s*//).*\b(ObservedNode|ReportingNode)\b")
+    code = files_with(r"^(?!\s*//).*\b(ObservedNode|PipedNode|ReportingNode)\b")
     assert {file.name for file in code if file.parent.name not in {"ObservedNodes", "ReportingNodes"}} == {"Node.swift"}
 
 
-def test_only_the_reader_of_hunt_yaml_names_a_checker():
+def test_only_workloads_and_the_reader_of_hunt_yaml_name_a_checker():
     code = files_with(r"^(?!\s*//).*\b[A-Z]\w+Checker\b")
-    assert {file.name for file in code if file.parent.name != "Checkers"} == {"HuntPlan+Parsing.swift"}
+    assert {file.name for file in code if file.parent.name not in {"Checkers", "Workloads"}} == {"HuntPlan+Parsing.swift"}

@@ -94,7 +94,7 @@ extension Verb {
         ("Watch it", [.ui, .top, .logs, .events, .messages, .record, .lesson]),
         ("Work with nodes", [.send, .exec, .attach, .start, .stop, .restart, .restore]),
         ("Break it", [.kill, .pause, .resume, .partition, .link, .heal]),
-        ("Test and measure", [.checkNode, .hunt, .bench, .simulate]),
+        ("Test and measure", [.checkNode, .hunt, .maelstrom, .bench, .simulate]),
         ("Other verbs", [.export, .completions, .help, .version]),
     ]
 

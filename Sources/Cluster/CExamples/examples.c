@@ -59,6 +59,10 @@ static const struct example_file files[] = {
 #include "../Page/CPage/entry.h"
 #define EMBEDDED "../../../../Examples/swim/node.py"
 #include "../Page/CPage/entry.h"
+#define EMBEDDED "../../../../Examples/glomers/cluster.yaml"
+#include "../Page/CPage/entry.h"
+#define EMBEDDED "../../../../Examples/glomers/node.py"
+#include "../Page/CPage/entry.h"
 };
 
 const struct example_file *example_file(unsigned long index) {

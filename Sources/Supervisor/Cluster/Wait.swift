@@ -122,6 +122,13 @@ struct WaitCondition: Equatable, Sendable {
     func requireChance(in status: ClusterStatus) throws(Failure) {
         let shortfall = Shortfall(status)
         if needsMesh, let failure = shortfall.failedNodes { throw failure }
+        if needsConverged, let sample = status.sample {
+            throw Failure(
+                .failed,
+                "cannot tell whether the nodes have converged: they keep no transactions.json, and take requests such as \(sample.text())",
+                advice: "Ask each node with: supervisor send --node NODE REQUEST"
+            )
+        }
         // Unknown pools are an error only once a link exists. Before that, the programs may turn out to make no links.
         if needsConverged, status.mesh.isConverged == nil, status.mesh.links + status.mesh.linksCut > 0 {
             throw shortfall.unknownPools

@@ -72,6 +72,12 @@ enum Export {
         }
         let layout = try invocation.layout()
         let plan = try layout.loadPlan()
+        if plan.maelstrom != nil {
+            throw Failure(
+                .configuration,
+                "nodes that speak Maelstrom's protocol cannot be exported: nothing would carry their messages"
+            )
+        }
         let template: NodeTemplate
         do {
             template = try TemplateFolder.load(plan, layout).template

@@ -100,7 +100,9 @@ enum Init {
         }
         for (path, file) in zip(paths, files) {
             try reporting(Directory.createParents(of: path))
-            try reporting(File.create(path, with: file.contents))
+            try reporting(
+                File.create(path, with: file.contents, mode: file.contents.starts(with: "#!".utf8) ? 0o755 : 0o644)
+            )
         }
         return paths
     }

@@ -78,6 +78,15 @@ enum Check {
         }
         let layout = try invocation.announcedLayout()
         let plan = try layout.loadPlan()
+        if let workload = plan.maelstrom?.workload {
+            let advice =
+                "Test them with: supervisor hunt, or: supervisor maelstrom test -w \(workload.rawValue) --bin PROGRAM"
+            throw Failure(
+                .configuration,
+                "`check` is for nodes that speak HANDSHAKE and TRANSACTION, and these speak Maelstrom's protocol",
+                advice: advice
+            )
+        }
         invocation.noteUnused(by: plan, in: layout)
         if let advice = OriginalNode.advice(in: layout) {
             throw Failure(.configuration, "there is no program in node-1 that is recognised", advice: advice)

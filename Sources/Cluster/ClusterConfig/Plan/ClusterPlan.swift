@@ -21,6 +21,8 @@ package struct ClusterPlan: Equatable, Sendable {
     /// The folder that is copied into each node's folder; absolute, or relative to the cluster's directory.
     package var template = "templates/node"
     package var worker = WorkerPlan()
+    /// Nil unless the nodes speak Maelstrom's protocol.
+    package var maelstrom: MaelstromPlan?
     /// Lists of the cluster's nodes, by the name that a placeholder such as `{{list.members}}` contains.
     package var lists: [String: NodeList] = [:]
     package var wire = WirePolicy.on

@@ -141,12 +141,15 @@ extension ClusterPlan {
     }
 
     /// The links that the mesh should have; those of built-in nodes follow from the topology.
-    package var expectedLinks: MeshPolicy.Links { runsOwnPrograms ? mesh.links : .full }
+    package var expectedLinks: MeshPolicy.Links { maelstrom != nil ? .none : runsOwnPrograms ? mesh.links : .full }
 
     /// Whether connections between nodes are to pass through the wire: a program of the user's own applies no faults.
     package var observesConnections: Bool {
-        wire == .all || (runsOwnPrograms || hosts == .separate || allowsPowerCuts) && wire == .on
+        wire == .all || (runsOwnPrograms && maelstrom == nil || hosts == .separate || allowsPowerCuts) && wire == .on
     }
+
+    /// Whether a wire process runs. It carries Maelstrom's messages without intercepting any call, even with `wire: off`.
+    package var needsWireProcess: Bool { observesConnections || maelstrom != nil }
 
     /// Returns the addresses that a node knows when it starts.
     ///

@@ -50,7 +50,7 @@ extension ClusterPlan {
 
     private static let keys = [
         "name", "nodes", "base_port", "hosts", "template", "worker", "lists", "wire", "ui", "restart", "stop",
-        "health", "hooks", "logs", "mesh", "overrides", "power_cuts",
+        "health", "hooks", "logs", "mesh", "overrides", "power_cuts", "maelstrom",
     ]
 
     private init(_ root: YAMLNode, defaults: ClusterPlan, _ problems: ConfigProblems) {
@@ -77,6 +77,8 @@ extension ClusterPlan {
         logs = LogPolicy(in: file)
         mesh = MeshPolicy(in: file, basePort: basePort)
         overrides = NodeOverride.all(in: file, basePort: basePort)
+        maelstrom = MaelstromPlan(in: file)
+        checkMaelstrom(file)
         checkPorts(file)
         checkHosts(file)
         checkKnownPeers(file)

@@ -17,6 +17,8 @@ package enum DefaultConfiguration {
           stdin: false              # true: programs read what you type in `supervisor attach`
           reports: false            # true: programs tell the supervisor their links, pools and messages
 
+        # maelstrom: broadcast      # the nodes speak Maelstrom's protocol, and take the requests of this workload
+
         lists: {}                   # a text with a part for each node, for {{list.NAME}}
 
         wire: on                    # observe the connections between programs of your own; off leaves them direct

@@ -10,7 +10,7 @@ extension ClusterPlan {
 
     /// The plan with the keys and notations of cluster.yaml.
     package var json: JSONValue {
-        [
+        var members: JSONObject = [
             "name": .string(name), "nodes": .number(JSONNumber(nodes)), "base_port": .number(JSONNumber(basePort)),
             "hosts": .string(hosts.rawValue), "template": .string(template), "worker": worker.json,
             "lists": .members(lists.sorted { $0.key < $1.key }.map { ($0, $1.json) }),
@@ -25,6 +25,8 @@ extension ClusterPlan {
             "mesh": mesh.json,
             "overrides": .members(overrides.sorted { $0.key < $1.key }.map { (NodeName.name(of: $0), $1.json) }),
         ]
+        members["maelstrom"] = maelstrom?.json
+        return .object(members)
     }
 }
 

@@ -83,6 +83,10 @@ package struct CopyContents: Sendable {
         }
     }
 
+    package init(nothingOf layout: Layout) {
+        (self.layout, room, data) = (layout, FreeSpace(bytes: 0), UserData(around: layout))
+    }
+
     /// Those of the linked paths that a program may expect to be ordinary files.
     package var linkedData: [String] { linked.filter { !UserData.isLibrary($0) } }
 

@@ -44,7 +44,7 @@ package struct Enclosure: Sendable {
         originals = contents.originals
         aliases = contents.aliases
         let writable = contents.shared + (originals.contains(where: root.isWithin) ? [root] : [])
-        barrier = WriteBarrier.Kind.allCases.lazy.compactMap { [originals] in
+        barrier = (originals.isEmpty ? [] : WriteBarrier.Kind.allCases).lazy.compactMap { [originals] in
             // Any error means that this system lacks this kind of barrier. The command warns the user if no kind works.
             try? WriteBarrier($0, protecting: originals, except: writable)
         }.first { _ in true }

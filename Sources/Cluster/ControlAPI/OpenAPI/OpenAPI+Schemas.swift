@@ -13,7 +13,8 @@ extension OpenAPI {
             ]),
             "HeldMessage": object(["from": text, "to": text, "type": text, "name": text]),
             "ReleasedTrap": object(["released": flag]),
-            "Node": object(node), "NodeWithDisk": object(node.adding(["delayed": count])),
+            "Node": object(node, optional: ["maelstrom_id"]),
+            "NodeWithDisk": object(node.adding(["delayed": count]), optional: ["maelstrom_id"]),
             "LastExit": lastExit, "NodeState": words(NodeState.allCases.map(\.rawValue)),
             "Nodes": object(["nodes": list(reference("Node"))]),
             "NodeSurroundings": object([
@@ -32,7 +33,10 @@ extension OpenAPI {
             "PageAddress": object(["url": optional("string"), "note": optional("string"), "advice": optional("string")]
             ),
             "Transaction": ["type": "object", "description": "A transaction's data, or a whole TRANSACTION message."],
-            "Submitted": object(["id": text, "node": text, "duplicate": flag], optional: ["duplicate"]),
+            "Submitted": object(
+                ["id": text, "node": text, "duplicate": flag, "reply": ["type": "object"]],
+                optional: ["duplicate", "reply"]
+            ),
             "SubmittedBatch": object(["results": list(["anyOf": [reference("Submitted"), reference("Error")]])]),
             "ResetResult": object(["formed": flag, "message_cursor": count, "event_cursor": count]),
             "PowerCut": object([
@@ -52,12 +56,16 @@ extension OpenAPI {
     }
 
     private static var status: JSONValue {
-        object([
-            "schema": ["const": .integer(ClusterStatus.schema)], "name": text, "directory": text,
-            "supervisor": ["anyOf": [reference("Supervisor"), ["type": "null"]]], "mesh": reference("Mesh"),
-            "nodes": list(reference("Node")), "notes": list(text), "unreached": list(text), "caveats": list(text),
-            "unapplied_configuration": ["anyOf": [text, ["type": "null"]]],
-        ])
+        object(
+            [
+                "schema": ["const": .integer(ClusterStatus.schema)], "name": text, "directory": text,
+                "supervisor": ["anyOf": [reference("Supervisor"), ["type": "null"]]], "mesh": reference("Mesh"),
+                "nodes": list(reference("Node")), "notes": list(text), "unreached": list(text), "caveats": list(text),
+                "unapplied_configuration": ["anyOf": [text, ["type": "null"]]], "sample": ["type": "object"],
+                "maelstrom": object(["messages": count, "stale_answers": count, "changes": count]),
+            ],
+            optional: ["sample", "maelstrom"]
+        )
     }
 
     private static var supervisor: JSONValue {
@@ -113,7 +121,7 @@ extension OpenAPI {
             "reason": optional("string"), "updated": list(text), "outdated": list(text),
             "next_restart_seconds": optional("number"), "stored_nothing": flag,
             "uptime_seconds": optional("number"), "cpu_seconds": optional("number"),
-            "memory_bytes": optional("integer"), "directory": text,
+            "memory_bytes": optional("integer"), "directory": text, "maelstrom_id": text,
         ]
     }
 
@@ -140,9 +148,9 @@ extension OpenAPI {
             [
                 "cursor": count, "time": time, "event": words(ClusterEvent.Kind.allCases.map(\.rawValue)),
                 "message": text, "node": text, "state": reference("NodeState"), "mesh": reference("MeshProgress"),
-                "partition": list(list(text)), "crash": text,
+                "partition": list(list(text)), "crash": text, "mistake": object(["problem": text, "advice": text]),
             ],
-            optional: ["node", "state", "mesh", "partition", "crash"]
+            optional: ["node", "state", "mesh", "partition", "crash", "mistake"]
         )
     }
 

@@ -6,22 +6,28 @@ package struct Receipt: Equatable, Sendable {
     package let node: String
     /// Whether the node has said that it had the transaction before.
     package let isDuplicate: Bool
+    /// The body of the node's reply, if it was sent a request of Maelstrom's protocol.
+    package let reply: JSONValue?
 
-    package init(id: String, node: String, isDuplicate: Bool = false) {
+    package init(id: String, node: String, isDuplicate: Bool = false, reply: JSONValue? = nil) {
         self.id = id
         self.node = node
         self.isDuplicate = isDuplicate
+        self.reply = reply
     }
 
     package init(_ fields: FieldReader) throws(DocumentError) {
         id = try fields.string("id")
         node = try fields.string("node")
         isDuplicate = try fields.has("duplicate") ? fields.bool("duplicate") : false
+        reply = fields.json("reply")
     }
 
     package var json: JSONValue {
-        guard isDuplicate else { return ["id": .string(id), "node": .string(node)] }
-        return ["id": .string(id), "node": .string(node), "duplicate": true]
+        var members: JSONObject = ["id": .string(id), "node": .string(node)]
+        if isDuplicate { members["duplicate"] = true }
+        members["reply"] = reply
+        return .object(members)
     }
 }
 

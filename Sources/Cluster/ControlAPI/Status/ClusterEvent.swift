@@ -37,6 +37,18 @@ package struct ClusterEvent: Equatable, Sendable {
     /// Why the node's process has exited although nobody asked it to: the program's own reason, or else its exit status.
     /// Exactly one event has it for each such exit.
     package var crash: String?
+    /// How the node has broken the protocol that cluster.yaml names, and what to do. Only with ``Kind/warning``.
+    package var mistake: Mistake?
+
+    package struct Mistake: Equatable, Sendable {
+        /// A sentence without its subject, which is the node.
+        package let problem: String
+        package let advice: String
+
+        package init(_ problem: String, advice: String) {
+            (self.problem, self.advice) = (problem, advice)
+        }
+    }
 
     package init(
         cursor: Int,
@@ -47,7 +59,8 @@ package struct ClusterEvent: Equatable, Sendable {
         state: NodeState? = nil,
         mesh: MeshProgress? = nil,
         partition: [[String]]? = nil,
-        crash: String? = nil
+        crash: String? = nil,
+        mistake: Mistake? = nil
     ) {
         self.cursor = cursor
         self.time = time
@@ -58,6 +71,7 @@ package struct ClusterEvent: Equatable, Sendable {
         self.mesh = mesh
         self.partition = partition
         self.crash = crash
+        self.mistake = mistake
     }
 
     package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
@@ -72,6 +86,9 @@ package struct ClusterEvent: Equatable, Sendable {
         mesh = fields.has("mesh") ? try MeshProgress(try fields.object("mesh")) : nil
         partition = try fields.optional("partition", fields.lists)
         crash = try fields.optional("crash", fields.string)
+        if let found = try fields.optional("mistake", fields.object) {
+            mistake = Mistake(try found.string("problem"), advice: try found.string("advice"))
+        }
     }
 
     package var json: JSONValue {
@@ -84,6 +101,9 @@ package struct ClusterEvent: Equatable, Sendable {
         if let mesh { members["mesh"] = mesh.json }
         if let partition { members["partition"] = .array(partition.map { .array($0.map(JSONValue.string)) }) }
         if let crash { members["crash"] = .string(crash) }
+        if let mistake {
+            members["mistake"] = ["problem": .string(mistake.problem), "advice": .string(mistake.advice)]
+        }
         return .object(members)
     }
 

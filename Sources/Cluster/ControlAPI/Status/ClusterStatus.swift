@@ -32,6 +32,12 @@ package struct ClusterStatus: Equatable, Sendable {
     package var caveats: [String] = []
     /// The name of the configuration file, if its settings have changed since the daemon read it.
     package var unappliedConfiguration: String?
+    /// The request to submit in place of a sample transaction; nil if the nodes take transactions.
+    package var sample: JSONValue?
+    /// As of the latest sync; nil unless the nodes speak Maelstrom's protocol.
+    package var pipeTraffic: PipeTraffic?
+
+    package var takesTransactions: Bool { sample == nil }
 
     package init(name: String, directory: String, supervisor: Supervisor?, mesh: MeshStatus, nodes: [NodeStatus]) {
         self.name = name
@@ -56,16 +62,20 @@ package struct ClusterStatus: Equatable, Sendable {
         unreached = try fields.optional("unreached", fields.strings) ?? []
         caveats = try fields.optional("caveats", fields.strings) ?? []
         unappliedConfiguration = try fields.optional("unapplied_configuration", fields.string)
+        sample = fields.json("sample")
+        pipeTraffic = try fields.optional("maelstrom", fields.object).map(PipeTraffic.init)
     }
 
     package var json: JSONValue {
-        [
+        var members: JSONObject = [
             "schema": .integer(Self.schema), "name": .string(name), "directory": .string(directory),
             "supervisor": .optional(supervisor, \.json), "mesh": mesh.json, "nodes": .array(nodes.map(\.json)),
             "notes": .array(notes.map(JSONValue.string)), "unreached": .array(unreached.map(JSONValue.string)),
             "caveats": .array(caveats.map(JSONValue.string)),
             "unapplied_configuration": .optional(unappliedConfiguration, JSONValue.string),
         ]
+        (members["sample"], members["maelstrom"]) = (sample, pipeTraffic?.json)
+        return .object(members)
     }
 }
 

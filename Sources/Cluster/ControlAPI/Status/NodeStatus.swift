@@ -6,6 +6,8 @@ package struct NodeStatus: Equatable, Sendable {
     /// `node-3`.
     package var name: String
     package var number: Int
+    /// The name that the node has in Maelstrom's protocol, such as `n2`; nil if it does not speak that.
+    package var protocolID: String?
     package var state: NodeState
     package var pid: Int?
     /// `localhost`, or the node's own address with separate hosts.
@@ -56,6 +58,7 @@ package struct NodeStatus: Equatable, Sendable {
     init(_ fields: FieldReader) throws(DocumentError) {
         name = try fields.string("name")
         number = try fields.integer("number")
+        protocolID = try fields.optional("maelstrom_id", fields.string)
         guard let state = NodeState(rawValue: try fields.string("state")) else {
             throw fields.bad("state", "one of \(NodeState.allCases.map(\.rawValue).joined(separator: ", "))")
         }
@@ -88,7 +91,7 @@ package struct NodeStatus: Equatable, Sendable {
     }
 
     package var json: JSONValue {
-        [
+        var members: JSONObject = [
             "name": .string(name), "number": .integer(number), "state": .string(state.rawValue),
             "pid": .optional(pid, JSONValue.integer), "host": .string(host), "port": .integer(port),
             "listens": .optional(listens) { .array($0.map(\.json)) },
@@ -106,6 +109,8 @@ package struct NodeStatus: Equatable, Sendable {
             "cpu_seconds": .optional(cpuSeconds, JSONValue.seconds),
             "memory_bytes": .optional(memoryBytes, JSONValue.integer), "directory": .string(directory),
         ]
+        members["maelstrom_id"] = protocolID.map(JSONValue.string)
+        return .object(members)
     }
 }
 

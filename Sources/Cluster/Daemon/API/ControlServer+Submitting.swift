@@ -6,11 +6,8 @@ extension ControlServer {
     /// Passes a transaction to a node, and answers as the node's ``Intake`` says.
     func submit(_ body: [UInt8], to name: String?, answer: @escaping (Result<Receipt, APIError>) -> Void) {
         do {
-            let message = try Self.message(body)
-            let node = try recipient(name)
-            try node.driver.submit(message) { [name = node.name] in
-                answer($0.map { Receipt(id: $0.id, node: name, isDuplicate: $0.isDuplicate) })
-            }
+            let submission = try Submission(body)
+            try recipient(name).driver.submit(submission, answer: answer)
         } catch {
             answer(.failure(error))
         }
@@ -57,20 +54,5 @@ extension ControlServer {
             throw APIError(.unavailable, "no node is ready; check them with: supervisor status")
         }
         return node
-    }
-
-    /// Returns the body if it is a TRANSACTION message, or wraps it in one. The text is copied unchanged, so that
-    /// numbers keep all their digits.
-    static func message(_ body: [UInt8]) throws(APIError) -> String {
-        let value: JSONValue
-        do {
-            value = try JSONValue(parsing: body)
-        } catch {
-            throw APIError(.badRequest, "the transaction is not JSON: \(error.description(in: body))")
-        }
-        guard let object = value.object else { throw APIError(.badRequest, "the transaction is not a JSON object") }
-        let text = String(decoding: body, as: UTF8.self)
-        if object["type"] == "TRANSACTION", object["data"] != nil { return text }
-        return "{\"type\":\"TRANSACTION\",\"data\":\(text)}"
     }
 }

@@ -13,7 +13,7 @@ extension Cluster {
     /// - Returns: the nodes being started, and the paths that were skipped.
     func addNodes(_ request: AddNodes, updates: Bool) throws(APIError) -> NodeNames {
         try requireStarting()
-        try wire.requireForSeparateHosts()
+        try wire.requireForNodes()
         try checkMembers(request)
         // Reread the template, which may have been fixed since. Other changes to the configuration need a new daemon.
         let fresh = ClusterSetup(plan: setup.plan, template: try TemplateFolder.load(setup.plan, layout))

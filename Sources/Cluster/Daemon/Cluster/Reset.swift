@@ -133,6 +133,7 @@ struct Reset {
     private func problem(since: Instant) -> String? {
         for node in cluster.nodes where node.lifecycle.state != .ready {
             if node.failure != nil { return "\(node.name) failed\(reason(of: node))" }
+            if node.driver.cannotGetReady, let complaint = node.driver.complaint { return "\(node.name) \(complaint)" }
             if !node.isMeantToRun { return "\(node.name) is \(node.lifecycle.state.rawValue)\(reason(of: node))" }
             if node.driver.startCondition == .freePort {
                 return

@@ -41,7 +41,7 @@ final class Interception {
     }
 
     /// Whether the calls of new processes are intercepted. Addresses are translated even without a wire process.
-    var isActive: Bool { cluster.wire.isActive || !book.loopback.isPlain }
+    var isActive: Bool { cluster.wire.isActive && cluster.setup.plan.observesConnections || !book.loopback.isPlain }
 
     /// Whether anybody asks the address book. A cluster of built-in nodes leaves it empty.
     private var keepsBook: Bool { cluster.wire.isNeeded || !book.loopback.isPlain }
@@ -93,6 +93,7 @@ final class Interception {
 
     /// Closes all connections between nodes, and drops the messages that are delayed or held in them.
     func discardConnections() {
+        if cluster.observer?.pipes != nil { cluster.wire.process.send(.forgetPipes) }
         guard cluster.nodes.count > 1 else { return }
         var apart = Faults()
         DaemonLog.noting { try apart.divide(into: cluster.nodes.map { [$0.name] }) }
@@ -104,6 +105,7 @@ final class Interception {
     func wireExited() {
         for calls in nodes.all { calls.takeBackFromWire() }
         traps.releaseAll()
+        cluster.observer?.pipes?.processes = [:]
         links.wireExited()
         transactionLoop.reported(senders: [])
     }

@@ -98,12 +98,14 @@ final class WireHandle {
 
     // MARK: Start
 
-    /// Starts the process, if the system permits interception.
-    func start() throws(WireObstacle) {
-        let test = try InterceptionTest()
+    /// Starts the process.
+    ///
+    /// - Parameter testingInterception: whether to fail unless the system permits interception.
+    func start(testingInterception: Bool) throws(WireObstacle) {
+        let test = testingInterception ? try InterceptionTest() : nil
         let started = Result { try spawn() }
         do {
-            try test.finish()
+            try test?.finish()
             try started.get()
             try connect()
             revision = WireReport.revision

@@ -21,11 +21,11 @@ final class WireSupervisor {
         exited: { [unowned self] in processExited() }
     )
     /// Whether the process of an earlier daemon has yet to return everything that it has kept.
-    private var hasTakenOver = false
+    private(set) var hasTakenOver = false
     private var recentExits: [Instant] = []
     /// The latest sync request that the wire process has answered.
     var lastSynced = 0
-    /// Whether the connections of new processes are intercepted.
+    /// Whether a wire process carries what new processes send each other.
     private(set) var isActive = false
     /// Whether a wire process has the address book, and so can carry datagrams.
     private(set) var sharesBook = false
@@ -55,8 +55,12 @@ final class WireSupervisor {
         ]
     }
 
-    /// - Throws: if the nodes are to have separate hosts, and their addresses cannot be translated.
-    func requireForSeparateHosts() throws(APIError) {
+    /// - Throws: if the nodes cannot run without a wire that is missing: they speak Maelstrom's protocol, or are to have
+    ///   separate hosts.
+    func requireForNodes() throws(APIError) {
+        if cluster.setup.plan.maelstrom != nil {
+            try requireProcess(since: 5, for: "nodes that speak Maelstrom's protocol")
+        }
         guard cluster.setup.plan.hosts == .separate,
             let reason = isActive ? Loopback.obstacle : obstacle ?? "its process has not started"
         else { return }
@@ -102,16 +106,16 @@ final class WireSupervisor {
     /// Takes over the wire process of an earlier daemon, or starts one if the nodes need it.
     func takeOverOrStart(after record: ClusterRecord?) {
         let plan = cluster.setup.plan
-        let isWanted = plan.observesConnections
+        let isWanted = plan.needsWireProcess
         if process.takeOver() {
             (isActive, hasTakenOver) = (isWanted, true)
-        } else if isWanted, let record, WireRecovery(cluster).hasUnfilteredNodes(in: record) {
+        } else if plan.observesConnections, let record, WireRecovery(cluster).hasUnfilteredNodes(in: record) {
             obstacle =
                 "the nodes were started without that; start them again with: supervisor down --keep && supervisor up"
         } else if isWanted, cluster.setup.canStart {
             startProcess()
         }
-        if isNeeded, plan.wire == .off {
+        if isNeeded, !isWanted, plan.wire == .off {
             obstacle = "`wire: off` in cluster.yaml forbids it"
         }
     }
@@ -122,7 +126,7 @@ final class WireSupervisor {
 
     private func startProcess() {
         do throws(WireObstacle) {
-            try process.start()
+            try process.start(testingInterception: cluster.setup.plan.observesConnections)
             isActive = true
             obstacle = nil
             shareBook()

@@ -42,7 +42,8 @@ final class EventLog: FollowedLog {
         state: NodeState? = nil,
         mesh: MeshProgress? = nil,
         partition: [[String]]? = nil,
-        crash: String? = nil
+        crash: String? = nil,
+        mistake: ClusterEvent.Mistake? = nil
     ) {
         unwritten.append(
             ClusterEvent(
@@ -54,7 +55,8 @@ final class EventLog: FollowedLog {
                 state: state,
                 mesh: mesh,
                 partition: partition,
-                crash: crash
+                crash: crash,
+                mistake: mistake
             )
         )
     }

@@ -36,7 +36,7 @@ extension Node {
     /// Spawns the program, with a terminal if it needs one, and with its calls intercepted if the cluster has a wire.
     private func spawn(_ request: SpawnRequest) throws(SpawnError) -> ProcessHandle {
         var request = request
-        driver.willSpawn()
+        try driver.willSpawn(&request)
         var terminal: TerminalLog.Attachment?
         if driver.usesTerminal {
             let attachment = try cluster.terminalLog.attach(to: &request)

@@ -1,18 +1,19 @@
 import Basics
 import ControlAPI
+import JSON
 import Posix
 import Supervision
 
 /// Everything that the daemon knows of a node's program, and may ask of it.
 ///
 /// A ``ReportingNode`` asks the program over its link. An ``ObservedNode`` finds out from outside: from the port, the wire
-/// and the files. The node, the cluster and the API do not know which of them they talk to.
+/// and the files. A ``PipedNode`` has the wire talk to the program on its standard input and output. The node, the cluster and the API do not know which of them they talk to.
 ///
 /// A node keeps its driver through all of its processes. It announces readiness with
 /// ``Node/readinessChanged(_:)``, pools with ``Node/poolChanged(_:)``, links in ``Cluster/formation`` and messages in
 /// ``Cluster/messages``.
 protocol NodeDriver: AnyObject {
-    typealias Answer = (Result<(id: String, isDuplicate: Bool), APIError>) -> Void
+    typealias Answer = (Result<Receipt, APIError>) -> Void
 
     // MARK: Processes
 
@@ -21,8 +22,8 @@ protocol NodeDriver: AnyObject {
     var environment: NodeEnvironment.Additions { get }
     /// Whether the next process writes to a terminal, instead of straight to its log.
     var usesTerminal: Bool { get }
-    /// A process is about to be spawned.
-    func willSpawn()
+    /// A process is about to be spawned. The driver may connect its standard streams.
+    func willSpawn(_ request: inout SpawnRequest) throws(SpawnError)
     /// A process was spawned or adopted.
     func attach(to process: NodeProcess)
     /// The process has missed a deadline and is being killed.
@@ -33,6 +34,8 @@ protocol NodeDriver: AnyObject {
 
     /// Why the process is not ready; nil if it is, or if nobody knows.
     var complaint: String? { get }
+    /// Whether waiting will not cure the ``complaint``.
+    var cannotGetReady: Bool { get }
     /// Fills in peers, pool and problems.
     func describe(in status: inout NodeStatus)
     func memoryBytes(of pid: Int32) throws(SystemCallError) -> Int?
@@ -43,14 +46,41 @@ protocol NodeDriver: AnyObject {
     // MARK: Requests
 
     var intake: Intake { get }
-    /// Passes on a TRANSACTION message, and answers with the transaction's identity.
-    func submit(_ message: String, answer: @escaping Answer) throws(APIError)
+    /// Passes on what a client has submitted, and answers with its identity.
+    func submit(_ submission: Submission, answer: @escaping Answer) throws(APIError)
     /// Whether the process reports no messages and knows only cuts, delay and loss, as in the first release.
     var isOutdated: Bool { get }
     /// Sends ``Cluster/faults`` to a program that applies them itself.
     func applyFaults()
     /// ``Cluster/reportRate`` has changed.
     func reportRateChanged()
+}
+
+extension NodeDriver {
+    var cannotGetReady: Bool { false }
+}
+
+/// A JSON object that a client has submitted to a node.
+struct Submission {
+    let object: JSONObject
+    private let text: String
+
+    init(_ body: [UInt8]) throws(APIError) {
+        let value: JSONValue
+        do {
+            value = try JSONValue(parsing: body)
+        } catch {
+            throw APIError(.badRequest, "the transaction is not JSON: \(error.description(in: body))")
+        }
+        guard let object = value.object else { throw APIError(.badRequest, "the transaction is not a JSON object") }
+        (self.object, text) = (object, String(decoding: body, as: UTF8.self))
+    }
+
+    /// The text if it is a TRANSACTION message, or else wrapped in one. It is copied unchanged, so that numbers keep all
+    /// their digits.
+    var transactionMessage: String {
+        object["type"] == "TRANSACTION" && object["data"] != nil ? text : "{\"type\":\"TRANSACTION\",\"data\":\(text)}"
+    }
 }
 
 enum StartCondition {

@@ -14,6 +14,8 @@ final class MeshObserver {
 
     private unowned let cluster: Cluster
     let pools: ProgramPools
+    /// Nil unless the nodes speak Maelstrom's protocol.
+    let pipes: PipedNodes?
     private lazy var table = KernelLinks(cluster, self)
     private var kernel: KernelLinks? { cluster.wire.isActive ? nil : table }
     private lazy var quietTimer = DeadlineTimer(cluster.loop) { [unowned self] in isQuiet = true }
@@ -30,12 +32,14 @@ final class MeshObserver {
         guard plan.runsOwnPrograms || plan.observesConnections, !plan.worker.reports else { return nil }
         self.cluster = cluster
         pools = try ProgramPools(loop: cluster.loop)
+        pipes = plan.maelstrom.map { PipedNodes($0, cluster) }
         cluster.messages.isFedOnDemand = false
     }
 
     /// Returns nil for a node that reports itself.
     func makeDriver(for node: Node) -> (any NodeDriver)? {
-        node.settings.program.isBuiltIn ? nil : ObservedNode(node, self)
+        if let pipes { return PipedNode(node, self, among: pipes) }
+        return node.settings.program.isBuiltIn ? nil : ObservedNode(node, self)
     }
 
     subscript(name: String) -> ObservedNode? { cluster.node(name)?.driver as? ObservedNode }

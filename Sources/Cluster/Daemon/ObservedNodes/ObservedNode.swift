@@ -14,6 +14,8 @@ import WireCalls
 //     MeshObserver    gets the links and messages of all nodes from the wire, or only the links from KernelLinks
 //
 // ObservedNode puts these behind the NodeDriver protocol. OwnProgram explains why a process has ended.
+//
+// A program that speaks Maelstrom's protocol has no port and no pool. Its driver is a PipedNode, one of the PipedNodes.
 
 /// Drives a program that knows nothing of the supervisor. Readiness comes from its port, its pool from its folder, and
 /// links and messages from the ``MeshObserver``.
@@ -61,7 +63,7 @@ final class ObservedNode: NodeDriver {
     var environment: NodeEnvironment.Additions { program.environment }
     var usesTerminal: Bool { node.cluster.setup.plan.worker.usesTerminal }
 
-    func willSpawn() { program.forgetLastProcess() }
+    func willSpawn(_: inout SpawnRequest) { program.forgetLastProcess() }
 
     func attach(to process: NodeProcess) {
         node.watchLog(notingGrowth: true)
@@ -116,8 +118,8 @@ final class ObservedNode: NodeDriver {
 
     var intake: Intake { node.settings.isPublic ? .receives : .never }
 
-    func submit(_ message: String, answer: @escaping Answer) throws(APIError) {
-        try client.submit(message) { [weak self] result in
+    func submit(_ submission: Submission, answer: @escaping Answer) throws(APIError) {
+        try client.submit(submission.transactionMessage) { [weak self] result in
             if case .success = result { self?.pool?.transactionReceived() }
             answer(result)
         }

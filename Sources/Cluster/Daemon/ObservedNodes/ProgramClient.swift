@@ -140,7 +140,7 @@ final class ProgramClient: ConnectionOwner {
         if answerStyle == .isSilent {
             let received = sent.prefix(while: \.isReceived)
             sent.removeFirst(received.count)
-            for submission in received { submission.answer(.success((submission.id, isDuplicate: false))) }
+            for submission in received { submission.answer(.success(Receipt(id: submission.id, node: name))) }
         }
         rearmTimer()
     }
@@ -149,7 +149,7 @@ final class ProgramClient: ConnectionOwner {
         guard answerStyle != .isSilent, let type = JSONPeek.string("type", in: payload), !sent.isEmpty else { return }
         if type.elementsEqual("SUCCESS".utf8) {
             let submission = sent.removeFirst()
-            submission.answer(.success((submission.id, isDuplicate: false)))
+            submission.answer(.success(Receipt(id: submission.id, node: name)))
         } else if type.elementsEqual("ERROR".utf8) {
             sent.removeFirst().answer(.failure(refusal(Array(payload))))
         } else {
@@ -163,7 +163,7 @@ final class ProgramClient: ConnectionOwner {
         guard !sent.isEmpty else { return }
         let submission = sent.removeFirst()
         switch response.head.status {
-        case 200..<300: submission.answer(.success((submission.id, isDuplicate: false)))
+        case 200..<300: submission.answer(.success(Receipt(id: submission.id, node: name)))
         case 404, 405, 501:
             let status = "\(response.head.status) \(response.head.reason)"
             submission.answer(.failure(unreachable("it answered POST /broadcast with \(status)")))
@@ -180,7 +180,7 @@ final class ProgramClient: ConnectionOwner {
         sent = []
         for submission in unsettled {
             let isConfirmed = submission.isReceived && end.isOrderly
-            submission.answer(isConfirmed ? .success((submission.id, isDuplicate: false)) : .failure(lost(end)))
+            submission.answer(isConfirmed ? .success(Receipt(id: submission.id, node: name)) : .failure(lost(end)))
         }
         if case .dialFailed(let reason) = end {
             let refused = waiting

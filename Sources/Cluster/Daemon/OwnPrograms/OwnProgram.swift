@@ -6,7 +6,7 @@ import EventLoop
 import Posix
 import Supervision
 
-/// Prepares a user's program for its start, and explains why it exited. Both node drivers use this class.
+/// Prepares a user's program for its start, and explains why it exited. All node drivers use this class.
 final class OwnProgram {
     /// How long a program may take to listen on its port before the supervisor looks for a reason.
     static let timeToListen: Duration = .seconds(2)
@@ -73,8 +73,10 @@ final class OwnProgram {
 
     /// Finds out why the program has ended, before its successor writes to the log.
     ///
-    /// - Parameter suspect: what the driver has done to the process that may have ended it.
-    func exited(_ status: ExitStatus, suspect: Interference? = nil) {
+    /// - Parameters:
+    ///   - suspect: what the driver has done to the process that may have ended it.
+    ///   - hasOwnPort: false if the wire process serves the node's port.
+    func exited(_ status: ExitStatus, suspect: Interference? = nil, hasOwnPort: Bool = true) {
         let state = node.lifecycle.state
         if state == .ready { hasAwaitedPortInVain = false }
         guard node.missedDeadline == nil else { return }
@@ -87,14 +89,15 @@ final class OwnProgram {
             node.explanation = .wentIntoBackground
             return
         }
-        if isEarly { awaitPortIfBlocked() }
+        if isEarly, hasOwnPort { awaitPortIfBlocked() }
         // A blocked port explains the exit, unless the probe is a suspect: its own connection may be the one that blocks.
         guard blockedPort == nil || suspect != nil else { return }
         let log = lines(from: logStart)
         if !status.isSuccess {
             node.explanation = .init(log: log)
         } else {
-            node.explanation = state == .starting ? .finished(beforeServing: node.settings.port) : .finished
+            node.explanation =
+                state == .starting && hasOwnPort ? .finished(beforeServing: node.settings.port) : .finished
         }
         guard isEarly, let refusal else { return blame(suspect, log: log, isEarly: isEarly) }
         let logged = status.isSuccess ? nil : node.explanation?.summary

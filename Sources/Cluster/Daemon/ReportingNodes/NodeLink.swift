@@ -6,6 +6,8 @@ import WebSocket
 
 /// A WebSocket connection over which a program reports to its ``ReportingNode``; see docs/reference/node-link.md.
 final class NodeLink: ConnectionOwner {
+    typealias Answer = (Result<(id: String, isDuplicate: Bool), APIError>) -> Void
+
     private static let registrationTimeout: Duration = .seconds(5)
     /// The built-in node closes its link after a larger message, and the transactions behind that one would be lost.
     private static let maxOrderBytes = 1 << 20
@@ -21,7 +23,7 @@ final class NodeLink: ConnectionOwner {
     /// Nil before the registration, and once the link is retired.
     private weak var driver: ReportingNode?
     /// Submitted transactions that the program has not answered yet, by request number.
-    private var submissions: [Int: NodeDriver.Answer] = [:]
+    private var submissions: [Int: Answer] = [:]
     private var nextRequest = 1
     private(set) var lastSynced = 0 { didSet { cluster.meshChanged() } }
     private lazy var syncTimer = DeadlineTimer(cluster.loop) { [unowned self] in
@@ -113,7 +115,7 @@ final class NodeLink: ConnectionOwner {
         send(.welcome(heartbeatSeconds: interval, faults: numbered(faults, 0), messagesPerSecond: reportRate))
     }
 
-    func submit(_ message: String, answer: @escaping NodeDriver.Answer) throws(APIError) {
+    func submit(_ message: String, answer: @escaping Answer) throws(APIError) {
         let order = SupervisorMessage.submit(request: nextRequest, message: message).json.bytes()
         guard order.count <= Self.maxOrderBytes else {
             throw APIError(.rejected, "the transaction is too large: \(message.utf8.count) bytes")

@@ -39,7 +39,7 @@ final class ReportingNode: NodeDriver {
 
     var usesTerminal: Bool { program != nil && cluster.setup.plan.worker.usesTerminal }
 
-    func willSpawn() { program?.forgetLastProcess() }
+    func willSpawn(_: inout SpawnRequest) { program?.forgetLastProcess() }
 
     func attach(to process: NodeProcess) {
         node.watchLog(notingGrowth: program != nil)
@@ -73,9 +73,11 @@ final class ReportingNode: NodeDriver {
 
     var intake: Intake { link == nil ? .later : .stores }
 
-    func submit(_ message: String, answer: @escaping Answer) throws(APIError) {
+    func submit(_ submission: Submission, answer: @escaping Answer) throws(APIError) {
         guard let link else { throw APIError(.unavailable, "\(node.name) has lost its link to the daemon") }
-        try link.submit(message, answer: answer)
+        try link.submit(submission.transactionMessage) { [name = node.name] in
+            answer($0.map { Receipt(id: $0.id, node: name, isDuplicate: $0.isDuplicate) })
+        }
     }
 
     var isOutdated: Bool { link?.isOfFirstRelease == true }

@@ -20,6 +20,10 @@ package enum WireOrder: Equatable, Sendable {
     case holding(pid: Int, call: UInt64)
     /// Relay between two sockets: the dialler's, and the one that leads to the accepter.
     case relay(id: Int, from: String, to: String)
+    /// Greet a process, and carry its messages. Report ``WireReport/piped(pid:members:isReady:)`` once it has answered.
+    case pipes(PipeOrder)
+    /// Drop all messages on pipes, and empty the services. No node runs.
+    case forgetPipes
     /// Replace the current faults, and report ``WireReport/met(revision:_:)`` if they have met any traffic.
     case faults(Faults)
     /// Hold a message, and report ``WireReport/sprung(trap:from:to:type:summary:)``. A trap ends with the daemon that has set it.
@@ -65,6 +69,8 @@ package enum WireOrder: Equatable, Sendable {
             )
         case "relay":
             self = .relay(id: try fields.id(), from: try fields.string("from"), to: try fields.string("to"))
+        case "pipes": self = .pipes(try PipeOrder(fields))
+        case "forget-pipes": self = .forgetPipes
         case "faults": self = .faults(try Faults(try fields.object("faults")))
         case "trap": self = .trap(try Trap(try fields.object("trap")))
         case "release": self = .release(trap: try fields.id())
@@ -92,6 +98,8 @@ package enum WireOrder: Equatable, Sendable {
         case .book(let change): document = ["type": "book", "change": change]
         case .relay(let id, let from, let to):
             document = ["type": "relay", "id": .integer(id), "from": .string(from), "to": .string(to)]
+        case .pipes(let order): document = order.json
+        case .forgetPipes: document = ["type": "forget-pipes"]
         case .faults(let faults): document = ["type": "faults", "faults": faults.json]
         case .trap(let trap): document = ["type": "trap", "trap": trap.json]
         case .release(let id): document = ["type": "release", "id": .integer(id)]

@@ -26,12 +26,16 @@ final class DatagramLink {
 
     /// Takes a datagram, and returns true if the caller is to send it at once.
     func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {
-        let fate = queue.sent(
-            payload,
-            isCut: isCut,
-            wire.context(on: link),
-            delivery: { [unowned self] in send($0, route) }
-        )
+        carry(payload, hasReceiver: route.hasReceiver, delivery: { [unowned self] in send($0, route) })
+    }
+
+    /// - Parameter delivery: sends the datagram if it has had to wait.
+    func carry(
+        _ payload: UnsafeRawBufferPointer,
+        hasReceiver: Bool,
+        delivery: @autoclosure () -> DatagramQueue.Delivery
+    ) -> Bool {
+        let fate = queue.sent(payload, isCut: isCut, wire.context(on: link), delivery: delivery())
         wire.recorded()
         switch fate {
         case .isLost: return false
@@ -43,7 +47,7 @@ final class DatagramLink {
             awaitNext()
         case .passes: break
         }
-        if route.hasReceiver, areTyped != true, areTyped != payload.hasType {
+        if hasReceiver, areTyped != true, areTyped != payload.hasType {
             areTyped = payload.hasType
             reportLink()
         }

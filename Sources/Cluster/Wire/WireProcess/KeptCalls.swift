@@ -116,7 +116,7 @@ extension KeptCalls: NodeTraffic {
     }
 
     func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {
-        wire.datagrams(on: route).carry(payload, route)
+        wire.datagrams(from: route.from, to: route.to).carry(payload, route)
     }
 
     /// Only a daemon explains why a node fails.

@@ -12,6 +12,7 @@ import WireModel
 //     RelayedConnection   one connection between two programs; cuts it when a fault demands
 //     RelayEnd            one socket of a connection: reads into a MessageStream, and writes each piece when it is due
 //     DatagramLink        the datagrams from one node to another: passes them to a DatagramQueue, and sends them later
+//     Pipes/              the messages of nodes that speak Maelstrom's protocol; PipeCarrier has their map
 //     KeptCalls           answers a node's intercepted calls, once it sends datagrams and while no daemon runs
 //
 // This target makes the system calls. WireModel decides about the bytes, and Daemon/Interception supplies the sockets.
@@ -33,6 +34,8 @@ package final class WireProcess: EventSource {
     private var links: [String: [String: LinkDirection]] = [:]
     /// By the numbers of sender and receiver.
     private var datagramLinks: [SIMD2<Int>: DatagramLink] = [:]
+    /// Nil until a node speaks Maelstrom's protocol.
+    private var pipes: PipeCarrier?
     private var faults = Faults()
     let book = AddressBook()
     /// The connections on which transactions are repeated, and the nodes among their ends that form a loop.
@@ -49,6 +52,7 @@ package final class WireProcess: EventSource {
         loop = try EventLoop()
         loop.busyPollTime = RelayLimits.busyPollTime
         super.init()
+        loop.endOfTurn = { [unowned self] in pipes?.flush() }
         book.changed = { [unowned self] in report(.book($0.json)) }
         try loop.register(self.listener.rawValue, source: self, interest: .readable)
     }
@@ -106,6 +110,7 @@ package final class WireProcess: EventSource {
         }
         for change in book.contents { report(.book(change.json)) }
         for link in datagramLinks.values { link.reportLink() }
+        for node in pipes?.nodes.values.map(\.self) ?? [] { node.reportState() }
         for calls in kept.values {
             calls.answerLostCalls()
             calls.receive(false)
@@ -128,8 +133,8 @@ package final class WireProcess: EventSource {
         exitIfUseless()
     }
 
-    private func exitIfUseless() {
-        if daemon == nil, kept.isEmpty { loop.stop() }
+    func exitIfUseless() {
+        if daemon == nil, kept.isEmpty, pipes?.nodes.isEmpty ?? true { loop.stop() }
     }
 
     private func received(_ message: [UInt8], _ descriptors: inout ReceivedDescriptors) {
@@ -148,7 +153,7 @@ package final class WireProcess: EventSource {
             case .book(let change): apply(try BookChange(change))
             case .datagram(let route, let payload):
                 let route = try DatagramRoute(route)
-                let link = datagrams(on: route)
+                let link = datagrams(from: route.from, to: route.to)
                 payload.withUnsafeBytes { if link.carry($0, route) { link.send($0, route) } }
             case .answering(let pid, let call): kept[pid]?.latest = call
             case .holding(let pid, let call): kept[pid]?.noteHeldSync(call)
@@ -161,12 +166,15 @@ package final class WireProcess: EventSource {
                 let forth = RelayEnd(.dialler, dialler, link(from: from, to: to), self)
                 let back = RelayEnd(.accepter, accepter, link(from: to, to: from), self)
                 try add(RelayedConnection(id, self, dialler: forth, accepter: back))
+            case .pipes(let order): try takePipes(order, &descriptors)
+            case .forgetPipes: pipes.take()?.close()
             case .faults(let faults): apply(faults)
             case .trap(let trap): traps.arm(trap)
             case .release(let id): releaseTraps { $0 == id }
             case .sync(let request):
                 recorder.take(now: loop.now, all: true) { report(.messages(Array($0))) }
                 for link in datagramLinks.values { link.reportOverflow() }
+                if let pipes { report(.carried(pipes.traffic)) }
                 report(.synced(request: request))
             case .end: loop.stop()
             }
@@ -189,14 +197,10 @@ package final class WireProcess: EventSource {
 
     // MARK: Datagrams
 
-    func datagrams(on route: DatagramRoute) -> DatagramLink {
-        let ends = SIMD2(route.from, route.to)
+    func datagrams(from: Int, to: Int) -> DatagramLink {
+        let ends = SIMD2(from, to)
         if let known = datagramLinks[ends] { return known }
-        let made = DatagramLink(
-            link(from: NodeName.name(of: route.from), to: NodeName.name(of: route.to)),
-            faults,
-            self
-        )
+        let made = DatagramLink(link(from: NodeName.name(of: from), to: NodeName.name(of: to)), faults, self)
         datagramLinks[ends] = made
         return made
     }
@@ -205,6 +209,22 @@ package final class WireProcess: EventSource {
         book.apply(change)
         guard case .exited(let node) = change else { return }
         for (ends, link) in datagramLinks where ends.x == node || ends.y == node { link.unlink() }
+    }
+
+    // MARK: Pipes
+
+    private func takePipes(_ order: PipeOrder, _ descriptors: inout ReceivedDescriptors) throws(SystemCallError) {
+        guard let input = descriptors.take(), let output = descriptors.take() else {
+            return Self.log("cannot carry the messages of node-\(order.node): too many open files; raise `ulimit -n`")
+        }
+        guard let plan = MaelstromPlan(order.plan) else {
+            return Self.log("cannot understand the daemon's `maelstrom`")
+        }
+        // These programs take longer to answer than the loop would poll, and need the processors themselves.
+        loop.busyPollTime = .zero
+        let carrier = pipes ?? PipeCarrier(plan, self)
+        (pipes, carrier.plan) = (carrier, plan)
+        try carrier.add(order, input: input, output: output)
     }
 
     // MARK: Connections

@@ -25,7 +25,7 @@ package enum ExitCode: Int32, CaseIterable, Sendable {
         case .configuration: "cluster.yaml or a template is wrong"
         case .timedOut: "timed out"
         case .someOnly: "done for some nodes only"
-        case .unknown: "the hunt cannot tell whether a promise holds"
+        case .unknown: "a hunt or a test cannot tell whether a promise holds"
         case .interrupted: "interrupted"
         }
     }
@@ -71,6 +71,9 @@ package struct Failure: Error, Equatable, Sendable {
 
 extension Failure {
     package static let interrupted = Failure(.interrupted, "interrupted")
+
+    /// Ends a command that has printed why it fails as its result.
+    package static func silent(_ code: ExitCode) -> Failure { Failure(code, "") }
 
     package static let oldDaemon = Failure(
         .failed,

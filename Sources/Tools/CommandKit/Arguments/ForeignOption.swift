@@ -18,6 +18,25 @@ package struct ForeignOption: Sendable {
 
     /// The first entry that fits counts.
     static let all: [ForeignOption] = [
+        .init(
+            ["-n", "--node", "--nodes", "--nodes-file"],
+            after: ["maelstrom"],
+            "Maelstrom's names for nodes are not supported; write --node-count"
+        ),
+        .init(
+            ["--log-net-send", "--log-net-recv"],
+            after: ["maelstrom"],
+            "it is not supported; `supervisor messages` shows what a running cluster sends"
+        ),
+        .init(["--test-count"], after: ["maelstrom"], "it is not supported; run the command in a loop"),
+        .init(
+            [
+                "--leave-db-running", "--logging-json", "--no-ssh", "--username", "--password", "--ssh-private-key",
+                "--strict-host-key-checking",
+            ],
+            after: ["maelstrom"],
+            "Maelstrom has it from Jepsen, and it is not supported; leave it out"
+        ),
         .init(["-d", "--detach"], after: ["up", "start"], "leave it out: the nodes always run in the background"),
         .init(["--wait"], after: ["up", "start"], "leave it out: the command waits for the nodes anyway"),
         .init(["--wait-timeout"], after: ["up", "start"], "write --timeout with a unit, such as --timeout 30s"),

@@ -11,7 +11,7 @@ import WireCalls
 /// A mesh in a temporary directory, to try a program without touching the user's cluster.
 /// ``Enclosure`` has the map of the parts that keep it apart.
 package struct TemporaryMesh {
-    private enum Purpose: String { case check, hunt }
+    private enum Purpose: String { case check, hunt, maelstrom }
 
     /// The first node's port and known peers in the user's own cluster.
     package struct Original: Equatable, Sendable {
@@ -78,11 +78,32 @@ package struct TemporaryMesh {
         like first: TemporaryMesh? = nil
     ) throws(Failure) {
         var own = plan
-        if own.wire != .off { own.wire = .all }
+        // Maelstrom's nodes need a wire process even where it cannot intercept their calls.
+        if own.wire != .off { own.wire = plan.maelstrom != nil && Self.obstacleOfMachine != nil ? .on : .all }
         own.allowsPowerCuts = false
         let room = try Self.room(forCopies: count)
         let contents = first?.contents ?? CopyContents(of: layout, plan, copyingWhole: wholes, into: room)
         try self.init(own, .hunt, from: plan, in: layout, contents, snapshot: first?.enclosure.snapshot)
+    }
+
+    /// Creates the directory for a plan that needs none of the user's files, and no interception; nothing runs in it yet.
+    package init(running plan: ClusterPlan) throws(Failure) {
+        (purpose, obstacle, loopback, ports) = (.maelstrom, nil, Loopback(), try PortClaim(for: plan))
+        var own = plan
+        (own.basePort, own.pagePort, own.template) = (ports.basePort, nil, ClusterPlan.noTemplate)
+        (self.plan, original) = (own, Original(port: own.node(1).port, knownPeers: nil))
+        let root = try reporting(TemporaryRoot(for: purpose.rawValue))
+        self.root = root
+        contents = CopyContents(nothingOf: Layout(directory: root.path))
+        do throws(SystemCallError) {
+            enclosure = try Enclosure(in: root.path, around: contents)
+            layout = Layout(directory: enclosure.mirror)
+            try Directory.create(layout.directory)
+            try File.create(layout.configFile, with: Array(own.yaml.utf8))
+        } catch {
+            try reporting(root.delete())
+            throw Failure(error)
+        }
     }
 
     private init(
@@ -217,7 +238,7 @@ package struct TemporaryMesh {
             if plan.original != nil, names.contains("transactions.json") {
                 switch purpose {
                 case .check: try copyWholePool(from: source)
-                case .hunt:
+                case .hunt, .maelstrom:
                     try reporting(File.replace("\(self.plan.template)/transactions.json", with: Array("[]".utf8)))
                 }
             }

@@ -57,6 +57,7 @@ package struct Console: Sendable {
     }
 
     package func report(_ failure: Failure) {
+        if failure == .silent(failure.exitCode) { return }
         let text = [failure.message, failure.advice].compactMap(\.self).joined(separator: "\n")
         say(noteStyle(.bad, "supervisor:") + " " + ReadableText.harmless(text) + "\n")
     }

@@ -53,7 +53,7 @@ package struct StatusTable {
     private func lines(of nodes: [NodeStatus]) -> [String] {
         let names = showsNamedPorts ? nodes.first?.ports.sorted { $0.value < $1.value }.map(\.key) ?? [] : []
         var table = Table(
-            [("NODE", .left), ("STATE", .left), ("PID", .right), ("HOST", .left), ("PORT", .right)]
+            [("NODE", .left), ("ID", .left), ("STATE", .left), ("PID", .right), ("HOST", .left), ("PORT", .right)]
                 + names.map { ($0.uppercased(), .right) } + [
                     ("LISTENS", .left), ("PEERS", .right), ("TRANSACTIONS", .right), ("RESTARTS", .right),
                     ("UPTIME", .right), ("MEMORY", .right), ("REMARKS", .left),
@@ -69,6 +69,7 @@ package struct StatusTable {
     private func row(of node: NodeStatus, ports: [String], showsSockets: Bool) -> [Table.Cell] {
         [
             Table.Cell(node.name, .strong),
+            Table.Cell(node.protocolID ?? ""),
             Table.Cell(node.state.rawValue, node.state.tone),
             Table.Cell(node.pid.map(String.init) ?? "-"),
             Table.Cell(node.host == "localhost" ? "" : node.host),
@@ -76,7 +77,7 @@ package struct StatusTable {
         ] + ports.map { Table.Cell(node.ports[$0].map(String.init) ?? "-") } + [
             Table.Cell(showsSockets ? node.socketsText : ""),
             Table.Cell(node.peers.map { String($0.count) } ?? "-"),
-            Table.Cell(node.transactions.map(String.init) ?? "-"),
+            Table.Cell(node.transactions.map(String.init) ?? (status.takesTransactions ? "-" : "")),
             Table.Cell(String(node.restarts), node.restarts > 0 ? .caution : nil),
             Table.Cell(node.uptimeSeconds.map(ReadableText.duration) ?? "-"),
             Table.Cell(node.memoryBytes.map(ReadableText.byteCount) ?? "-"),
@@ -132,7 +133,8 @@ package struct StatusTable {
     private var mesh: String {
         let progress = status.progress
         if progress.ready == 1 { return style(.good, progress.readyText) }
-        let isUnknown = status.mesh.isConverged == nil || progress.isLinkless && status.hasUnknownPools
+        let isUnknown =
+            status.mesh.isConverged == nil || progress.isLinkless && status.hasUnknownPools && status.takesTransactions
         let pools = isUnknown ? ", pools unknown" : ""
         if progress.isLinkless { return style(.good, progress.readyText) + ", \(progress.linksText)" + pools }
         return state + pools + ", \(progress.linksText)"

@@ -17,9 +17,7 @@ final class ClusterPool {
 
     private let setup: HuntSetup
     private let loop: HuntLoop
-    private let machine = Machine { path in
-        (try? File.read(path, limitInBytes: 1 << 20)).map { String(decoding: $0, as: UTF8.self) }
-    }
+    private let machine = Machine.current
     private var ticks = (idle: 0, all: 0)
     private var firstFreeBytes: [Double]?
     private lazy var timer = DeadlineTimer(loop.transport.loop) { [unowned self] in watch() }
@@ -34,7 +32,7 @@ final class ClusterPool {
     /// Returns a cluster that none of these lives uses.
     func cluster(besides lives: [Life]) throws(Failure) -> HuntedCluster {
         if let free = clusters.first(where: { cluster in !lives.contains { $0.cluster === cluster } }) { return free }
-        let cluster = try HuntedCluster(setup, like: clusters.first, loop.transport, loop.signals)
+        let cluster = try HuntedCluster(setup, like: clusters.first, loop)
         for warning in cluster.mesh.warnings where clusters.isEmpty { setup.invocation.console.note(warning) }
         clusters.append(cluster)
         prepare(cluster)
@@ -66,5 +64,14 @@ final class ClusterPool {
     /// Returns the free bytes of memory and of disk space. If `statvfs` fails, the disk counts as full.
     private func freeBytes(on machine: Machine) -> [Double] {
         [Double(machine.availableBytes()), Double((try? FreeSpace(at: TemporaryRoot.parent))?.bytes ?? 0)]
+    }
+}
+
+extension Machine {
+    /// The machine that this process runs on.
+    static var current: Machine? {
+        Machine { path in
+            (try? File.read(path, limitInBytes: 1 << 20)).map { String(decoding: $0, as: UTF8.self) }
+        }
     }
 }

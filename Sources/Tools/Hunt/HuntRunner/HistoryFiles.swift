@@ -39,7 +39,7 @@ struct HistoryFiles {
         if paths.isEmpty {
             throw .usage("`hunt judge` needs a file with a history, such as hunt/1.json", of: invocation.verb)
         }
-        if let name = invocation.arguments[Self.keep], !Checkers.named.contains(where: { $0.name == name }) {
+        if let name = invocation.arguments[Self.keep], !Checkers.all.contains(where: { $0.name == name }) {
             throw .usage("--keep takes one of \(promises), not \"\(name)\"", of: invocation.verb)
         }
         let results = try paths.map(judge).joined()
@@ -101,7 +101,7 @@ struct HistoryFiles {
             )
         }
         let promise = invocation.arguments[Self.keep] ?? stated ?? Self.defaultPromise
-        guard let checker = Checkers.named.first(where: { $0.name == promise }) else {
+        guard let checker = Checkers.all.first(where: { $0.name == promise }) else {
             let message = "\(place): `hunt judge` cannot check the promise \"\(promise)\""
             throw Failure(.configuration, message, advice: "Add --keep with one of \(promises)")
         }

@@ -2,6 +2,7 @@ import Basics
 import CommandKit
 import HuntModel
 import Posix
+import Workload
 
 /// Searches for a story that breaks a promise, and shrinks it.
 extension Hunt {
@@ -37,6 +38,10 @@ extension Hunt {
         let useless = setup.kinds.filter { $0.needsDatagrams && !hunter.sendsDatagrams }.map(\.rawValue)
         if !Set(setup.kinds).isSuperset(of: Fault.Kind.usual), !useless.isEmpty {
             report.notes.append("not tried: \(useless.joined(separator: ", ")) (the nodes have sent no datagrams)")
+        }
+        if setup.cluster.maelstrom != nil, setup.kinds == HuntPlan.usual(for: setup.cluster).faults {
+            let advice = "add them with --faults usual,drop"
+            report.notes.append("not tried: kills, duplicates and other faults that Maelstrom never makes; \(advice)")
         }
         for reason in Set(setup.kinds.filter { !$0.needsDatagrams }.compactMap { hunter.obstacles[$0] }).sorted() {
             let kinds = setup.kinds.filter { hunter.obstacles[$0] == reason && !$0.needsDatagrams }.map(\.rawValue)
@@ -136,7 +141,7 @@ extension Hunt {
                 guard !report.isHastilyJudged || hunter.settle > Self.maxWaitForConfirmation else { break }
                 try show(story, evidence)
                 guard report.isHastilyJudged else { break }
-                try print("  repeating it, with the whole \(ReadableText.span(hunter.settle)) to settle …")
+                try print("  repeating it, with the whole \(ReadableText.trimmed(hunter.settle.seconds)) s to settle …")
             case .confirmed(let story, let evidence):
                 try show(story, evidence)
                 try keep(Trial(story: story, lives: 1, breaches: 1, evidence: evidence), doing: "repeating it")

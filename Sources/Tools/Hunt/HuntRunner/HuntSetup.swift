@@ -44,7 +44,7 @@ struct HuntSetup {
         }
         for note in ClusterSearch(from: layout).misnamed("hunt.yaml") { invocation.console.note(note) }
         do {
-            plan = try HuntPlan.load("\(layout.directory)/hunt.yaml", for: cluster) ?? .gossip
+            plan = try HuntPlan.load("\(layout.directory)/hunt.yaml", for: cluster) ?? .usual(for: cluster)
         } catch {
             throw Failure(error)
         }
@@ -71,5 +71,8 @@ struct HuntSetup {
         let subject = program.isBuiltIn ? "the built-in node" : command.count > 50 ? cluster.name : command
         return "hunting in \(ReadableText.count(cluster.nodes, "node")) of \(subject), with seed \(seed)\n"
             + "the promise: \(plan.keep.promise)"
+            + (cluster.maelstrom.map {
+                "\nin messages, node-1 is \($0.id(of: 1))" + (plan.workload == nil ? "" : ", and the value v5 is 5")
+            } ?? "")
     }
 }

@@ -23,7 +23,7 @@ final class HuntedCluster {
     let loop: EventLoop
     let control: ControlQueue
     let client: WorkloadClient
-    private let waiter: DaemonWaiter
+    let waiter: DaemonWaiter
     private let daemon: DaemonStart
     /// Whether the nodes are known to send datagrams to each other.
     var sendsDatagrams = false
@@ -38,20 +38,27 @@ final class HuntedCluster {
     /// Creates the files; nothing runs yet.
     ///
     /// - Parameter first: the hunt's first cluster; nil for that one.
-    init(_ setup: HuntSetup, like first: HuntedCluster?, _ transport: Transport, _ signals: SignalWatch) throws(Failure)
-    {
+    convenience init(_ setup: HuntSetup, like first: HuntedCluster?, _ loop: HuntLoop) throws(Failure) {
         let wholes = try TemporaryMesh.wholePaths(setup.invocation)
-        mesh = try TemporaryMesh(
+        let mesh = try TemporaryMesh(
             forHunting: setup.cluster,
             in: setup.layout,
             copyingWhole: wholes,
             asOneOf: setup.clusterCount,
             like: first?.mesh
         )
-        plan = setup.plan
+        self.init(mesh, setup.plan, setup.invocation, loop)
+        if plan.keep.needs.command != nil {
+            client.enclosureOfJudge = mesh.enclosure.protecting(only: setup.usersFiles, in: setup.layout.directory)
+        }
+    }
+
+    init(_ mesh: TemporaryMesh, _ plan: HuntPlan, _ invocation: Invocation, _ huntLoop: HuntLoop) {
+        let (transport, signals) = (huntLoop.transport, huntLoop.signals)
+        (self.mesh, self.plan) = (mesh, plan)
         loop = transport.loop
-        let console = setup.invocation.console
-        waiter = DaemonWaiter(setup.invocation, mesh.layout, signals)
+        let console = invocation.console
+        waiter = DaemonWaiter(invocation, mesh.layout, signals)
         control = ControlQueue(mesh.layout, waiter, loop)
         let nodes = (1...mesh.plan.nodes).map(mesh.node)
         client = WorkloadClient(
@@ -62,9 +69,6 @@ final class HuntedCluster {
             enclosure: mesh.enclosure,
             loopback: mesh.loopback
         )
-        if plan.keep.needs.command != nil {
-            client.enclosureOfJudge = mesh.enclosure.protecting(only: setup.usersFiles, in: setup.layout.directory)
-        }
         // Neither Ctrl-C nor --timeout may separate us from a daemon that is just starting or stopping.
         daemon = DaemonStart(mesh.layout, console, DaemonWaiter(mesh.layout, console, until: nil))
     }
@@ -207,7 +211,7 @@ final class HuntedCluster {
 
     /// Returns why this machine or configuration does not allow a kind of fault; nil if it does.
     func obstacle(to kind: Fault.Kind) throws(Failure) -> String? {
-        if kind.needsWire, mesh.plan.wire == .off { return "`wire: off` in cluster.yaml forbids it" }
+        if kind.needsWire, !mesh.plan.needsWireProcess { return "`wire: off` in cluster.yaml forbids it" }
         if kind.needsWire, !kind.isOfNode, nodes.count == 1 { return "one node has no links" }
         if kind == .race, !Race.nodeCounts.contains(nodes.count) { return Race.needOfNodes }
         if kind == .disk || kind == .power { return mesh.obstacle }

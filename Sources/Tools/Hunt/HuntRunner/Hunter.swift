@@ -100,6 +100,7 @@ final class Hunter {
 
     private func lookForDatagrams(in life: Life) throws(Failure) {
         guard obstacles[.hold] == nil else { return }
+        if setup.cluster.maelstrom != nil { return sendsDatagrams = true }
         sendsDatagrams = try life.cluster.messages(after: 0).contains { $0.marks.contains(.datagram) }
     }
 

@@ -42,7 +42,8 @@ struct Survey {
         if plan.keep.needs.finalReads { try surveyReads() }
         if plan.canCompare, let value = first.history.initial { try surveyComparison(from: value, at: first.leader) }
         let written = try surveyWrites()
-        if plan.keep.needs.finalReads, plan.keep.needs.writes.storesValues {
+        // A workload says exactly what a read returns.
+        if plan.keep.needs.finalReads, plan.keep.needs.writes.storesValues, plan.workload == nil {
             try surveyValues(written, after: first.history)
         }
     }
@@ -88,7 +89,7 @@ struct Survey {
             cluster.client.callEverywhere({ [(.write("v\($0)"), key)] }, since: start, done: $0)
         }
         hasLeader = writes.count > 1 && Set(writes.filter(\.isAcknowledged).map(\.node)).count == 1
-        if let id = writes.lazy.flatMap(\.answer.values).first { surveyID(id) }
+        if plan.workload == nil, let id = writes.lazy.flatMap(\.answer.values).first { surveyID(id) }
         if hasLeader, !plan.isGossip,
             let write = writes.first(where: { $0.outcome == .unknown && $0.answer.isFromNode })
         {
@@ -140,9 +141,12 @@ struct Survey {
     }
 
     private mutating func note(_ finding: String, _ condition: String, _ key: String, _ call: Call) {
-        let remedy = HuntPlan.line(key, matching: call.answer).map {
-            "; \(condition), add `\($0)` to \(call.operation.name) in hunt.yaml"
-        }
+        let remedy =
+            plan.workload != nil
+            ? nil
+            : HuntPlan.line(key, matching: call.answer).map {
+                "; \(condition), add `\($0)` to \(call.operation.name) in hunt.yaml"
+            }
         notes.append(finding + (remedy ?? ""))
     }
 

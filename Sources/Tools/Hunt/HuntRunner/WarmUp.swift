@@ -25,6 +25,7 @@ final class WarmUp {
     private let start: Instant
     private let key = ClientRequest.key(1)
     private var history = History()
+    private var latestValue = ""
     private var firstWriteDelay: Duration?
     /// The latest write that has failed; one that a node has answered is preferred.
     private var failedWrite: Call?
@@ -58,6 +59,7 @@ final class WarmUp {
     private func write() {
         let attempts = history.earlier.count
         let value = attempts == 0 ? "v0" : OwnWrite.warmUp.value(attempts - 1)
+        latestValue = value
         // Each attempt starts at the next node. Otherwise a node that always times out would keep the client from
         // trying the others.
         let order = [attempts % cluster.nodes.count + 1] + cluster.nodes
@@ -83,7 +85,9 @@ final class WarmUp {
 
     private func judge(_ write: Call, _ reads: [Call]) {
         guard let (problem, call) = flaw(write, reads) else {
-            (history.initial, history.firstLeader) = (write.answer.values.first ?? write.operation.value, write.node)
+            (history.initial, history.firstLeader) = (
+                plan.keep.needs.writes == .identify ? write.answer.values.first ?? latestValue : latestValue, write.node
+            )
             let leader = NodeName.number(in: write.node) ?? 1
             let (delay, began) = (firstWriteDelay ?? .zero, write.time.lowerBound)
             return done(
@@ -118,7 +122,7 @@ final class WarmUp {
     /// Returns what is wrong with a life of this one write, and the call that shows it.
     private func flaw(_ write: Call, _ reads: [Call]) -> (String, Call)? {
         var life = history
-        life.earlier.subtract([write.operation.value].compactMap(\.self))
+        life.earlier.remove(latestValue)
         (life.calls, life.after) = ([write], reads)
         let answered = reads.filter(\.isAcknowledged)
         if plan.keep.needs.finalReads, let empty = answered.first(where: \.answer.values.isEmpty) {

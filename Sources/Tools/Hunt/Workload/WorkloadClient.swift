@@ -3,6 +3,7 @@ import ClusterConfig
 import ClusterFiles
 import EventLoop
 import HuntModel
+import MaelstromLines
 import Posix
 import Transport
 import WireCalls
@@ -12,6 +13,7 @@ import WireCalls
 //     HuntPlan         hunt.yaml: the requests, and the checkers of its promises
 //     WorkloadClient   sends a request as HTTP, as a line, over WebSocket, or through a command
 //     GossipClient     stands in for hunt.yaml where the nodes speak HANDSHAKE and TRANSACTION
+//     Maelstrom/       holds the conversations of Maelstrom's workloads, for a hunt and for the TestClients of a test
 //     Exchange         one request, with its deadline
 //     AnswerRules      decides whether an answer is an acknowledgement, a refusal, or neither
 
@@ -68,6 +70,8 @@ package final class WorkloadClient {
         begin(marking) { [self] exchange in
             if let request = plan.request(for: operation) {
                 send(request, operation, key: key, to: settings(node), exchange)
+            } else if let workload = plan.workload {
+                hold(Conversation(workload.request(for: operation, key: key), workload), with: settings(node), exchange)
             } else if let value = operation.value {
                 gossip.write(value, at: settings(node), for: exchange)
             } else {
@@ -87,6 +91,8 @@ package final class WorkloadClient {
         done: @escaping (Call) -> Void
     ) {
         let began = MonotonicClock.now() - origin
+        // A workload may send something else than the story says, such as an amount for a counter.
+        let sent = plan.workload?.request(for: operation, key: key).operation ?? operation
         func attempt(_ order: [Int], refusal: (node: Int, answer: NodeAnswer)?) {
             let (node, rest) = (order[0], order.filter { $0 != order[0] })
             ask(operation, key: key, at: node) { answer in
@@ -95,7 +101,7 @@ package final class WorkloadClient {
                 let result = isTelling ? (node, answer) : refusal ?? (node, answer)
                 if answer.outcome == .refused, !rest.isEmpty { return attempt(rest, refusal: result) }
                 let time = began...MonotonicClock.now() - origin
-                done(Call(operation, key: key, node: NodeName.name(of: result.0), time: time, result.1))
+                done(Call(sent, key: key, node: NodeName.name(of: result.0), time: time, result.1))
             }
         }
         attempt(order, refusal: nil)
@@ -135,7 +141,9 @@ package final class WorkloadClient {
     /// Returns the request of a call in one line, so that a user can try it by hand.
     package func text(of call: Call) -> String {
         let node = nodes.first { $0.name == call.node } ?? nodes[0]
+        if let body = call.answer.roundTrips.last?.request { return "\(body.text()) to \(node.name)" }
         guard let request = plan.request(for: call.operation) else {
+            if plan.workload != nil { return "a \(call.operation.name) at \(node.name)" }
             return call.isRead ? "a look into \(node.name)/transactions.json" : "a TRANSACTION to \(node.name)"
         }
         let port = node.port(named: request.port)
@@ -227,6 +235,14 @@ package final class WorkloadClient {
                 exchange.remark = "neither yes nor no matches: \(reply.plain)"
             }
         }
+    }
+
+    private func hold(_ conversation: Conversation, with node: NodeSettings, _ exchange: Exchange) {
+        let client = MaelstromClient(of: NodePort(node.port, of: node, book.loopback).addresses[0], transport.loop)
+        exchange.atEnd { withExtendedLifetime(client) {} }
+        // A round trip between two nodes may take ten times the mean latency, as in Maelstrom.
+        let timeout = max(WorkloadLimits.requestTime, (plan.cluster.maelstrom?.latency ?? .zero) * 10)
+        client.hold(conversation, timeout: timeout) { [weak exchange] answer, _ in exchange?.finish(answer) }
     }
 
     // MARK: Commands

@@ -38,18 +38,18 @@ package struct SavedRun {
     private var missed = 0
     private(set) var notes: [String] = []
 
-    init(since start: Timestamp? = nil, isSimulated: Bool = false) {
+    package init(since start: Timestamp? = nil, isSimulated: Bool = false) {
         self.start = start.map { "\($0)" }
         self.isSimulated = isSimulated
     }
 
     /// Adds a sentence, without a full stop, that tells the reader of the page what is missing, or what is special.
-    mutating func note(_ text: String) { notes.append(text) }
+    package mutating func note(_ text: String) { notes.append(text) }
 
     /// Counts messages that were dropped before they got here.
     mutating func omit(messages count: Int) { messages.dropped += count }
 
-    mutating func add(_ event: MessageEvent) {
+    package mutating func add(_ event: MessageEvent) {
         switch event {
         case .message(let message):
             if isEarlier(message.time) { return }
@@ -71,7 +71,7 @@ package struct SavedRun {
         }
     }
 
-    mutating func add(_ line: LogLine) { logLines.append(line.json.bytes()) }
+    package mutating func add(_ line: LogLine) { logLines.append(line.json.bytes()) }
 
     /// Adds a sentence to the story that the page tells. A step lasts until the next one, in the order of these calls.
     ///

@@ -24,7 +24,8 @@ extension Verb {
         details: """
             Prints the id of each transaction once a node has stored it, or once your own program has received it as a
             TRANSACTION message. `-` reads transactions from standard input, one per line; it names the lines that are
-            refused, and sends the others. Without JSON it sends a valid sample.
+            refused, and sends the others. Without JSON it sends a valid sample. For nodes that speak Maelstrom's
+            protocol, JSON is the body of a request, and the command prints that of the reply.
 
             --trace shows how one transaction spreads: which node has it after how long, and from whom. Times begin with the
             first message that carries it. The command waits until every node that can be reached has the transaction, or
@@ -57,6 +58,13 @@ enum Send {
         }
         let client = try ControlClient(invocation)
         if isTraced {
+            if try !client.status().takesTransactions {
+                throw Failure(
+                    .failed,
+                    "--trace follows TRANSACTION messages, and these nodes send none",
+                    advice: "Watch what they send with: supervisor messages --follow"
+                )
+            }
             let transaction = if let text { Array(text.utf8) } else { try sample(client, node) }
             return try Trace.run(transaction, to: node, client, invocation)
         }
@@ -70,7 +78,9 @@ enum Send {
     }
 
     private static func sample(_ client: ControlClient, _ node: String?) throws(Failure) -> [UInt8] {
-        let recipient = try sampleRecipient(client, node)
+        let status = try client.status()
+        if let request = status.sample { return request.bytes() }
+        let recipient = try sampleRecipient(among: status.nodes, node)
         return SampleTransaction(recipient: recipient, amount: .random(in: 1...100), time: .now()).json.bytes()
     }
 
@@ -86,8 +96,7 @@ enum Send {
     }
 
     /// Returns the public key of the given node, or of the first ready one; the node's name if its `.env` has no key.
-    private static func sampleRecipient(_ client: ControlClient, _ name: String?) throws(Failure) -> String {
-        let nodes = try client.status().nodes
+    private static func sampleRecipient(among nodes: [NodeStatus], _ name: String?) throws(Failure) -> String {
         guard let node = nodes.first(where: { name == nil ? $0.state == .ready : $0.name == name }) else {
             if let name { throw .noNodes([name]) }
             throw Failure(.failed, "no node is ready", advice: "Check the nodes with: supervisor status")

@@ -21,6 +21,7 @@ struct TransactionSender {
     private var usesBatches = true
     /// Kept only for `--json`.
     private var ids: [String] = []
+    private var replies: [JSONValue] = []
     private var storedCount = 0
     private var duplicateCount = 0
     private var failureCount = 0
@@ -114,13 +115,19 @@ struct TransactionSender {
         storedCount += new.count
         if invocation.wantsJSON {
             ids += new
+            replies += receipts.compactMap(\.reply)
         } else if !new.isEmpty {
-            try invocation.console.print(new.joined(separator: "\n"))
+            try invocation.console.print(
+                receipts.map { $0.reply.map { ReadableText.harmless($0.text()) } ?? $0.id }.joined(separator: "\n")
+            )
         }
     }
 
     private func printDocument() throws(Failure) {
-        if invocation.wantsJSON { try invocation.console.print(["ids": .array(ids.map(JSONValue.string))]) }
+        guard invocation.wantsJSON else { return }
+        var members: JSONObject = ["ids": .array(ids.map(JSONValue.string))]
+        if !replies.isEmpty { members["replies"] = .array(replies) }
+        try invocation.console.print(.object(members))
     }
 
     /// Prints the ids if the output is JSON; throws if some transactions were not stored.

@@ -37,9 +37,10 @@ import Testing
 
     @Test func documentsHaveTheMembersThatAreDescribed() throws {
         let mesh = MeshStatus(isFormed: true, isConverged: true, links: 1, linksExpected: 1)
-        let node = NodeStatus(name: "node-1", number: 1, state: .ready, port: 4001, isPublic: true, directory: "/x")
+        var node = NodeStatus(name: "node-1", number: 1, state: .ready, port: 4001, isPublic: true, directory: "/x")
         let daemon = ClusterStatus.Supervisor(pid: 1, version: "1", uptimeSeconds: 1)
-        let status = ClusterStatus(name: "mesh", directory: "/x", supervisor: daemon, mesh: mesh, nodes: [node])
+        var status = ClusterStatus(name: "mesh", directory: "/x", supervisor: daemon, mesh: mesh, nodes: [node])
+        (node.protocolID, status.sample, status.pipeTraffic) = ("n0", ["type": "read"], PipeTraffic())
         let progress = MeshProgress(ready: 1, nodes: 1, mesh: mesh)
         let event = ClusterEvent(
             cursor: 1,
@@ -50,7 +51,8 @@ import Testing
             state: .ready,
             mesh: progress,
             partition: [],
-            crash: "exit code 3"
+            crash: "exit code 3",
+            mistake: ClusterEvent.Mistake("has not answered init", advice: "Reply")
         )
         let contact = FaultContact(from: "node-1", to: "node-2", effect: .cut)
         let documents: [(String, JSONValue)] = [

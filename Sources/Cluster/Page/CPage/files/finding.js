@@ -25,6 +25,9 @@
  * @property {string} [from]
  * @property {string[]} [values]
  * @property {string} answer
+ * @property {string} [asked] the request in a few words, if it is no plain read or write
+ * @property {string} [told] the same for its answer
+ * @property {{request: object, reply: object | null}[]} [bodies] the messages in Maelstrom's protocol
  * @property {boolean} [missing]
  * @property {boolean} [witness]
  * @property {number} began
@@ -83,15 +86,17 @@
 class Finding {
   /** @param {any} run the document that SavedRun.swift writes */
   constructor(run) {
-    const { history, start, promise, story } = run.finding;
+    const { history, start, promise, story, command } = run.finding;
     const origin = microsecondsOf(start);
     /** @type {(documents: any[], more: (document: any) => object) => any[]} */
     const read = (documents, more) => documents.map((one) => ({ ...one, ...more(one) })).sort(byBeginning);
     /** @param {{time: string}} document */
     const moment = ({ time }) => ({ began: microsecondsOf(time) - origin, ended: microsecondsOf(time) - origin });
 
-    /** @type {{name: string, start: string, promise: string, story: string, notes: string[]}} */
-    this.about = { name: run.name, start, promise, story, notes: run.notes };
+    /** @type {{name: string, start: string, promise: string, story?: string, command?: string, notes: string[]}} a test has a command in place of a story */
+    this.about = { name: run.name, start, promise, story, command, notes: run.notes };
+    /** What the page calls the time in which clients ask. */
+    this.occasion = command ? 'the test' : 'the story';
     /** @type {{keep: string, habits: string[], earlier: string[], initial: string | null, healed: number | null}} */
     this.history = history;
     /** @type {{promise: string, text: string, values: string[], messages?: {cursor: number}[]}} */

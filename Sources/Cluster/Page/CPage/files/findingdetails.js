@@ -49,6 +49,9 @@ function factsOf(item) {
   }
   if (item.is === 'call') {
     const outcome = item.kind !== 'read' && OUTCOME_MEANINGS[item.outcome];
+    /** @type {[string, string][]} */
+    const bodies = (item.bodies ?? []).flatMap(({ request, reply }) => [['request', JSON.stringify(request)], ['reply', reply ? JSON.stringify(reply) : 'none']]);
+    if (bodies.length) return [['time', period], ['outcome', outcome], ...bodies];
     return [['time', period], ['key', item.key], ['outcome', outcome], ['answer', item.answer], ['values', item.values?.join(', ')]];
   }
   if (item.is === 'fault') {
@@ -75,7 +78,7 @@ function factsOf(item) {
  * @param {Finding} finding
  * @returns {HTMLElement[]}
  */
-function logsAround({ began, ended }, { nodes, logs }) {
+function logsAround({ began, ended }, { nodes, logs, occasion }) {
   const excerpts = nodes.flatMap((node) => {
     const own = logs.filter((line) => line.node === node), during = own.filter((line) => began <= line.began && line.began <= ended);
     /** @type {(lines: typeof logs, kind: string) => HTMLElement[]} */
@@ -88,6 +91,6 @@ function logsAround({ began, ended }, { nodes, logs }) {
       ...(more > 0 ? [element('li', { class: 'soft' }, element('small'), count(more, 'more line'))] : []),
       ...rows(own.filter((line) => line.began > ended).slice(0, LOG_LIMITS.after), 'soft'))] : [];
   });
-  const remark = excerpts.length ? 'The times of log lines are approximate.' : 'No line of a log was recorded during the story.';
+  const remark = excerpts.length ? 'The times of log lines are approximate.' : `No line of a log was recorded during ${occasion}.`;
   return [...excerpts, element('p', { class: 'soft' }, remark)];
 }

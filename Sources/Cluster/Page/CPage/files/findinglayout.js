@@ -5,7 +5,7 @@
 // Whatever happens later stands lower. Beyond that, each moment gets only the room that its label needs, and a pause
 // adds the logarithm of its length.
 
-const SPACING = { least: 3, longestPause: 30, arrow: 9, label: 4, maxStretch: 1.7 };
+const SPACING = { top: 8, least: 3, longestPause: 30, arrow: 9, label: 4, maxStretch: 1.7 };
 
 const LANE = {
   widest: 200,
@@ -126,7 +126,7 @@ function stackInTime(extents, columns) {
   }).sort((one, other) => one.at - other.at || turnOf(one) - turnOf(other));
   // For each column: where its latest label ends, and where the latest thing ends that lies across its bars.
   const labels = Array(columns).fill(0), crossings = Array(columns).fill(0);
-  let y = 0, previous = edges[0]?.at ?? 0;
+  let y = SPACING.top, previous = edges[0]?.at ?? 0;
   return edges.map(({ extent, at, isEnd }) => {
     const { form, first, last, head, foot } = extent;
     const lowest = (/** @type {number[]} */ ends) => Math.max(...ends.slice(first, last + 1));

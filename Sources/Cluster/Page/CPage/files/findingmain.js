@@ -37,10 +37,11 @@ class FindingPage {
     const { about, breach, nodes, faults } = this.finding;
     const date = new Date(about.start).toLocaleDateString('en-GB', { dateStyle: 'long' });
     document.title = `${about.name}: ${breach.text}`;
-    setText(this.#part('origin'), `supervisor hunt · ${about.name} · ${count(nodes.length, 'node')} · ${date}`);
+    setText(this.#part('origin'), `supervisor ${about.command ? 'maelstrom test' : 'hunt'} · ${about.name} · ${count(nodes.length, 'node')} · ${date}`);
     this.#part('breach').append(...unbroken(breach.text));
     setText(this.#part('promise'), promiseText(this.finding));
-    setText(this.#part('story'), about.story);
+    setText(this.#part('story'), about.story ?? about.command);
+    this.#part('saving').hidden = !about.story;
     this.#part('breach').classList.toggle('long', breach.text.length > 110);
     this.#part('key-fault').hidden = !faults.length;
   }
@@ -48,9 +49,10 @@ class FindingPage {
   #draw() {
     const { finding, timeline } = this, arrows = chooseArrows(finding, this.wantsAll);
     const total = finding.messages.length, hidden = total - arrows.length, reads = finding.calls.length - timeline.calls.length;
-    const hasCut = finding.faults.some(closesConnections);
+    // A test has no connections, and its own notes say which messages its page has.
+    const isStory = Boolean(finding.about.story), hasCut = isStory && finding.faults.some(closesConnections);
     const sentences = [
-      !total && 'No message between nodes was recorded during the story',
+      !total && isStory && 'No message between nodes was recorded during the story',
       total && 'An arrow shows when a message was sent, not that it arrived',
       hidden && `${hidden} of ${count(total, 'message')} ${hidden === 1 ? 'is' : 'are'} left out${this.wantsAll ? ', near the end' : ''}`,
       reads && `${count(reads, 'final read')} of other keys ${reads === 1 ? 'is' : 'are'} left out`,

@@ -37,7 +37,7 @@ class StoryInWords {
 
     byId('witnesses')?.append(...listed.flatMap((witness, index) => {
       const skipped = witnesses.indexOf(witness) - witnesses.indexOf(listed[index - 1]) - 1;
-      const words = element('span', {}, ...unbroken(itemText(witness, finding)), element('small', {}, timingText(witness, listed[index - 1])));
+      const words = element('span', {}, ...unbroken(itemText(witness, finding)), element('small', {}, timingText(witness, listed[index - 1], finding)));
       const row = element('li', {}, element('button', { onclick: () => select(witness) }, letterMark(witness.letter ?? ''), words));
       return skipped > 0 ? [element('li', { class: 'soft' }, `and ${skipped} more, marked in the timeline`), row] : [row];
     }));
@@ -90,10 +90,11 @@ function listedWitnesses(witnesses) {
  * Returns when a witness began, relative to the previous one if possible: many breaches depend on whether two calls overlap.
  * @param {Witness} witness
  * @param {Witness | undefined} before
+ * @param {Finding} finding
  */
-function timingText(witness, before) {
+function timingText(witness, before, { occasion }) {
   if (witness.is === 'message') return witness.began < 0 ? 'sent before the story' : `sent at ${spanText(witness.began)}`;
-  if (witness.isFinal) return `after the story, at ${spanText(witness.began)}`;
+  if (witness.isFinal) return `after ${occasion}, at ${spanText(witness.began)}`;
   if (before?.is !== 'call') return `began at ${spanText(witness.began)}, and took ${spanText(witness.ended - witness.began)}`;
   if (witness.began <= before.ended) return `began while ${before.letter} was still open`;
   // A refused or unknown call may have ended without an answer.

@@ -50,7 +50,7 @@ class LifeTimeline {
       ...finding.faults.map((fault) => this.#band(fault)),
       ...this.calls.map((call) => this.#bar(call)),
       ...finding.crashes.map((crash) => this.#crash(crash)),
-      ...(healed === null ? [] : [this.#note(finding.faults.length ? 'all faults are healed' : 'the story is over', healed, 'healed')]),
+      ...(healed === null ? [] : [this.#note(finding.faults.length ? 'all faults are healed' : `${finding.occasion} is over`, healed, 'healed')]),
     ].sort(byBeginning);
     plot.replaceChildren(...this.placed.map(({ node }) => node));
     this.#fitArrowLabels();

@@ -41,7 +41,8 @@ const letterMark = (letter) => element('b', { class: 'letter' }, letter);
  * @param {PastCall} call
  * @param {Finding} finding
  */
-function askedText({ kind, key, value, from }, { history, hasKeys }) {
+function askedText({ kind, key, value, from, asked }, { history, hasKeys }) {
+  if (asked) return asked;
   const place = hasKeys ? `${key}: ` : '';
   if (kind === 'read') return hasKeys && !history.habits.includes('reads_all_keys') ? `read ${key}` : 'read';
   if (kind === 'cas') return `${place}cas ${from || 'nothing'} → ${value}`;
@@ -70,7 +71,8 @@ function clueIn({ witness, values = [] }, { breach, finalReads }) {
  * Returns what a client was told.
  * @param {PastCall} call
  */
-function toldText({ kind, outcome, missing, values = [], lacked = [], clue }) {
+function toldText({ kind, outcome, missing, values = [], lacked = [], clue, told }) {
+  if (told && outcome === 'acknowledged') return clipped(told);
   if (missing) return 'no such key';
   if (outcome === 'refused') return kind === 'read' ? 'failed' : 'refused';
   if (outcome === 'mismatch') return 'found another value';

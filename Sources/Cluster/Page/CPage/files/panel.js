@@ -138,7 +138,9 @@ class Panel {
     const { type, from, to, delayMs, bytes, lost, text, transaction, datagram } = message, fate = fatesOf(message).join(', ');
     return {
       title: type, about: [from, to], text,
-      facts: [['size', `${bytes} bytes`], datagram && ['sent as', 'UDP datagram'],
+      // A service is no node, so the list below lacks it.
+      facts: [...Object.entries({ from, to }).filter(([, name]) => !this.mesh.nodes.has(name)),
+        ['size', `${bytes} bytes`], datagram && ['sent as', 'UDP datagram'],
         !lost && ['delay', delayMs ? milliseconds(delayMs) : 'none'], fate && ['fate', fate]].filter(Boolean),
       actions: transaction ? [['show how it spread', () => this.choose(transaction)]] : [],
       heading: 'From and to', items: this.#nodes([from, to], time),

@@ -63,7 +63,7 @@ class Stream {
       case 'add': await this.#ask('POST', '/v1/nodes', details.up_to && JSON.stringify(details)); break;
       case 'kill': await this.#ask('POST', `/v1/nodes/${node}/kill${details.seconds ? `?for=${details.seconds}` : ''}`); break;
       case 'remove': await this.#ask('DELETE', `/v1/nodes/${node}`); break;
-      case 'send': return this.#send(node, details.data ?? anyPayment());
+      case 'send': return this.#send(node, details.data ?? JSON.stringify((await this.#askJSON('/v1/status')).sample) ?? anyPayment());
       case 'save': save(`${byId('name').textContent}.html`, await (details.run ? this.pageWith(details.run) : this.recording())); return;
       case 'heal': await this.#ask('DELETE', '/v1/faults'); break;
       case 'faults': await this.#changeFaults((faults) => ({ ...faults, ...details })); break;
@@ -78,6 +78,7 @@ class Stream {
   async #send(node, data) {
     const receipt = JSON.parse(await this.#ask('POST', `/v1/transactions${node ? `?node=${node}` : ''}`, data));
     this.#askStatus();
+    if (receipt.reply) return `${receipt.node} answers ${JSON.stringify(receipt.reply)}`;
     return receipt.duplicate && `Already stored: ${receipt.node} has this transaction`;
   }
 

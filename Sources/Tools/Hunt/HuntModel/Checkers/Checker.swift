@@ -54,6 +54,9 @@ package enum Checkers {
         AcknowledgedChecker(), EqualChecker(isOrdered: false), EqualChecker(isOrdered: true), LinearizabilityChecker(),
         CounterChecker(), UniqueChecker(),
     ]
+    /// The checkers that can judge a saved history. Some need the bodies that only one of Maelstrom's workloads records.
+    package static let all: [any Checker] =
+        named + [EchoChecker(), LogChecker(), IsolationChecker(.readUncommitted), IsolationChecker(.readCommitted)]
     /// The checker that every life has to pass last, whatever `keep` says.
     package static let afterHealing: any Checker = WritesChecker()
 }

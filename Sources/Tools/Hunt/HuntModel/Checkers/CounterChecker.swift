@@ -21,27 +21,44 @@ struct CounterChecker: Checker {
             }
             let writes = history.calls.filter { $0.mayHaveWritten && $0.key == read.key }
             let earlier = read.key == ClientRequest.key(1) ? history.earlier : []
-            let range = sums(
-                of: writes.map { ($0.value ?? "", $0.isAcknowledged) } + earlier.map { ($0, $0 == history.initial) }
-            )
-            if range.contains(count) { continue }
-            let reason =
-                count < range.lowerBound
-                ? "the acknowledged increments come to \(range.lowerBound)"
-                : "all increments come to at most \(range.upperBound)"
+            let amounts =
+                writes.map { ($0.value ?? "", $0.isAcknowledged) } + earlier.map { ($0, $0 == history.initial) }
+            guard let reason = Sums(of: amounts).reason(against: count) else { continue }
             let text = "\(read.node) counts \(count), although \(reason)"
             let start = earlier.isEmpty ? "" : ", with what was there before"
             return .broken(Breach(of: name, .convergence, text + start, witnesses: writes + [read]))
         }
         return reads.withoutBreach
     }
+}
 
-    /// Returns the smallest and the largest sum. A write adds its value if that is a number, and otherwise 1.
-    private func sums(of writes: [(value: String, isCertain: Bool)]) -> ClosedRange<Int128> {
-        writes.reduce(0...0) { range, write in
+/// The numbers that a counter can hold: the sum of the certain additions, and of any of the others.
+private struct Sums {
+    /// Beyond so many sums, every number between the smallest and the largest counts as one.
+    private static let maxSums = 2_000
+
+    private var certain: Int128 = 0
+    private var doubtful: [Int128] = []
+
+    /// A write adds its value if that is a number, and otherwise 1.
+    init(of writes: [(value: String, isCertain: Bool)]) {
+        for write in writes {
             let amount = Int128(Int(write.value) ?? 1)
-            let (least, most) = write.isCertain ? (amount, amount) : (min(amount, 0), max(amount, 0))
-            return range.lowerBound + least...range.upperBound + most
+            if write.isCertain { certain += amount } else { doubtful.append(amount) }
         }
+    }
+
+    /// Returns why a counter cannot hold a number; nil if it can.
+    func reason(against count: Int128) -> String? {
+        let (least, most) = doubtful.reduce((certain, certain)) { ($0.0 + min($1, 0), $0.1 + max($1, 0)) }
+        let acknowledged = "the acknowledged increments come to \(certain)"
+        if count < least { return least == certain ? acknowledged : "all increments come to at least \(least)" }
+        if count > most { return "all increments come to at most \(most)" }
+        var sums: Set<Int128> = [certain]
+        for amount in doubtful where sums.count <= Self.maxSums && !sums.contains(count) {
+            sums.formUnion(sums.map { $0 + amount })
+        }
+        return sums.count > Self.maxSums || sums.contains(count)
+            ? nil : "\(acknowledged), and no choice of the unanswered ones makes up the difference"
     }
 }

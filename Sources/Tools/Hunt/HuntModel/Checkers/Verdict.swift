@@ -38,6 +38,8 @@ package struct Breach: Equatable, Sendable {
     package var precedingFault: Fault?
     /// Whether the user's own code has found the breach. If a life without faults ends so, that code is suspected first.
     package var isUsersVerdict = false
+    /// What Maelstrom would let pass, if the breach is of a rule that goes beyond Maelstrom's.
+    package var leniency: String?
 
     package init(
         of promise: String,

@@ -1,3 +1,4 @@
+import ClusterConfig
 import ControlAPI
 
 /// Counts the types of message that the nodes have sent, so that faults can wait for the rare ones.
@@ -17,7 +18,8 @@ struct MessageCensus: Sendable {
 
     mutating func count(_ messages: [NodeMessage]) {
         var previous: [String: NodeMessage] = [:]
-        for message in messages {
+        // No fault meets the messages of Maelstrom's services.
+        for message in messages where [message.from, message.to].allSatisfy({ NodeName.number(ofName: $0) != nil }) {
             hasMessages = true
             let before = previous.updateValue(message, forKey: message.from)
             guard let type = message.type,

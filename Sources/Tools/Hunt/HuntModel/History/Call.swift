@@ -37,6 +37,8 @@ package struct Call: Equatable, Sendable {
     package let answer: NodeAnswer
     /// The step of the story; nil for a request before or after the story.
     package var step: ClientRequest?
+    /// The number of the client in a test, which makes one call after the other.
+    package var client: Int?
 
     package init(
         _ operation: ClientOperation,
@@ -52,8 +54,8 @@ package struct Call: Equatable, Sendable {
     package var outcome: Outcome { answer.outcome }
     package var isAcknowledged: Bool { answer.isAcknowledged }
     package var isRead: Bool { operation == .read }
-    var began: Duration { time.lowerBound }
-    var ended: Duration { time.upperBound }
+    package var began: Duration { time.lowerBound }
+    package var ended: Duration { time.upperBound }
     var value: String? { operation.value }
 
     /// Whether the call is a write that has had an effect, or may have had one.

@@ -13,6 +13,9 @@ struct FinalReads {
         func read(of key: String) -> Call? { showsAllKeys ? reads.first : reads.first { $0.key == key } }
     }
 
+    /// The name of the promise that a ``silence`` breaks.
+    static let promiseOfAnswers = "answers"
+
     let holders: [Holder]
     /// Whether all nodes were asked, and each has answered for itself.
     let isComplete: Bool
@@ -49,7 +52,7 @@ struct FinalReads {
             return nil
         }
         let text = "\(read.node) does not answer a read (\(read.answer.text))"
-        return Breach(of: "answers", .availability(node: read.node), text, witnesses: [read])
+        return Breach(of: Self.promiseOfAnswers, .availability(node: read.node), text, witnesses: [read])
     }
 
     /// The verdict if the reads are not fit to be compared; nil if they are.

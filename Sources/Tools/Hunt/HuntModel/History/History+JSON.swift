@@ -11,14 +11,18 @@ extension History {
     /// - Parameters:
     ///   - keep: the name of the promise.
     ///   - breach: marks its witnesses.
-    package func json(keep: String, breach: Breach? = nil) -> JSONValue {
+    ///   - rename: changes the names of nodes in what is said about faults.
+    package func json(keep: String, breach: Breach? = nil, renaming rename: (String) -> String = { $0 }) -> JSONValue {
+        // A counter has thousands of witnesses.
+        let witnesses = Dictionary(grouping: breach?.witnesses ?? [], by: \.began)
         func documents(_ calls: [Call]) -> JSONValue {
-            .array(calls.map { $0.json(isWitness: breach?.witnesses.contains($0) == true) })
+            .array(calls.map { $0.json(isWitness: witnesses[$0.began]?.contains($0) == true) })
         }
         var members: JSONObject = [
             "keep": .string(keep), "habits": .strings(habits.map(\.rawValue).sorted()),
             "earlier": .strings(earlier.sorted()), "initial": .optional(initial, JSONValue.string),
-            "calls": documents(calls), "faults": .array(faults.map(\.json)), "crashes": .array(crashes.map(\.json)),
+            "calls": documents(calls), "faults": .array(faults.map { $0.json(renaming: rename) }),
+            "crashes": .array(crashes.map(\.json)),
             "healed": .optional(healed, JSONValue.microseconds), "after": documents(after),
         ]
         members["breach"] = breach?.json
@@ -67,6 +71,13 @@ extension Call {
         members["from"] = operation.expected.map(JSONValue.string)
         if isRead || !answer.values.isEmpty { members["values"] = .strings(answer.values) }
         if answer.isMissingKey { members["missing"] = true }
+        members["client"] = client.map(JSONValue.integer)
+        (members["asked"], members["told"]) = (
+            answer.gist.map { .string($0.asked) }, answer.gist.map { .string($0.told) }
+        )
+        if !answer.roundTrips.isEmpty {
+            members["bodies"] = .array(answer.roundTrips.map { ["request": $0.request, "reply": $0.reply ?? .null] })
+        }
         if isWitness { members["witness"] = true }
         return .object(members)
     }
@@ -101,6 +112,10 @@ extension Call {
         let text = try fields.optional("answer", fields.string) ?? outcome.rawValue
         var answer = NodeAnswer(outcome, text, values: values)
         answer.isMissingKey = try fields.optional("missing", fields.bool) ?? false
+        answer.roundTrips = try (fields.optional("bodies", fields.objects) ?? []).map { bodies throws(DocumentError) in
+            guard let request = bodies.json("request") else { throw bodies.bad("request", "the body of a request") }
+            return RoundTrip(request: request, reply: bodies.has("reply") ? bodies.json("reply") : nil)
+        }
         self.init(
             operation,
             key: try fields.optional("key", fields.value) ?? ClientRequest.key(1),
@@ -108,15 +123,16 @@ extension Call {
             time: began...ended,
             answer
         )
+        client = try fields.optional("client") { name throws(DocumentError) in try fields.integer(name) }
     }
 }
 
 extension History.PastFault {
-    fileprivate var json: JSONValue {
+    fileprivate func json(renaming rename: (String) -> String) -> JSONValue {
         var members: JSONObject = [
-            "kind": .string(kind.rawValue), "nodes": .strings(active.nodes.map(nodeName)),
+            "kind": .string(kind.rawValue), "nodes": .strings(active.nodes.map(nodeName).map(rename)),
             "began": .microseconds(time.lowerBound), "ended": .microseconds(time.upperBound), "met": .bool(hasMet),
-            "text": .string(active.beginning),
+            "text": .string(rename(active.beginning)),
         ]
         if kind == .power { members["lost"] = .array(losses.map(\.json)) }
         members["held"] = race.map { .array($0.holds.map(\.json)) }

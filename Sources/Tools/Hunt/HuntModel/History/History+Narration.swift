@@ -39,7 +39,9 @@ extension History {
             let first = calls[group.lowerBound]
             let open = calls[..<group.lowerBound].last { $0.overlaps(first) && (!hasKeys || $0.key == first.key) }
             let client = open.map { "while \(subject(of: $0, writes)) is still open, another client" } ?? "a client"
-            let text = "\(client) \(deed(of: calls[group], writes))" + (hasKeys ? " (key \(first.key))" : "")
+            let text =
+                "\(client) \(deed(of: calls[group], writes))"
+                + (hasKeys && first.answer.gist == nil ? " (key \(first.key))" : "")
             sentences.append((first.began, text))
         }
         return sentences.sorted { $0.at < $1.at }
@@ -114,7 +116,7 @@ extension History {
     }
 
     private func subject(of call: Call, _ writes: CheckerNeeds.Writes) -> String {
-        guard let value = call.value, writes.storesValues else {
+        guard let value = call.value, writes.storesValues, call.answer.gist == nil else {
             return "the \(call.isRead ? "read" : "request") at \(call.node)"
         }
         return "the write of \(value)"
@@ -122,6 +124,7 @@ extension History {
 
     private func deed(of calls: ArraySlice<Call>, _ writes: CheckerNeeds.Writes) -> String {
         let call = calls[calls.startIndex]
+        if let gist = call.answer.gist { return "asks \(call.node): \(gist.asked) → \(gist.told)" }
         let object = calls.count == 1 ? "it" : "them"
         let answer =
             switch call.outcome {
@@ -150,7 +153,7 @@ extension History {
 
 extension Call {
     fileprivate func isLike(_ other: Call) -> Bool {
-        guard case .write = operation, case .write = other.operation else { return false }
+        guard case .write = operation, case .write = other.operation, answer.gist == nil else { return false }
         return (node, outcome, key) == (other.node, other.outcome, other.key)
     }
 
@@ -186,7 +189,7 @@ extension ActiveFault {
         message.map { "\(nodeName($0.from))'s \($0.name) to \(nodeName($0.to))" }
     }
 
-    var beginning: String {
+    package var beginning: String {
         let time = .milliseconds(fault.length) + overtime
         let length = time <= .milliseconds(Fault.moment) ? "a moment" : ReadableText.span(time)
         let amount = fault.amount
@@ -196,7 +199,8 @@ extension ActiveFault {
             case .power: "the power of \(who) fails for \(length)"
             case .pause: "\(who) stands still for \(length)"
             case .cut: "\(who) \(are) cut off from the others for \(length)"
-            case .silence: "\(who) \(are) cut off from the others for \(length), and dials hang"
+            case .silence:
+                "\(who) \(are) cut off from the others for \(length)" + (meetsPipes ? "" : ", and dials hang")
             case .oneway: "nothing passes \(way) for \(length)"
             case .tear where meetsDatagrams: "the link breaks for \(length), and \(subject ?? "") does not get through"
             case .tear: "the link breaks for \(length), in the middle of \(subject ?? "")"
@@ -205,11 +209,13 @@ extension ActiveFault {
                 "all \(fault.race?.type.map { "\($0) " } ?? "")messages are held"
                     + (nodes.isEmpty ? "" : ", and so is everything from \(who)")
             case .delay: "messages \(way) take \(amount) ms"
+            case .loss where meetsPipes: "\(amount) % of the messages \(way) are lost"
             case .loss where meetsDatagrams: "\(amount) % of the packets \(way) are lost; only TCP sends them again"
             case .loss: "\(amount) % of the packets \(way) have to be sent again"
             case .drop: "\(amount) % of the messages \(way) are lost"
-            case .duplicate: "\(amount) % of the datagrams \(way) arrive twice"
-            case .reorder: "\(amount) % of the datagrams \(way) arrive after the next one"
+            case .duplicate: "\(amount) % of the \(meetsPipes ? "messages" : "datagrams") \(way) arrive twice"
+            case .reorder:
+                "\(amount) % of the \(meetsPipes ? "messages" : "datagrams") \(way) arrive after the next one"
             case .disk: "the disk of \(who) takes \(amount) ms for each sync"
             case .clock: "the clock of \(who) jumps \(abs(amount)) s \(amount < 0 ? "back" : "ahead")"
             }

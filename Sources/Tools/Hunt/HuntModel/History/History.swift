@@ -16,6 +16,13 @@ package struct History: Sendable {
             (self.active, self.time, self.hasMet) = (active, time, hasMet)
         }
 
+        /// The same fault, whose words give the time that it has really taken. A reader can add that to its beginning.
+        package var asMeasured: PastFault {
+            var measured = active
+            measured.overtime = length - .milliseconds(active.fault.length)
+            return PastFault(measured, time: time, hasMet: hasMet)
+        }
+
         var kind: Fault.Kind { active.fault.kind }
         var length: Duration { time.upperBound - time.lowerBound }
     }

@@ -1,4 +1,5 @@
 import Basics
+import JSON
 
 /// How a request has ended, as far as its client can know.
 package enum Outcome: String, CaseIterable, Sendable {
@@ -11,8 +12,28 @@ package enum Outcome: String, CaseIterable, Sendable {
     case unknown
 }
 
+/// The bodies of a request and of its reply in Maelstrom's protocol.
+package struct RoundTrip: Equatable, Sendable {
+    package let request: JSONValue
+    /// Nil if none has come.
+    package let reply: JSONValue?
+
+    /// The reply, unless it is an error.
+    package var success: JSONValue? { reply?["type"] == "error" ? nil : reply }
+}
+
 /// The result of a request.
 package struct NodeAnswer: Equatable, Sendable {
+    /// A request and its answer in a few words each.
+    package struct Gist: Equatable, Sendable {
+        package let asked: String
+        package let told: String
+
+        init(asked: String, told: String) {
+            (self.asked, self.told) = (asked, ReadableText.onOneLine(String(told.prefix(NodeAnswer.maxTextLength))))
+        }
+    }
+
     package static let maxTextLength = 200
 
     package var outcome: Outcome
@@ -26,6 +47,10 @@ package struct NodeAnswer: Equatable, Sendable {
     package var isMissingKey = false
     /// The node that has answered, if the one that was asked has redirected the client.
     package var redirectedTo: Int?
+    /// The messages of the call, if the node speaks Maelstrom's protocol.
+    package var roundTrips: [RoundTrip] = []
+    /// Nil if the call is a plain read or write.
+    package var gist: Gist?
 
     package init(_ outcome: Outcome, _ text: String, values: [String] = []) {
         self.outcome = outcome

@@ -6,7 +6,6 @@ import YAML
 
 extension HuntPlan {
     private static let fileKeys = ["write", "read", "cas", "keep", "keys", "settle", "life", "faults", "one_sender"]
-    private static let defaultKeys = 3
 
     /// Loads hunt.yaml; returns nil if there is no such file.
     ///
@@ -36,9 +35,17 @@ extension HuntPlan {
         do {
             let root = try YAMLNode.parse(bytes.span, allowingPlaceholders: true)
             let section = ConfigSection(root, keys: fileKeys, problems: problems)
+            if !section.has("write"), !section.has("read") { plan = usual(for: cluster) }
+            plan.faults = usual(for: cluster).faults
             plan.readPromises(section)
-            plan.readRequests(section)
-            plan.checkRequests(section)
+            if plan.workload == nil {
+                plan.readRequests(section)
+                plan.checkRequests(section)
+            } else {
+                for key in ["cas", "keep", "keys"] where section.has(key) {
+                    section.report(key, "needs write and read; without them, `maelstrom` in cluster.yaml decides")
+                }
+            }
             plan.readFaults(section)
             for entry in root.entries ?? [] { plan.places[entry.key] = "\(file):\(entry.keyPosition.line)" }
         } catch {

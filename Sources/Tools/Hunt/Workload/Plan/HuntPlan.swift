@@ -5,6 +5,16 @@ import ClusterConfig
 package struct HuntPlan {
     /// The plan for nodes that take TRANSACTION messages and keep transactions.json.
     package static var gossip: HuntPlan { HuntPlan() }
+    static let defaultKeys = 3
+
+    /// Returns the plan for a cluster whose requests hunt.yaml does not describe.
+    package static func usual(for cluster: ClusterPlan) -> HuntPlan {
+        var plan = HuntPlan(cluster: cluster)
+        guard let workload = cluster.maelstrom?.makeWorkload(.story) else { return plan }
+        (plan.workload, plan.keep, plan.faults) = (workload, workload.checker, workload.usualFaults)
+        if plan.writesKeys { plan.keys = defaultKeys }
+        return plan
+    }
 
     /// The checker of the promise that `keep` names.
     package var keep = Checkers.named[0]
@@ -23,7 +33,9 @@ package struct HuntPlan {
     /// The place of each key in the file, such as `hunt.yaml:3`.
     package var places: [String: String] = [:]
 
-    /// All are nil for ``gossip``.
+    /// Makes the requests of nodes that speak Maelstrom's protocol, unless hunt.yaml has its own.
+    package private(set) var workload: (any MaelstromWorkload)?
+    /// All are nil for ``gossip`` and for a ``workload``.
     var write: RequestPlan?
     var read: RequestPlan?
     var cas: RequestPlan?
@@ -32,12 +44,17 @@ package struct HuntPlan {
 
     package var checkers: [any Checker] { [keep] + furtherCheckers }
     package var needsMessages: Bool { checkers.contains(where: \.needs.messages) }
-    package var isGossip: Bool { write == nil }
-    package var canRead: Bool { isGossip || read != nil }
-    package var canCompare: Bool { cas != nil }
+    package var isGossip: Bool { write == nil && workload == nil }
+    package var canRead: Bool { isGossip || read != nil || workload != nil && keep.needs.finalReads }
+    package var canCompare: Bool { cas != nil || workload != nil && keep.needs.writes == .replace }
     /// Whether the requests name a key. A read without one shows the values of all keys.
-    package var writesKeys: Bool { write?.uses("key") == true }
-    package var readsKeys: Bool { read?.uses("key") == true }
+    package var writesKeys: Bool { write?.uses("key") ?? hasKeyedWorkload }
+    package var readsKeys: Bool { read?.uses("key") ?? hasKeyedWorkload }
+
+    private var hasKeyedWorkload: Bool {
+        let other = ClientRequest.key(2)
+        return workload?.request(for: .read, key: other).key == other
+    }
 
     func request(for operation: ClientOperation) -> RequestPlan? {
         switch operation {

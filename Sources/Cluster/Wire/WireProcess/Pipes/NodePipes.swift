@@ -1,0 +1,158 @@
+import Basics
+import ClusterConfig
+import EventLoop
+import JSON
+import MaelstromLines
+import MaelstromModel
+import Posix
+import WireModel
+
+/// The standard input and output of one process of a node.
+final class NodePipes {
+    /// How often to look at a process that owes an answer or a line end.
+    private static let checkInterval: Duration = .milliseconds(250)
+    /// When to warn of a process that is asleep instead of answering. It may still wake up in time.
+    private static let warningTime: Duration = .seconds(2)
+
+    let number: Int
+    let channel: LineChannel
+    /// The number of the client that sends the greeting.
+    let greeter: Int
+    private let order: PipeOrder
+    private unowned let carrier: PipeCarrier
+    private var greeting: Greeting
+    /// When the awaited request of the greeting was sent, and whether the process has written anything since.
+    private var asked = (at: Instant.origin, hasSpoken: false)
+    private var hasWarned = false
+    /// When bytes without a line end have last arrived.
+    private var lineGrew = Instant.origin
+    private var port: ClientPort?
+    /// The advice for each mistake that was reported. A program makes the same one again and again.
+    private var advised: Set<String> = []
+    private lazy var timer = DeadlineTimer(wire.loop) { [unowned self] in lookAtProcess() }
+    private var wire: WireProcess { carrier.wire }
+
+    init(_ order: PipeOrder, _ channel: LineChannel, _ carrier: PipeCarrier) {
+        (self.order, number, self.channel, self.carrier) = (order, order.node, channel, carrier)
+        greeter = carrier.join(nil)
+        greeting = Greeting(of: order.node, among: order.members, carrier.plan)
+        channel.handler = { [weak self] in self?.handle($0) }
+    }
+
+    /// Tells the daemon that these pipes exist, and how far the node is.
+    func reportState() { wire.report(.piped(pid: order.pid, members: order.members, isReady: port != nil)) }
+
+    /// Carries what an exited process has left in its pipe, and closes it.
+    func finish() {
+        // A descendant may hold the pipe open and go on writing, so this reads no more than a pipe holds.
+        for _ in 0..<16 where channel.read() {}
+        close()
+    }
+
+    func close() {
+        channel.close()
+        retire()
+    }
+
+    private func retire() {
+        timer.cancel()
+        port.take()?.close()
+        carrier.ended(self)
+    }
+
+    private func handle(_ event: LineChannel.Event) {
+        switch event {
+        case .line(let line):
+            asked.hasSpoken = true
+            do { try carrier.carry(line, from: self) } catch { report(error) }
+        case .tooLong(let start): report(.tooLong(start))
+        case .unfinishedLine:
+            lineGrew = wire.loop.now
+            timer.set(after: Self.checkInterval)
+        case .end: outputEnded()
+        }
+    }
+
+    /// The process has usually exited. Its input stays open for a moment, so that one that lives on does not end because of us.
+    private func outputEnded() {
+        wire.loop.schedule(after: Self.checkInterval) { [channel, order, weak wire] in
+            if ProcessTree.threads(under: Int32(clamping: order.pid)).contains(where: { $0.state == "S" }) {
+                let mistake = Mistake.closedOutput
+                wire?.report(
+                    .mistake(pid: order.pid, problem: mistake.problem, advice: mistake.advice, isCertain: true)
+                )
+            }
+            channel.close()
+        }
+        retire()
+    }
+
+    func report(_ mistake: Mistake, isCertain: Bool = true) {
+        guard !isCertain || advised.insert(mistake.advice).inserted else { return }
+        wire.report(.mistake(pid: order.pid, problem: mistake.problem, advice: mistake.advice, isCertain: isCertain))
+    }
+
+    // MARK: The greeting
+
+    /// Sends the next request of the greeting, or opens the node's port after the last.
+    func greet() {
+        if let request = greeting.request {
+            asked = (wire.loop.now, false)
+            timer.set(after: Self.checkInterval)
+            return request.bytes().withUnsafeBytes { carrier.deliver($0, from: .client(greeter), to: .node(number)) }
+        }
+        carrier.release(self)
+        do {
+            port = try ClientPort(at: order.address, of: number, carrier)
+            reportState()
+        } catch {
+            report(Mistake("has no port for its clients: \(error)", advice: "Set another base_port in cluster.yaml"))
+        }
+    }
+
+    func answered(_ body: UnsafeRawBufferPointer) throws(Mistake) {
+        guard let reply = try? JSONValue(parsing: body, limits: MaelstromLimits.json) else { return }
+        do {
+            if try greeting.received(reply) { greet() }
+        } catch {
+            // The node has answered, so it must not also be accused of silence.
+            timer.cancel()
+            throw error
+        }
+    }
+
+    // MARK: A process that is stuck
+
+    /// Tells a process that has forgotten to answer, to end its line or to flush from one that is only slow.
+    private func lookAtProcess() {
+        guard greeting.awaited != nil || !channel.unfinishedLine.isEmpty else { return }
+        let threads = ProcessTree.threads(under: Int32(clamping: order.pid))
+        timer.set(after: Self.checkInterval)
+        // The process may have written its answer just before it went to sleep.
+        if channel.read() || threads.isEmpty { return }
+        let isAsleep = threads.allSatisfy { $0.state == "S" }
+        let isOnlyReading =
+            threads.contains(where: \.isReadingPipe) && threads.allSatisfy { $0.isReadingPipe || $0.isWaitingForChild }
+        // A full buffer spills in the middle of a line, and a timer may flush the rest.
+        let isForgotten =
+            greeting.awaited != nil || isOnlyReading || wire.loop.now - lineGrew >= MaelstromLimits.replyTime
+        if isAsleep, isForgotten, !channel.unfinishedLine.isEmpty {
+            return accuse(of: .unfinished(channel.unfinishedLine))
+        }
+        guard let request = greeting.awaited else { return }
+        if threads.contains(where: { $0.state == "T" }) { asked.at = wire.loop.now }
+        let waited = wire.loop.now - asked.at
+        if !asked.hasSpoken, isOnlyReading {
+            accuse(of: .silence(after: request, ": it has read it, and waits for more input, but nothing has come out"))
+        } else if waited >= MaelstromLimits.greetingTime {
+            accuse(of: .silence(after: request, " within \(ReadableText.span(MaelstromLimits.greetingTime))"))
+        } else if isAsleep, waited >= Self.warningTime, !exchange(&hasWarned, with: true) {
+            report(.silence(after: request, " yet, and is doing nothing"), isCertain: false)
+        }
+    }
+
+    private func accuse(of mistake: Mistake) {
+        timer.cancel()
+        report(mistake)
+    }
+}

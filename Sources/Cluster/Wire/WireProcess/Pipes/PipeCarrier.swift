@@ -1,0 +1,239 @@
+import Basics
+import ClusterConfig
+import ControlAPI
+import EventLoop
+import JSON
+import MaelstromLines
+import MaelstromModel
+import Posix
+import WireModel
+
+// Nodes that speak Maelstrom's protocol have no sockets. The wire process holds their standard input and output instead.
+//
+//     PipeCarrier   takes each message to a node, a service or a client, after the latency of cluster.yaml
+//     NodePipes     one process of a node: greets it, reads its lines, and notices when it is stuck
+//     ClientPort    the node's port, at which clients send requests as lines
+//
+// A message between two nodes passes the same DatagramLink as a datagram, so it meets the same faults, traps and recorder.
+
+/// Carries the messages of nodes that speak Maelstrom's protocol.
+final class PipeCarrier {
+    private struct Delayed: Comparable {
+        let arrival: Instant
+        let id: Int
+        let source: Party
+        let destination: Party
+        let body: [UInt8]
+
+        static func < (left: Delayed, right: Delayed) -> Bool { (left.arrival, left.id) < (right.arrival, right.id) }
+    }
+
+    /// Delayed messages that are due within this time of each other take one turn of the loop.
+    private static let timerGrain: Duration = .milliseconds(1)
+    /// What a waiting message costs besides its body.
+    private static let overheadBytes = 100
+
+    unowned let wire: WireProcess
+    /// As the daemon that has started the latest process has read it.
+    var plan: MaelstromPlan
+    private(set) var nodes: [Int: NodePipes] = [:]
+    /// The nodes that messages may name: all that any process was told of.
+    private var members: Set<Int> = []
+    /// The lines for nodes whose first process is still to come, or has not finished its greeting.
+    private var held: [Int: [UInt8]] = [:]
+    private var clients: [Int: ClientPort.Client] = [:]
+    private var nextClient = 0
+    private var services = Services(seed: .random(in: .min ... .max))
+    private var random = SeededGenerator(seed: .random(in: .min ... .max))
+    private var delayed = Heap<Delayed>()
+    private var delayedBytes = 0
+    private lazy var timer = DeadlineTimer(wire.loop) { [unowned self] in deliverDue() }
+    private var unflushed: [LineChannel] = []
+    /// An upper bound of the bytes that wait. It is counted again when it reaches the limit.
+    private var estimate = 0
+    private var lastID = 0
+    private var messageCount = 0
+    var tape = JSONTape(limits: MaelstromLimits.json)
+
+    init(_ plan: MaelstromPlan, _ wire: WireProcess) {
+        (self.plan, self.wire) = (plan, wire)
+    }
+
+    var traffic: PipeTraffic {
+        PipeTraffic(messages: messageCount, staleAnswers: services.staleAnswers, changes: services.changes)
+    }
+
+    // MARK: Nodes and clients
+
+    /// Takes over the standard input and output of a new process.
+    func add(_ order: PipeOrder, input: consuming FileDescriptor, output: consuming FileDescriptor)
+        throws(SystemCallError)
+    {
+        nodes[order.node]?.finish()
+        for member in order.members where members.insert(member).inserted { held[member] = [] }
+        held[order.node] = held[order.node] ?? []
+        let pipes = NodePipes(order, try LineChannel(reading: output, writing: input, wire.loop), self)
+        nodes[order.node] = pipes
+        pipes.greet()
+    }
+
+    func ended(_ pipes: NodePipes) {
+        guard nodes[pipes.number] === pipes else { return }
+        (nodes[pipes.number], held[pipes.number]) = (nil, nil)
+        wire.exitIfUseless()
+    }
+
+    /// Lets a node have the messages of other nodes, from now on.
+    func release(_ pipes: NodePipes) {
+        if let lines = held.removeValue(forKey: pipes.number) { write(to: pipes.channel) { $0 += lines } }
+    }
+
+    /// Returns the number of a new client.
+    func join(_ client: ClientPort.Client?) -> Int {
+        clients[nextClient] = client
+        defer { nextClient += 1 }
+        return nextClient
+    }
+
+    func left(_ number: Int) { clients[number] = nil }
+
+    /// Closes all pipes and ports.
+    func close() {
+        for pipes in nodes.values { pipes.close() }
+    }
+
+    // MARK: Sending
+
+    /// Carries a message that a node has written.
+    func carry(_ line: UnsafeRawBufferPointer, from sender: NodePipes) throws(Mistake) {
+        let envelope = try Envelope(line, plan, using: &tape)
+        let (source, destination) = (envelope.source, envelope.destination)
+        let body = UnsafeRawBufferPointer(rebasing: line[envelope.body])
+        guard exists(source) else { throw .unknownSource(line) }
+        if case .service = source { throw .serviceAsSource(line) }
+        guard exists(destination) else { throw .unknownDestination(line) }
+        try reserve(body.count)
+        if !source.isClient, !destination.isClient { messageCount += 1 }
+        switch destination {
+        case .client(sender.greeter): try sender.answered(body)
+        case .client(let number): clients[number]?.send(line)
+        case .node(let receiver) where receiver != sender.number:
+            // A node that asks others while it starts needs their replies.
+            if !held.isEmpty { release(sender) }
+            let link = wire.datagrams(from: sender.number, to: receiver)
+            let passes = link.carry(
+                body,
+                hasReceiver: nodes[receiver] != nil,
+                delivery: { [weak self] in self?.transmit($0, from: source, to: destination) }
+            )
+            if passes { transmit(body, from: source, to: destination) }
+        case .node, .service:
+            record(body, from: .node(sender.number), to: destination)
+            transmit(body, from: source, to: destination)
+        }
+    }
+
+    private func exists(_ party: Party) -> Bool {
+        switch party {
+        case .node(let number): members.contains(number)
+        case .client(let number): number < nextClient
+        case .service: true
+        }
+    }
+
+    /// Throws if the message would exceed the memory for messages that wait.
+    func reserve(_ bytes: Int) throws(Mistake) {
+        estimate += bytes + Self.overheadBytes
+        guard estimate > MaelstromLimits.waitingBytes else { return }
+        let unread = members.map { (node: $0, bytes: (nodes[$0]?.channel.waitingBytes ?? 0) + (held[$0]?.count ?? 0)) }
+        estimate = unread.reduce(delayedBytes + bytes) { $0 + $1.bytes }
+        guard estimate > MaelstromLimits.waitingBytes else { return }
+        let slowest = delayedBytes > estimate / 2 ? nil : unread.max { $0.bytes < $1.bytes }
+        throw .flood(of: slowest.map { plan.id(of: $0.node) })
+    }
+
+    /// Records a message that no fault can meet.
+    private func record(_ body: UnsafeRawBufferPointer, from source: Party, to destination: Party) {
+        func name(of party: Party) -> String {
+            if case .node(let number) = party { NodeName.name(of: number) } else { plan.name(of: party) }
+        }
+        let header = MessageBatch.Header(microseconds: Timestamp.microsecondsNow(), bytes: body.count)
+        let type = JSONPeek.string("type", in: body) ?? UnsafeRawBufferPointer(start: nil, count: 0)
+        wire.recorder.record(
+            header,
+            from: name(of: source),
+            to: name(of: destination),
+            type: type,
+            text: body,
+            now: wire.loop.now
+        )
+        wire.recorded()
+    }
+
+    private func transmit(_ body: UnsafeRawBufferPointer, from source: Party, to destination: Party) {
+        guard plan.latency > .zero else { return deliver(body, from: source, to: destination) }
+        lastID += 1
+        let arrival = wire.loop.now + plan.drawLatency(using: &random)
+        delayed.insert(
+            Delayed(arrival: arrival, id: lastID, source: source, destination: destination, body: Array(body))
+        )
+        delayedBytes += body.count + Self.overheadBytes
+        if arrival < timer.deadline { timer.set(to: arrival.roundedUp(to: Self.timerGrain)) }
+    }
+
+    // MARK: Arriving
+
+    private func deliverDue() {
+        while let first = delayed.first, first.arrival <= wire.loop.now, let message = delayed.popFirst() {
+            delayedBytes -= message.body.count + Self.overheadBytes
+            message.body.withUnsafeBytes { deliver($0, from: message.source, to: message.destination) }
+        }
+        timer.set(to: delayed.first?.arrival.roundedUp(to: Self.timerGrain) ?? .distantFuture)
+    }
+
+    /// Hands a message to its receiver at once. It is lost if that is a node without a process.
+    func deliver(_ body: UnsafeRawBufferPointer, from source: Party, to destination: Party) {
+        lastID += 1
+        let line = { [plan, lastID] in plan.write(body, numbered: lastID, from: source, to: destination, into: &$0) }
+        switch (destination, source) {
+        case (.service(let service), _): serve(body, from: source, at: service)
+        case (.node(let number), .node) where !held.isEmpty && held[number] != nil: line(&held[number, default: []])
+        case (.node(let number), _): if let channel = nodes[number]?.channel { write(to: channel, line) }
+        case (.client(let number), _):
+            var bytes: [UInt8] = []
+            line(&bytes)
+            bytes.dropLast().withUnsafeBytes { clients[number]?.send($0) }
+        }
+    }
+
+    private func serve(_ body: UnsafeRawBufferPointer, from sender: Party, at service: Service) {
+        guard let request = try? JSONValue(parsing: body, limits: MaelstromLimits.json) else {
+            preconditionFailure("the envelope was JSON")
+        }
+        services.answer(request, to: service, from: sender).bytes().withUnsafeBytes { reply in
+            do throws(Mistake) {
+                try reserve(reply.count)
+            } catch {
+                if case .node(let number) = sender { nodes[number]?.report(error) }
+                return
+            }
+            if !sender.isClient {
+                messageCount += 1
+                record(reply, from: .service(service), to: sender)
+            }
+            transmit(reply, from: .service(service), to: sender)
+        }
+    }
+
+    func write(to channel: LineChannel, _ lines: (inout [UInt8]) -> Void) {
+        // A channel that has bytes waiting is flushed already, or when it has room.
+        if channel.waitingBytes == 0 { unflushed.append(channel) }
+        channel.append(lines)
+    }
+
+    /// Writes what this turn of the loop has brought for each node and client.
+    func flush() {
+        for channel in unflushed { channel.flush() }
+        unflushed.removeAll(keepingCapacity: true)
+    }
+}

@@ -1,0 +1,103 @@
+import Basics
+import JSON
+
+/// What the clients of `maelstrom test` have asked and heard, and the verdict on it.
+package struct TestRecord: Sendable {
+    /// The requests of one type.
+    package struct Tally: Sendable {
+        package var requests = 0
+        /// Those whose reply was no error.
+        package var successes = 0
+        /// Those whose reply the checker can use, such as a compare-and-set that has found another value.
+        var useful = 0
+        package var unanswered = 0
+        /// The first that has failed.
+        var failure: Call?
+    }
+
+    package private(set) var workload: any MaelstromWorkload
+    package var history = History()
+    package private(set) var tallies: [String: Tally] = [:]
+    /// Nil unless the nodes hold a set.
+    package private(set) var latencies: StableLatencies?
+    private var random: SeededGenerator
+
+    package init(_ workload: any MaelstromWorkload, seed: UInt64) {
+        (self.workload, random) = (workload, SeededGenerator(seed: seed))
+        if workload.checker.needs.lastingWrites { latencies = StableLatencies() }
+    }
+
+    package var requestCount: Int { tallies.values.reduce(0) { $0 + $1.requests } }
+    package var successCount: Int { tallies.values.reduce(0) { $0 + $1.successes } }
+
+    package mutating func draw(for client: Int) -> Request {
+        let request = workload.draw(for: client, using: &random)
+        latencies?.asked(request.operation)
+        return request
+    }
+
+    /// Takes a call from before the final reads.
+    package mutating func add(_ call: Call, for request: Request) {
+        var tally = tallies[request.type] ?? Tally()
+        let isSuccess = call.isAcknowledged && call.answer.roundTrips.last?.success != nil
+        tally.requests += 1
+        if isSuccess { tally.successes += 1 } else { tally.failure = tally.failure ?? call }
+        if call.isAcknowledged || call.outcome == .mismatch { tally.useful += 1 }
+        if !call.answer.isFromNode { tally.unanswered += 1 }
+        tallies[request.type] = tally
+        workload.saw(call)
+        latencies?.saw(call)
+        // The reads of a set would take memory in the square of the test's length, and only the final ones are judged.
+        if latencies == nil || !call.isRead || !call.isAcknowledged { history.calls.append(call) }
+    }
+
+    /// Replaces the final reads.
+    package mutating func looked(_ reads: [Call]) {
+        history.after = reads
+        for read in reads { latencies?.saw(read) }
+    }
+
+    /// Returns the verdict of the workload's checker, with Maelstrom's leniency if it is a breach.
+    package func verdictOfChecker() -> Verdict {
+        let verdict = workload.checker.verdict(on: Observation(history))
+        guard var breach = verdict.breach else { return verdict }
+        breach.leniency =
+            breach.promise == FinalReads.promiseOfAnswers
+            ? "Maelstrom overlooks a final read that fails" : workload.leniency(toward: breach, in: history)
+        return .broken(breach)
+    }
+
+    /// Returns the breach if a type of request has never succeeded, or if too few requests have.
+    ///
+    /// - Parameter availability: the share of the requests that have to succeed.
+    package func unavailability(below availability: Double) -> Breach? {
+        let types = tallies.sorted { $0.key < $1.key }
+        if let (type, tally) = types.first(where: { $0.value.useful == 0 }), let call = tally.failure {
+            let text = "no \(type) has succeeded, of \(tally.requests) (\(call.node): \(call.answer.text))"
+            return Breach(of: Self.availability, .safety, text, witnesses: [call])
+        }
+        if let breach = failingFollowUp { return breach }
+        guard Double(successCount) < availability * Double(requestCount),
+            let call = types.compactMap(\.value.failure).min(by: { $0.began < $1.began })
+        else { return nil }
+        let due = availability == 1 ? "all" : "\(ReadableText.trimmed(100 * availability)) %"
+        let text =
+            "\(requestCount - successCount) of \(ReadableText.count(requestCount, "request")) failed, although \(due) had to succeed (\(call.node): \(call.answer.text))"
+        return Breach(of: Self.availability, .safety, text, witnesses: [call])
+    }
+
+    /// The breach if a type of message that only follows others, such as the commit after a poll, has never succeeded.
+    private var failingFollowUp: Breach? {
+        let followed = history.calls.filter { $0.answer.roundTrips.count > 1 }
+        guard let call = followed.first, let type = call.answer.roundTrips[1].request["type"]?.string,
+            followed.allSatisfy({ $0.answer.roundTrips[1].success == nil })
+        else { return nil }
+        let text = "no \(type) has succeeded, of \(followed.count) (\(call.node): \(call.answer.text))"
+        var breach = Breach(of: Self.availability, .safety, text, witnesses: [call])
+        breach.leniency = "Maelstrom counts that only against the request before it"
+        return breach
+    }
+
+    /// The name of the promise that ``unavailability(below:)`` checks.
+    package static let availability = "availability"
+}

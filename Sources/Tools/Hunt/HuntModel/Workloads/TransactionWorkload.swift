@@ -1,0 +1,248 @@
+import Basics
+import ClusterConfig
+import JSON
+
+/// `txn-rw-register`: transactions read and write several keys. No value is written to a key twice, so each read shows
+/// which transaction it has seen.
+struct TransactionWorkload: MaelstromWorkload {
+    /// A story's transactions share so few keys that they meet.
+    private static let storyKeys = 1...3
+    /// The transaction for the value `v5` of a story writes 50, 51, ….
+    fileprivate static let valuesPerStoryWrite = 10
+
+    let checker: any Checker
+    let replies: [String: KeyValuePairs<String, ReplyShape>] = [
+        "txn": ["txn": .list(.tuple([.anything, .anything, .anything]))]
+    ]
+    private var keys: KeyPool
+    private let maxLength: Int
+
+    init(_ isolation: MaelstromPlan.Isolation, _ options: WorkloadOptions) {
+        (checker, keys, maxLength) = (IsolationChecker(isolation), KeyPool(options), options.maxTransactionLength)
+    }
+
+    mutating func draw(for client: Int, using random: inout SeededGenerator) -> Request {
+        let steps = (0..<Int.random(in: 1...maxLength, using: &random)).map { _ in
+            if Bool.random(using: &random) { return Step.read(keys.drawKey(using: &random)) }
+            let (key, value) = keys.drawWrite(using: &random)
+            return .write(key, value)
+        }
+        return request(steps, as: steps.contains(where: \.isWrite) ? .write(Step.text(of: steps)) : .read)
+    }
+
+    /// Reads every key that was written.
+    func finalReads(after calls: [Call]) -> [Request] {
+        let written = Set(calls.flatMap { Transaction($0).asked }.filter(\.isWrite).compactMap { Int($0.key) }).sorted()
+        return stride(from: 0, to: written.count, by: maxLength).map {
+            request(written[$0...].prefix(maxLength).map(Step.read), as: .read)
+        }
+    }
+
+    func request(for operation: ClientOperation, key: String) -> Request {
+        guard let number = operation.value.map(Notation.number) else {
+            return request(Self.storyKeys.map(Step.read), as: .read)
+        }
+        var random = SeededGenerator(seed: UInt64(number))
+        let steps = (0..<maxLength).map { place in
+            let key = Int.random(in: Self.storyKeys, using: &random)
+            return place == 1 || Bool.random(using: &random)
+                ? Step.write(key, number * Self.valuesPerStoryWrite + place) : .read(key)
+        }
+        return request(steps, as: operation)
+    }
+
+    private func request(_ steps: [Step], as operation: ClientOperation) -> Request {
+        Request(
+            operation: operation,
+            body: ["type": "txn", "txn": .array(steps.map(\.json))],
+            gist: "txn " + Step.text(of: steps)
+        )
+    }
+
+    func values(in reply: JSONValue) -> [String] { Step.all(in: reply).filter { !$0.isWrite }.compactMap(\.value) }
+
+    func gist(of reply: JSONValue) -> String {
+        let reads = Step.all(in: reply).filter { !$0.isWrite }
+        return reads.isEmpty
+            ? "acknowledged" : reads.map { "r(\($0.key)) = \($0.value ?? "null")" }.joined(separator: ", ")
+    }
+}
+
+/// A read or a write in a transaction.
+private struct Step {
+    let json: JSONValue
+    let isWrite: Bool
+    let key: String
+    /// Nil for a read that has found nothing, or has not happened yet.
+    let value: String?
+
+    init(_ json: JSONValue) {
+        let parts = (json.array ?? []) + [.null, .null, .null]
+        (self.json, isWrite, key) = (json, parts[0] == "w", Notation.plain.text(of: parts[1]))
+        value = parts[2] == .null ? nil : Notation.plain.text(of: parts[2])
+    }
+
+    static func read(_ key: Int) -> Step { Step(["r", .integer(key), nil]) }
+    static func write(_ key: Int, _ value: Int) -> Step { Step(["w", .integer(key), .integer(value)]) }
+    static func all(in body: JSONValue?) -> [Step] { body?["txn"]?.array?.map(Step.init) ?? [] }
+
+    static func text(of steps: [Step]) -> String {
+        steps.map { $0.isWrite ? "w(\($0.key), \($0.value ?? "null"))" : "r(\($0.key))" }.joined(separator: " ")
+    }
+}
+
+private struct Transaction {
+    let call: Call
+    let asked: [Step]
+    /// Empty unless the transaction was acknowledged.
+    let done: [Step]
+
+    init(_ call: Call) {
+        let trip = call.answer.roundTrips.first
+        (self.call, asked, done) = (call, Step.all(in: trip?.request), Step.all(in: trip?.success))
+    }
+
+    func lastWrite(of key: String) -> String? { asked.last { $0.isWrite && $0.key == key }?.value }
+}
+
+/// Checks the two weakest levels of isolation, as Adya defines them ("Weak Consistency", 1999, section 3.2).
+///
+///     G0    transactions overwrite each other in a cycle
+///     G1a   a transaction reads what a refused one has written
+///     G1b   a transaction reads a value that its writer has overwritten before it ended
+///     G1c   transactions read from each other in a cycle
+///
+/// Read uncommitted forbids G0, and read committed all four. Clients do not see the order of writes. They learn some of it
+/// where a transaction reads a key and then writes it, and where a value is the one that stays.
+struct IsolationChecker: Checker {
+    private let isolation: MaelstromPlan.Isolation
+    let needs = CheckerNeeds(readsDuringFaults: true)
+
+    init(_ isolation: MaelstromPlan.Isolation) {
+        self.isolation = isolation
+    }
+
+    var name: String { isolation.rawValue }
+    var promise: String {
+        isolation == .readUncommitted
+            ? "transactions do not overwrite each other in a cycle"
+            : "no transaction reads a refused or intermediate value, or depends on another in a cycle"
+    }
+
+    func verdict(on observation: Observation) -> Verdict {
+        let history = observation.history
+        let all = history.calls.map(Transaction.init)
+        var writers: [[String]: Int] = [:]
+        for (index, transaction) in all.enumerated() {
+            for step in transaction.asked where step.isWrite { writers[[step.key, step.value ?? ""]] = index }
+        }
+        var (overwrites, sightings) = (DependencyGraph(count: all.count), DependencyGraph(count: all.count))
+        for (index, transaction) in all.enumerated() where transaction.call.isAcknowledged {
+            if let breach = alteration(of: transaction) { return .broken(breach) }
+            for (place, read) in transaction.done.enumerated() where !read.isWrite {
+                guard let value = read.value else { continue }
+                let writer = writers[[read.key, value]]
+                if let breach = wrongRead(read, by: transaction, from: writer.map { all[$0] }, history) {
+                    return .broken(breach)
+                }
+                guard let writer else { continue }
+                sightings.add(from: writer, to: index, key: read.key)
+                if transaction.done[place...].contains(where: { $0.isWrite && $0.key == read.key }) {
+                    overwrites.add(from: writer, to: index, key: read.key)
+                }
+            }
+        }
+        let breach =
+            cycle(in: overwrites, of: all, "each overwrite what the one before has written (G0)")
+            ?? (isolation == .readCommitted
+                ? cycle(in: sightings, of: all, "each read what the one before has written (G1c)") : nil)
+            ?? mixedState(all, writers, history)
+        return breach.map(Verdict.broken)
+            ?? (all.contains(where: \.call.isAcknowledged) ? .kept : .unknown("no transaction was acknowledged"))
+    }
+
+    private func breach(_ text: String, _ calls: [Call], leniency: String? = nil) -> Breach {
+        var breach = Breach(of: name, .safety, text, witnesses: calls)
+        breach.leniency = leniency
+        return breach
+    }
+
+    private func alteration(of transaction: Transaction) -> Breach? {
+        let isSame = transaction.asked.elementsEqual(transaction.done) {
+            ($0.isWrite, $0.key) == ($1.isWrite, $1.key) && (!$0.isWrite || $0.value == $1.value)
+        }
+        let text =
+            "\(transaction.call.node) answers the transaction \(Step.text(of: transaction.asked)) with other steps"
+        return isSame
+            ? nil
+            : breach(
+                text,
+                [transaction.call],
+                leniency: "Maelstrom does not compare the steps of a reply with those of its request"
+            )
+    }
+
+    private func wrongRead(_ read: Step, by reader: Transaction, from writer: Transaction?, _ history: History)
+        -> Breach?
+    {
+        var found: String { "\(reader.call.node) lets a transaction read \(read.value ?? "") at key \(read.key)" }
+        guard let writer else {
+            let isOfWarmUp = read.value.flatMap { Int($0) }.map {
+                history.earlier.contains("v\($0 / TransactionWorkload.valuesPerStoryWrite)")
+            }
+            return isOfWarmUp == true
+                ? nil
+                : breach(
+                    "\(found), which no client has written there (a key without a value reads as null)",
+                    [reader.call],
+                    leniency: "Maelstrom may overlook a value that no client has written"
+                )
+        }
+        guard isolation == .readCommitted, writer.call.time != reader.call.time || writer.call != reader.call else {
+            return nil
+        }
+        if writer.call.outcome == .refused {
+            return breach(
+                "\(found), although \(writer.call.node) has refused the transaction that wrote it (G1a)",
+                [writer.call, reader.call]
+            )
+        }
+        guard let last = writer.lastWrite(of: read.key), last != read.value else { return nil }
+        return breach("\(found), which its writer went on to replace with \(last) (G1b)", [writer.call, reader.call])
+    }
+
+    private func cycle(in graph: DependencyGraph, of all: [Transaction], _ deed: String) -> Breach? {
+        graph.cycle().map { edges in
+            let keys = Set(edges.map(\.key)).sorted()
+            let text =
+                "\(edges.count) transactions in a circle \(deed), at \(keys.count == 1 ? "key" : "keys") \(ReadableText.few(keys))"
+            return breach(text, edges.map { all[$0.to].call })
+        }
+    }
+
+    /// Finds a node whose final values no order of whole transactions can have left.
+    private func mixedState(_ all: [Transaction], _ writers: [[String]: Int], _ history: History) -> Breach? {
+        var byKey: [String: Set<Int>] = [:]
+        for (name, index) in writers where all[index].call.isAcknowledged { byKey[name[0], default: []].insert(index) }
+        for (node, reads) in Dictionary(grouping: history.after.filter(\.isRead).map(Transaction.init), by: \.call.node)
+            .sorted(by: { $0.key < $1.key })
+        {
+            var graph = DependencyGraph(count: all.count)
+            for read in reads.flatMap(\.done) {
+                guard let last = writers[[read.key, read.value ?? ""]] else { continue }
+                for earlier in byKey[read.key, default: []].sorted() {
+                    graph.add(from: earlier, to: last, key: read.key)
+                }
+            }
+            guard let edges = graph.cycle() else { continue }
+            let keys = edges.map(\.key)
+            let text =
+                "\(node) is left with values at keys \(ReadableText.few(keys)) that no order of the \(edges.count) transactions which wrote them explains (G0)"
+            let shown = reads.filter { $0.asked.contains { keys.contains($0.key) } }.map(\.call)
+            var breach = Breach(of: name, .convergence, text, witnesses: edges.map { all[$0.to].call } + shown)
+            breach.leniency = "Maelstrom does not look at the values that stay, and so misses most cases of G0"
+            return breach
+        }
+        return nil
+    }
+}

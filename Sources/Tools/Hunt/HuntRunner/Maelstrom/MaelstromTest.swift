@@ -1,0 +1,205 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import EventLoop
+import HuntModel
+import MaelstromModel
+import Posix
+import Workload
+
+/// Runs one test: starts the nodes, lets clients ask while faults come and go, and then reads until the nodes agree.
+final class MaelstromTest {
+    /// How long the nodes may take to agree after the faults. Maelstrom always waits so long.
+    static let settle: Duration = .seconds(10)
+    /// With less idle time of the processors, nodes may fail to agree only because they cannot run.
+    private static let leastIdleShare = 0.05
+    private static let progressInterval: Duration = .milliseconds(250)
+
+    private let setup: TestSetup
+    private let loop: HuntLoop
+    private let cluster: HuntedCluster
+    private let watch: NodeWatch
+    private var result: TestResult
+    private var clients: TestClients?
+    private var origin = MonotonicClock.now()
+    private var line: LiveLine
+    private var activity = "starting the nodes"
+    private lazy var progress = DeadlineTimer(cluster.loop) { [unowned self] in showProgress() }
+    private var console: Console { setup.invocation.console }
+
+    static func run(_ setup: TestSetup) throws(Failure) {
+        let loop = try HuntLoop(until: setup.invocation.deadline)
+        let cluster = HuntedCluster(
+            try TemporaryMesh(running: setup.cluster),
+            .usual(for: setup.cluster),
+            setup.invocation,
+            loop
+        )
+        let outcome = Result { () throws(Failure) in
+            try cluster.start()
+            try MaelstromTest(setup, cluster, loop).run()
+        }
+        try cluster.end()
+        try outcome.get()
+    }
+
+    private init(_ setup: TestSetup, _ cluster: HuntedCluster, _ loop: HuntLoop) throws(Failure) {
+        (self.setup, self.cluster, self.loop, line) = (setup, cluster, loop, LiveLine(setup.invocation.console))
+        watch = try NodeWatch(cluster, setup)
+        result = TestResult(TestRecord(setup.plan.makeWorkload(.plain, setup.workloadOptions), seed: setup.seed))
+        cluster.sendsDatagrams = true
+        watch.say = { [unowned self] in note($0) }
+    }
+
+    private func run() throws(Failure) {
+        showProgress()
+        let played = Result(catching: play)
+        progress.cancel()
+        line.clear()
+        watch.finish()
+        if let clients { result.record = clients.record }
+        let (folder, logs) = (TestFolder(setup, cluster), TestLogs(cluster, setup, origin: result.start))
+        if case .failure(let failure) = played {
+            if let path = folder.save(nil, logs).logs { note("the logs so far are in \(path)") }
+            throw failure
+        }
+        try TestReport(result, setup, logs: logs).print(savingTo: folder)
+    }
+
+    /// Fills in the result, until the verdict stands or a node has made a mistake.
+    private func play() throws(Failure) {
+        guard try turn(until: { [watch, cluster] in watch.readyCount == cluster.nodes.count }) else { return }
+        (origin, result.start) = (MonotonicClock.now(), Timestamp.microsecondsNow())
+        let clients = makeClients()
+        clients.begin(rate: setup.rate, for: setup.duration)
+        var faults: Result<(history: History, leader: Int), Failure>?
+        let story = setup.nemesis.story(nodes: cluster.nodes.count, until: setup.duration, seed: setup.seed)
+        let start = WarmUp.Start(leader: 1, history: History(), firstWriteDelay: .zero, timeOfLostWrites: .zero)
+        let player = StoryPlayer(story, in: cluster, after: start, at: origin) { faults = $0 }
+        activity = "testing"
+        let isComplete = try turn { clients.isDone && faults != nil }
+        clients.record.history.faults = try withExtendedLifetime(player) { () throws(Failure) in
+            try faults?.get().history.faults.map(\.asMeasured) ?? []
+        }
+        result.duration = MonotonicClock.now() - origin
+        guard isComplete else { return }
+        clients.record.history.healed = result.duration
+        activity = "waiting for the nodes to agree"
+        try judge(with: clients)
+    }
+
+    private func makeClients() -> TestClients {
+        let mesh = cluster.mesh
+        let nodes = cluster.nodes.map {
+            (setup.plan.id(of: $0), SocketAddress.loopbackIPv4(port: UInt16(mesh.node($0).port)))
+        }
+        let made = TestClients(
+            result.record,
+            of: nodes,
+            concurrency: setup.clients,
+            timeout: setup.replyTime,
+            seed: setup.seed,
+            since: origin,
+            cluster.loop
+        )
+        var warned: Set<String> = []
+        made.unanswered = { [unowned self, unowned made] call, request in
+            // Under faults, silence may be right.
+            guard setup.nemesis.kinds.isEmpty, made.record.tallies[request.type]?.successes == 0,
+                warned.insert(request.type).inserted
+            else { return }
+            let mistake = Mistake.silence(after: request.type, " (\(call.answer.text))")
+            note("\(call.node) \(mistake.problem). \(mistake.advice)")
+        }
+        clients = made
+        return made
+    }
+
+    // MARK: The verdict
+
+    /// Reads from all nodes again and again, until they agree or their time is up.
+    private func judge(with clients: TestClients) throws(Failure) {
+        // A node that the last fault has killed has to start first.
+        guard try turn(until: { [watch, cluster] in watch.readyCount == cluster.nodes.count }) else { return }
+        let healed = MonotonicClock.now()
+        let machine = Machine.current
+        let ticksBefore = machine?.ticks()
+        var before = try traffic()
+        while true {
+            let began = MonotonicClock.now()
+            var hasLooked = false
+            clients.look(until: began + Self.settle) { hasLooked = true }
+            guard try turn(until: { hasLooked }) else { return }
+            let after = try traffic()
+            (result.verdict, result.messages, result.settling) = (
+                clients.record.verdictOfChecker(), after.messages, began - healed
+            )
+            guard let breach = result.verdict.breach, breach.property != .safety else { break }
+            result.hasReadStaleState = after.staleAnswers > before.staleAnswers
+            if began - healed >= Self.settle || clients.record.successCount == 0 { break }
+            // Each read moves a node on in seq-kv, so reading again and again would mend a program that Maelstrom's one
+            // read accuses.
+            let next =
+                result.hasReadStaleState
+                ? healed + Self.settle : MonotonicClock.now() + Waits.pause(afterWaiting: began - healed)
+            guard try wait(until: min(next, healed + Self.settle)) else { return }
+            let now = try traffic()
+            // The store was final before that read began, and the nodes have been silent since, so it stands for Maelstrom's.
+            if result.hasReadStaleState, now.changes == before.changes, now.messages == after.messages { break }
+            before = now
+        }
+        if let ticksBefore, let ticks = machine?.ticks() {
+            result.wasOverloaded =
+                Double(ticks.idle - ticksBefore.idle) < Self.leastIdleShare * Double(ticks.all - ticksBefore.all)
+        }
+        let unavailability = clients.record.unavailability(below: setup.availability)
+        if let unavailability, result.verdict.breach == nil || clients.record.successCount == 0 {
+            result.verdict = .broken(unavailability)
+        } else if clients.record.requestCount == 0, result.verdict == .kept {
+            result.verdict = .unknown("no request was made")
+        }
+    }
+
+    private func traffic() throws(Failure) -> PipeTraffic {
+        let status = try ControlClient(cluster.mesh.layout, cluster.waiter).status(
+            syncingFor: MaelstromLimits.replyTime
+        )
+        guard let traffic = status.pipeTraffic else { preconditionFailure("the cluster has the key `maelstrom`") }
+        return traffic
+    }
+
+    // MARK: Waiting
+
+    /// Turns the loop until a condition holds. Returns false as soon as a node has made a mistake, or has crashed.
+    private func turn(until isDone: () -> Bool) throws(Failure) -> Bool {
+        while true {
+            if let (call, mistake) = clients?.mistake { result.mishap = Mishap(of: call, mistake) }
+            if let mishap = try watch.mishap() { result.mishap = mishap }
+            if result.mishap != nil { return false }
+            if isDone() { return true }
+            try loop.turn()
+        }
+    }
+
+    private func wait(until time: Instant) throws(Failure) -> Bool {
+        let timer = DeadlineTimer(cluster.loop) {}
+        timer.set(to: time)
+        return try turn { !timer.isSet }
+    }
+
+    private func showProgress() {
+        let time =
+            clients == nil
+            ? "" : ": \(Int((MonotonicClock.now() - origin).seconds)) of \(Int(setup.duration.seconds)) s"
+        let requests = clients.map { ", " + ReadableText.count($0.record.requestCount, "request") } ?? ""
+        line.draw(activity == "testing" ? activity + time + requests : activity)
+        if console.isInteractive { progress.set(after: Self.progressInterval) }
+    }
+
+    private func note(_ text: String) {
+        line.clear()
+        console.note(text)
+    }
+}

@@ -1,0 +1,89 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import HuntModel
+import Inspect
+import JSON
+import Posix
+
+/// The files of one test, where Maelstrom has them: in `store/WORKLOAD/TIME`, to which `store/latest` leads.
+///
+/// A file that cannot be saved gets a note, and does not change the verdict.
+struct TestFolder {
+    static let page = "finding.html"
+    static let history = "history.json"
+
+    /// The paths to show; nil for what was not saved.
+    struct Saved {
+        var logs: String?
+        var history: String?
+        var page: String?
+    }
+
+    private let setup: TestSetup
+    private let cluster: HuntedCluster
+
+    init(_ setup: TestSetup, _ cluster: HuntedCluster) {
+        (self.setup, self.cluster) = (setup, cluster)
+    }
+
+    /// - Parameter result: nil if the test was interrupted. Then only the logs are saved.
+    func save(_ result: TestResult?, _ logs: TestLogs) -> Saved {
+        var saved = Saved()
+        do throws(Failure) {
+            let (folder, shown) = try create()
+            try reporting(copyLogs(to: "\(folder)/node-logs"))
+            saved.logs = "\(shown)/node-logs"
+            guard let result else { return saved }
+            try reporting(
+                File.create(
+                    "\(folder)/\(Self.history)",
+                    with: result.history.json(
+                        keep: result.record.workload.checker.name,
+                        breach: result.breach,
+                        renaming: setup.renamed
+                    ).bytes()
+                )
+            )
+            saved.history = "\(shown)/\(Self.history)"
+            guard let breach = result.breach else { return saved }
+            let page = try TestPage(result, breach, setup, logs).document(cluster)
+            try RunFile.replace("\(folder)/\(Self.page)", withFinding: page)
+            saved.page = "\(shown)/\(Self.page)"
+        } catch {
+            setup.invocation.console.note("cannot save the test's files: \(error.message)")
+        }
+        return saved
+    }
+
+    /// Creates the folder, and returns its path together with the shortest one to show.
+    private func create() throws(Failure) -> (path: String, shown: String) {
+        let store = setup.invocation.arguments[.directory].map { "\($0)/store" } ?? "store"
+        let name = "\(setup.plan.workload.rawValue)/" + "\(Timestamp.now())".filter { $0 != "-" && $0 != ":" }
+        var path = "\(store)/\(name)"
+        // Two tests may end in the same millisecond.
+        if try reporting(FileInfo.ifExists(at: path)) != nil { path += "-\(CurrentProcess.pid)" }
+        try reporting(Directory.createParents(of: "\(path)/node-logs/."))
+        let (latest, draft) = ("\(store)/latest", "\(store)/.latest-\(CurrentProcess.pid)")
+        // Only a link is replaced. Anything else with this name is the user's.
+        guard try reporting(FileInfo.ifExists(at: latest))?.kind ?? .symbolicLink == .symbolicLink,
+            (try? Directory.createLink(draft, to: String(path.dropFirst(store.count + 1)))) != nil
+        else { return (path, path) }
+        try reporting(File.rename(draft, to: latest))
+        return (path, latest)
+    }
+
+    /// Copies each node.log as n0.log, and its rotated parts as n0.log.1 and so on.
+    private func copyLogs(to folder: String) throws(SystemCallError) {
+        for node in cluster.nodes {
+            let (source, log) = File.split(cluster.mesh.layout.logPath(of: NodeName.name(of: node)))
+            for name in try Directory.list(source) where name.hasPrefix(log) {
+                try File.copy(
+                    "\(source)/\(name)",
+                    to: "\(folder)/\(setup.plan.id(of: node)).log\(name.dropFirst(log.count))"
+                )
+            }
+        }
+    }
+}

@@ -1,0 +1,110 @@
+import Basics
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import HuntModel
+import Inspect
+import JSON
+import Posix
+
+/// The page of a failed test. It is that of a hunt's finding, for the part of a long test that shows the breach.
+struct TestPage {
+    private static let maxFaults = 6
+    private static let maxMessages = 3_000
+    private static let logLines = 40
+    /// How long after a witness began its messages are shown.
+    private static let aftermath: Duration = .seconds(1)
+
+    private let result: TestResult
+    private let breach: Breach
+    private let setup: TestSetup
+    private let logs: TestLogs
+    private let witnesses: [Call]
+
+    init(_ result: TestResult, _ breach: Breach, _ setup: TestSetup, _ logs: TestLogs) {
+        (self.result, self.setup, self.logs, witnesses) = (result, setup, logs, result.shownWitnesses)
+        self.breach = breach
+    }
+
+    /// The times whose messages are shown.
+    private var periods: [ClosedRange<Duration>] {
+        witnesses.map { $0.began...max($0.ended, $0.began + Self.aftermath) }
+    }
+
+    /// The witnesses, the final read of each node, and the faults around them, or else those before the last witness.
+    private var excerpt: History {
+        var history = result.history
+        let end = witnesses.map(\.ended).max() ?? .zero
+        let isOneReadEach = Set(history.after.map(\.node)).count == history.after.count
+        history.calls = witnesses.filter { !history.after.contains($0) }
+        history.after = history.after.filter { isOneReadEach || witnesses.contains($0) }
+        let around = history.faults.filter { periods.contains(where: $0.time.overlaps) }
+        history.faults = (around.isEmpty ? history.faults.filter { $0.time.lowerBound <= end } : around).suffix(
+            Self.maxFaults
+        )
+        return history
+    }
+
+    func document(_ cluster: HuntedCluster) throws(Failure) -> [UInt8] {
+        let (history, checker) = (excerpt, result.record.workload.checker)
+        var run = SavedRun()
+        let omitted = result.record.requestCount - history.calls.count
+        if omitted > 0 {
+            run.note(
+                "\(ReadableText.count(omitted, "other request")) of the test \(omitted == 1 ? "is" : "are") left out"
+            )
+        }
+        try addMessages(of: cluster, to: &run)
+        for call in witnesses {
+            for line in logs.lines(of: call.node, until: call.ended, count: Self.logLines)
+            where !hasShown(line, before: call) { run.add(line) }
+        }
+        for (time, text) in history.sentences(witnesses: witnesses, writes: checker.needs.writes) {
+            run.add(step: setup.renamed(text), atMicroseconds: microseconds(at: time))
+        }
+        run.add(
+            step: ReadableText.onOneLine(breach.text),
+            atMicroseconds: microseconds(at: witnesses.map(\.ended).max() ?? .zero)
+        )
+        let promises = [checker.name: checker.promise, TestRecord.availability: "requests succeed"]
+        let promise = promises[breach.promise] ?? "every node answers reads again after healing"
+        run.tell(finding: [
+            "start": .string(Timestamp.text(microseconds: result.start)),
+            "promise": .string(promise + (breach.leniency.map { " (a rule of ours: \($0))" } ?? "")),
+            "command": .string(setup.again),
+            "history": history.json(keep: checker.name, breach: breach, renaming: setup.renamed),
+        ])
+        var status = try ControlClient(cluster.mesh.layout, cluster.waiter).status()
+        for index in status.nodes.indices { status.nodes[index].name = setup.plan.id(of: status.nodes[index].number) }
+        return run.document(status, configuration: nil, savedAt: .now())
+    }
+
+    /// Whether the excerpt for an earlier witness at the same node has the line already.
+    private func hasShown(_ line: LogLine, before call: Call) -> Bool {
+        witnesses.contains {
+            $0.node == call.node && $0.ended < call.ended
+                && line.milliseconds * 1_000 <= microseconds(at: $0.ended + TestLogs.slack)
+        }
+    }
+
+    private func addMessages(of cluster: HuntedCluster, to run: inout SavedRun) throws(Failure) {
+        let all = try cluster.messages(after: 0)
+        let stamp = { Timestamp.text(microseconds: microseconds(at: $0)) }
+        let periods = periods.map { stamp($0.lowerBound)...stamp($0.upperBound) }
+        for var message in all.lazy.filter({ message in periods.contains { $0.contains(message.time) } }).prefix(
+            Self.maxMessages
+        ) {
+            (message.from, message.to) = (setup.renamed(message.from), setup.renamed(message.to))
+            run.add(.message(message))
+        }
+        guard let oldest = all.first else { return run.note("No message between nodes was recorded") }
+        run.note("Only messages from the second after each request are shown")
+        if oldest.cursor > 1, periods.contains(where: { $0.lowerBound < oldest.time }) {
+            run.note(
+                "The messages from before \(ReadableText.span(.microseconds((Timestamp.microseconds(in: oldest.time) ?? 0) - result.start))) were not kept; a test with a lower --rate or --time-limit keeps more"
+            )
+        }
+    }
+
+    private func microseconds(at time: Duration) -> Int64 { result.start + time.nanoseconds / 1_000 }
+}

@@ -1,0 +1,287 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import HuntModel
+import JSON
+import MaelstromModel
+
+/// Prints the result of a test: the verdict, what proves a failure, and the figures.
+struct TestReport {
+    private static let logLines = 5
+    private static let logLinesOfMishap = 15
+    private static let maxLoggingNodes = 2
+    private static let maxFaults = 4
+    private static let maxLineLength = 120
+    private static let quantiles: [(name: String, share: Double)] = [
+        ("median", 0.5), ("95 %", 0.95), ("99 %", 0.99), ("maximum", 1),
+    ]
+
+    private let result: TestResult
+    private let setup: TestSetup
+    private let logs: TestLogs
+    private var console: Console { setup.invocation.console }
+    private var style: Style { console.style }
+
+    init(_ result: TestResult, _ setup: TestSetup, logs: TestLogs) {
+        (self.result, self.setup, self.logs) = (result, setup, logs)
+    }
+
+    /// Prints the verdict before it saves the files, which may be large.
+    func print(savingTo folder: TestFolder) throws(Failure) {
+        let wantsJSON = setup.invocation.wantsJSON
+        if !wantsJSON {
+            try console.print(
+                ([headline] + proof + (result.mishap == nil ? [""] + figures : [])).joined(separator: "\n")
+            )
+        }
+        let saved = folder.save(result, logs)
+        if wantsJSON {
+            try console.print(json(saved))
+        } else {
+            let again = isValid == true ? [] : [("again", setup.again)]
+            try console.print(
+                ((isValid == true ? [] : [""])
+                    + table(
+                        (saved.page.map { [("see it", $0)] } ?? []) + (saved.logs.map { [("logs", $0)] } ?? []) + again
+                    )).joined(separator: "\n")
+            )
+        }
+        if isValid != true { throw Failure.silent(isValid == nil ? .unknown : .failed) }
+    }
+
+    /// Nil if the test cannot tell.
+    private var isValid: Bool? {
+        result.mishap != nil || result.breach != nil ? false : result.verdict == .kept ? true : nil
+    }
+
+    private var reason: String {
+        if let mishap = result.mishap { return mishap.text }
+        switch result.verdict {
+        case .kept: return result.record.workload.checker.promise
+        case .broken(let breach): return ReadableText.onOneLine(breach.text)
+        case .unknown(let reason): return reason
+        }
+    }
+
+    private var headline: String {
+        let (tone, word): (Style.Tone, String) =
+            isValid == true ? (.good, "✓ valid") : isValid == false ? (.bad, "✗ not valid") : (.caution, "? unknown")
+        return style(tone, word + ":") + " " + ReadableText.harmless(reason)
+    }
+
+    /// What Maelstrom would let pass.
+    private var leniency: String? {
+        guard result.mishap?.call != nil else { return result.breach?.leniency }
+        return setup.availability == 1
+            ? nil : "Maelstrom goes on, and fails the test only if no request of this type succeeds"
+    }
+
+    // MARK: The proof
+
+    private var proof: [String] {
+        guard isValid == false else { return [] }
+        let remarks = [result.mishap?.advice, settling, staleness, leniency.map { "This rule is ours. \($0)" }]
+            .compactMap(\.self)
+        return [remarks.map { "  \(ReadableText.harmless($0))" }, timeline.isEmpty ? [] : [""] + timeline, excerpts]
+            .flatMap(\.self)
+    }
+
+    private var settling: String? {
+        guard let breach = result.breach, breach.property != .safety, result.settling >= .seconds(1) else { return nil }
+        return
+            "That was still so \(Int(result.settling.seconds)) s after the last \(result.history.faults.isEmpty ? "request" : "fault and request")"
+            + (result.wasOverloaded
+                ? ". All processors were busy meanwhile, so the nodes may only be too slow here; try a lower --rate"
+                : "")
+    }
+
+    private var staleness: String? {
+        result.breach != nil && result.hasReadStaleState
+            ? "seq-kv has answered from an old state, as it may until the node that asks changes something in it" : nil
+    }
+
+    /// The witnesses, and the faults before and during them, in order of time.
+    private var timeline: [String] {
+        let witnesses = result.shownWitnesses.sorted { $0.began < $1.began }
+        let faults = result.history.faults.filter { fault in
+            witnesses.contains { $0.time.overlaps(fault.time) }
+                || fault.active.fault.kind.kills && witnesses.contains { fault.time.lowerBound < $0.began }
+        }
+        let rows =
+            faults.suffix(Self.maxFaults).map {
+                ($0.time.lowerBound, [style(.caution, setup.renamed($0.active.beginning))])
+            } + witnesses.map { ($0.began, lines(of: $0)) }
+        let omitted = (result.breach?.witnesses.count ?? 0) - witnesses.count
+        return rows.sorted { $0.0 < $1.0 }.flatMap { time, lines in
+            let label = ReadableText.decimal(time.seconds, places: 3) + " s"
+            return lines.enumerated().map { style(.faint, Self.padded($0 == 0 ? label : "", to: 11)) + "  " + $1 }
+        }
+            + (omitted > 0
+                ? [
+                    style(
+                        .faint,
+                        Self.padded("", to: 13)
+                            + "and \(ReadableText.count(omitted, "more request")), marked in \(TestFolder.history)"
+                    )
+                ] : [])
+    }
+
+    private func lines(of call: Call) -> [String] {
+        // Of a log that was read page by page, the last page shows that nothing more came.
+        let isPaged = result.breach?.property == .convergence && call.answer.gist == nil
+        guard let trip = isPaged ? call.answer.roundTrips.last : call.answer.roundTrips.first else {
+            return ["client → \(call.node)  \(call.answer.gist?.asked ?? call.operation.name): \(call.answer.text)"]
+        }
+        let reply = trip.reply.map { text(of: $0, in: call) } ?? (result.mishap == nil ? "(\(call.answer.text))" : nil)
+        let more = call.answer.roundTrips.count - 1
+        let rest =
+            more > 0 && !call.isAcknowledged
+            ? ["then \(call.answer.roundTrips[more].request.text()): \(call.answer.text)"] : []
+        return ["client → \(call.node)  \(Self.clipped(trip.request.text()))"]
+            + (reply.map { ["client ← \(call.node)  \($0)"] } ?? []) + rest
+    }
+
+    /// A long set is cut off, so the text says what it has of the value that the breach is about.
+    private func text(of reply: JSONValue, in call: Call) -> String {
+        let (text, values) = (Self.withoutIDs(reply).text(), call.answer.values)
+        guard text.utf8.count > Self.maxLineLength, result.record.latencies != nil,
+            let value = result.breach?.values.first
+        else { return Self.clipped(text) }
+        let copies = values.count { $0 == value }
+        return Self.clipped(text, to: Self.maxLineLength / 2)
+            + " (\(ReadableText.count(values.count, "value")), \(copies == 0 ? "without" : copies == 1 ? "with" : "\(copies) times") \(Self.clipped(value)))"
+    }
+
+    /// The logs of the nodes that the failure is about, as far as they had got at that moment.
+    private var excerpts: [String] {
+        if let mishap = result.mishap {
+            return excerpt("the end of \(mishap.node)'s log", logs.tail(of: mishap.node, lines: Self.logLinesOfMishap))
+        }
+        var seen: Set<String> = []
+        return result.shownWitnesses.filter { seen.insert($0.node).inserted }.prefix(Self.maxLoggingNodes).flatMap {
+            call in
+            let title = "\(call.node)'s log at \(ReadableText.decimal(call.ended.seconds, places: 3)) s"
+            return excerpt(title, logs.lines(of: call.node, until: call.ended, count: Self.logLines))
+        }
+    }
+
+    private func excerpt(_ title: String, _ lines: [LogLine]) -> [String] {
+        lines.isEmpty ? [] : ["", "  \(title):"] + lines.map { "    " + style(.faint, Self.clipped($0.text)) }
+    }
+
+    // MARK: The figures
+
+    private var figures: [String] {
+        let rows = [
+            ("requests", requests), ("messages", messages), ("stable latency", latencies), ("faults", faults),
+            ("agreement", agreement),
+        ]
+        return table(rows.compactMap { name, text in text.map { (name, $0) } })
+    }
+
+    private var requests: String {
+        let (record, types) = (result.record, result.record.tallies.sorted { $0.key < $1.key })
+        let unanswered = types.reduce(0) { $0 + $1.value.unanswered }
+        let errors = record.requestCount - record.successCount - unanswered
+        let failures = [
+            errors > 0 ? "\(errors) answered with an error" : nil, unanswered > 0 ? "\(unanswered) not answered" : nil,
+        ].compactMap(\.self)
+        let kinds = types.count > 1 ? " (\(types.map { "\($1.requests) \($0)" }.joined(separator: ", ")))" : ""
+        let fate = record.requestCount == 0 ? [] : failures.isEmpty ? ["all succeeded"] : failures
+        return (["\(record.requestCount) in \(ReadableText.span(result.duration))\(kinds)"] + fate).joined(
+            separator: ", "
+        )
+    }
+
+    private var messages: String? {
+        guard result.messages > 0 else { return "none between the nodes" }
+        return result.messagesPerRequest.map {
+            "\(ReadableText.decimal($0, places: 1)) a request (\(result.messages) without a client at either end)"
+        }
+    }
+
+    private var latencies: String? {
+        guard isValid == true, let sorted = result.record.latencies?.sorted, !sorted.isEmpty else { return nil }
+        return Self.quantiles.map {
+            "\($0.name) \(Int(((sorted.quantile($0.share) ?? .zero).seconds * 1_000).rounded())) ms"
+        }.joined(separator: ", ")
+    }
+
+    private var faults: String? {
+        if setup.nemesis.kinds.isEmpty { return nil }
+        let kinds: [(Fault.Kind, String)] = [(.cut, "partition"), (.kill, "kill"), (.pause, "pause")]
+        let counted = kinds.compactMap { kind, noun -> String? in
+            let all = result.history.faults.filter { $0.active.fault.kind == kind }
+            let idle = all.count { !$0.hasMet }
+            let length = all.reduce(Duration.zero) { $0 + $1.time.upperBound - $1.time.lowerBound }
+            let remark =
+                idle == 0 ? "" : idle == all.count ? " (no message tried to cross)" : " (\(idle) met no message)"
+            return all.isEmpty
+                ? nil : "\(ReadableText.count(all.count, noun)) for \(ReadableText.span(length))\(remark)"
+        }
+        return counted.isEmpty
+            ? "none" + (setup.cluster.nodes == 1 ? ": one node has no links" : "") : counted.joined(separator: ", ")
+    }
+
+    private var agreement: String? {
+        isValid == true && !result.hasReadStaleState && result.settling >= .milliseconds(100)
+            ? "\(ReadableText.span(result.settling)) after the last request" : nil
+    }
+
+    private func table(_ rows: [(String, String)]) -> [String] {
+        rows.map { "  " + style(.faint, $0 + String(repeating: " ", count: 16 - $0.count)) + $1 }
+    }
+
+    // MARK: JSON
+
+    private func json(_ saved: TestFolder.Saved) -> JSONValue {
+        let tallies = result.record.tallies.sorted { $0.key < $1.key }.map { type, tally in
+            JSONObject.Member(
+                key: type,
+                value: [
+                    "count": .integer(tally.requests), "succeeded": .integer(tally.successes),
+                    "unanswered": .integer(tally.unanswered),
+                ]
+            )
+        }
+        let latencies = isValid == true ? result.record.latencies?.sorted ?? [] : []
+        let quantile = { JSONValue.optional(latencies.quantile($0)?.seconds, JSONValue.seconds) }
+        let text = { JSONValue.optional($0, JSONValue.string) }
+        return [
+            "valid": .optional(isValid, JSONValue.bool), "reason": .string(reason),
+            "advice": text(result.mishap?.advice),
+            "broken": text(result.mishap != nil ? "protocol" : result.breach?.promise),
+            "beyond_maelstrom": text(leniency),
+            "witnesses": .array(result.shownWitnesses.map { $0.json() }),
+            "workload": .string(setup.plan.workload.rawValue),
+            "seed": .integer(setup.seed), "seconds": .seconds(result.duration.seconds),
+            "requests": .object(JSONObject(uniqueMembers: tallies)), "messages": .integer(result.messages),
+            "messages_per_request": result.messagesPerRequest.flatMap { JSONNumber(($0 * 100).rounded() / 100) }.map(
+                JSONValue.number
+            ) ?? .null,
+            "stable_latency_seconds": latencies.isEmpty
+                ? .null : ["median": quantile(0.5), "p95": quantile(0.95), "p99": quantile(0.99), "max": quantile(1)],
+            "faults": .strings(result.history.faults.map { setup.renamed($0.active.beginning) }),
+            "logs": text(saved.logs), "history": text(saved.history), "page": text(saved.page),
+        ]
+    }
+
+    // MARK: Text
+
+    /// The ids say nothing to a reader who sees the reply below its request.
+    private static func withoutIDs(_ body: JSONValue) -> JSONValue {
+        guard var members = body.object else { return body }
+        (members["in_reply_to"], members["msg_id"]) = (nil, nil)
+        return .object(members)
+    }
+
+    private static func clipped(_ text: String, to length: Int = maxLineLength) -> String {
+        let start = text.prefix(length)
+        return ReadableText.onOneLine(String(start)) + (start.endIndex < text.endIndex ? "…" : "")
+    }
+
+    private static func padded(_ text: String, to width: Int) -> String {
+        String(repeating: " ", count: max(0, width - text.count)) + text
+    }
+}

@@ -1,0 +1,82 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import HuntModel
+import Posix
+
+/// What has come of a test.
+struct TestResult {
+    var record: TestRecord
+    var verdict = Verdict.unknown("the test has not ended")
+    /// Set if the test has ended before its verdict.
+    var mishap: Mishap?
+    /// When the clients began, in microseconds since 1970.
+    var start = Timestamp.microsecondsNow()
+    /// How long they asked.
+    var duration = Duration.zero
+    /// The time from the end of the faults to the last final reads.
+    var settling = Duration.zero
+    /// The messages between nodes and services, up to the end of the last final reads.
+    var messages = 0
+    /// Whether seq-kv has answered from an old state during the last final reads that were wrong.
+    var hasReadStaleState = false
+    /// Whether the processors were busy all the time that the nodes had to agree.
+    var wasOverloaded = false
+
+    init(_ record: TestRecord) {
+        self.record = record
+    }
+
+    var history: History { record.history }
+    var breach: Breach? { mishap == nil ? verdict.breach : nil }
+
+    /// The witnesses that are worth showing. Of many, such as all additions to a counter, these are the first and the last.
+    var shownWitnesses: [Call] {
+        let all = breach?.witnesses ?? mishap?.call.map { [$0] } ?? []
+        return all.count <= Self.maxWitnesses ? all : all.prefix(1) + all.suffix(Self.maxWitnesses / 2)
+    }
+
+    private static let maxWitnesses = 6
+
+    /// The messages for each request, counting the final reads once, as Maelstrom does.
+    var messagesPerRequest: Double? {
+        let requests = record.requestCount + Set(history.after.map(\.node)).count
+        return requests == 0 ? nil : Double(messages) / Double(requests)
+    }
+}
+
+/// The logs of a test's nodes.
+struct TestLogs {
+    /// The times of lines are estimates, so lines count from a little before a call to a little after it.
+    static let slack: Duration = .milliseconds(20)
+
+    private let paths: [String: String]
+    private let origin: Int64
+
+    /// - Parameter origin: the time from which those of calls count, in microseconds since 1970.
+    init(_ cluster: HuntedCluster, _ setup: TestSetup, origin: Int64) {
+        paths = Dictionary(
+            uniqueKeysWithValues: cluster.nodes.map {
+                (setup.plan.id(of: $0), cluster.mesh.layout.logPath(of: NodeName.name(of: $0)))
+            }
+        )
+        self.origin = origin
+    }
+
+    func tail(of node: String, lines count: Int) -> [LogLine] {
+        paths[node].map { LogFile(of: node, at: $0).tail(lines: count) } ?? []
+    }
+
+    /// Returns the last lines that a node had written when a call ended.
+    func lines(of node: String, until time: Duration, count: Int) -> [LogLine] {
+        guard let path = paths[node] else { return [] }
+        let (log, end) = (LogFile(of: node, at: path), (origin + (time + Self.slack).nanoseconds / 1_000) / 1_000)
+        log.begin(last: .max)
+        var lines: [LogLine] = []
+        while let more = log.nextOfHistory() {
+            lines = (lines + more.prefix { $0.milliseconds <= end }).suffix(count)
+            if more.last?.milliseconds ?? end > end { break }
+        }
+        return lines
+    }
+}

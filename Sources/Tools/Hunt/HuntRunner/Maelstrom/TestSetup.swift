@@ -1,0 +1,241 @@
+import Basics
+import ClusterConfig
+import CommandKit
+import HuntModel
+import MaelstromModel
+import Posix
+
+/// What the command line says about a test. Names and defaults are Maelstrom's.
+struct TestSetup {
+    private static let workload = CommandOption(
+        "workload",
+        letter: "w",
+        value: "NAME",
+        choices: MaelstromPlan.Workload.names,
+        "what clients ask (lin-kv)"
+    )
+    private static let bin = CommandOption("bin", value: "FILE", "your program")
+    private static let nodeCount = CommandOption("node-count", value: "N", "how many nodes, from n0 on (5, from n1 on)")
+    private static let timeLimit = CommandOption("time-limit", value: "SECONDS", "how long clients ask (60)")
+    private static let rate = CommandOption("rate", value: "N", "requests a second, of all clients together (5)")
+    private static let concurrency = CommandOption(
+        "concurrency",
+        value: "N",
+        "how many clients; 2n is two for each node (1n)"
+    )
+    private static let latency = CommandOption("latency", value: "MS", "the mean time between two nodes (0)")
+    private static let distribution = CommandOption(
+        "latency-dist",
+        value: "KIND",
+        choices: MaelstromPlan.Distribution.names,
+        "constant, uniform or exponential (constant)"
+    )
+    private static let topology = CommandOption(
+        "topology",
+        value: "KIND",
+        choices: MaelstromPlan.Topology.names,
+        "grid, line, tree2 to tree4, or total (grid)"
+    )
+    private static let nemesis = CommandOption("nemesis", value: "FAULTS", "some of partition,kill,pause (none)")
+    private static let interval = CommandOption("nemesis-interval", value: "SECONDS", "the mean length of a fault (10)")
+    private static let availability = CommandOption(
+        "availability",
+        value: "SHARE",
+        "how many requests must succeed: 0 to 1, or total"
+    )
+    private static let models = CommandOption(
+        "consistency-models",
+        value: "MODELS",
+        "read-uncommitted or read-committed"
+    )
+    private static let keyCount = CommandOption("key-count", value: "N", "how many keys are in use at a time (10)")
+    private static let maxWrites = CommandOption("max-writes-per-key", value: "N", "how many writes a key gets (16)")
+    private static let maxLength = CommandOption("max-txn-length", value: "N", "the most steps of a transaction (4)")
+    static let logs = CommandOption("log-stderr", "print the nodes' logs while they run")
+    static let seed = CommandOption("seed", value: "N", "what requests and faults are drawn from (random)")
+    static let options = [
+        workload, bin, nodeCount, timeLimit, rate, concurrency, latency, distribution, topology, nemesis, interval,
+        availability, models, keyCount, maxWrites, maxLength, logs, seed,
+    ]
+
+    private static let maxNodes = 500
+    private static let maxClients = 1_000
+    private static let maxSeconds = 86_400.0
+
+    let invocation: Invocation
+    private(set) var cluster = ClusterPlan()
+    private(set) var plan: MaelstromPlan
+    private(set) var workloadOptions = WorkloadOptions()
+    private(set) var nemesis = Nemesis()
+    let seed: UInt64
+    private(set) var duration = Duration.zero
+    private(set) var rate = 0.0
+    private(set) var clients = 0
+    /// The share of the requests that have to succeed.
+    private(set) var availability = 0.0
+
+    private var arguments: ParsedArguments { invocation.arguments }
+    private var verb: Verb { invocation.verb }
+
+    /// How long a client waits for a reply. Those of lin-kv give up sooner, so that they find a new leader.
+    var replyTime: Duration {
+        plan.workload == .linKV ? max(.seconds(1), plan.latency * 10) : MaelstromLimits.replyTime
+    }
+
+    init(_ invocation: Invocation) throws(Failure) {
+        let (arguments, verb) = (invocation.arguments, invocation.verb)
+        self.invocation = invocation
+        try Self.checkCommand(invocation)
+        if arguments[Self.workload] == "txn-list-append" {
+            throw .usage("Maelstrom's workload txn-list-append is not supported; txn-rw-register is", of: verb)
+        }
+        plan = MaelstromPlan(try arguments.choice(Self.workload, of: verb) ?? .linKV)
+        seed = UInt64(try arguments.number(Self.seed, in: 0...Int.max, of: verb) ?? .random(in: 1...999_999))
+        try readNetwork()
+        try readClients()
+        try readIsolation()
+        cluster.name = plan.workload.rawValue
+        cluster.worker.command = [try program()] + arguments.operands.dropFirst()
+        (cluster.maelstrom, cluster.lifecycle.restart) = (plan, .never)
+    }
+
+    private static func checkCommand(_ invocation: Invocation) throws(Failure) {
+        switch invocation.arguments.operands[0] {
+        case "test": return
+        case "serve":
+            throw .usage(
+                "`maelstrom serve` is not supported; a failure's page opens as a file: store/latest/\(TestFolder.page)",
+                of: invocation.verb
+            )
+        case let word: throw .usage("`maelstrom \(word)` is not supported; type `maelstrom test`", of: invocation.verb)
+        }
+    }
+
+    private mutating func readNetwork() throws(Failure) {
+        let count = try arguments.number(Self.nodeCount, in: 1...Self.maxNodes, of: verb)
+        (cluster.nodes, plan.firstID) = (count ?? 5, count == nil ? 1 : 0)
+        plan.latency = .milliseconds(
+            try arguments.number(
+                Self.latency,
+                in: 0...Int(MaelstromPlan.latencies.upperBound.seconds * 1_000),
+                of: verb
+            ) ?? 0
+        )
+        plan.distribution = try arguments.choice(Self.distribution, of: verb) ?? plan.distribution
+        plan.topology = try arguments.choice(Self.topology, of: verb) ?? plan.topology
+        nemesis.interval = .seconds(try decimal(Self.interval, in: 0.01...Self.maxSeconds) ?? nemesis.interval.seconds)
+        let named = words(of: Self.nemesis)
+        if let word = named.first(where: { Nemesis.Kind(rawValue: $0) == nil }) {
+            throw .usage(
+                "--nemesis takes some of \(Nemesis.Kind.names.joined(separator: ",")), not \"\(word)\"",
+                of: verb
+            )
+        }
+        nemesis.kinds = Nemesis.Kind.allCases.filter { named.contains($0.rawValue) }
+    }
+
+    private mutating func readClients() throws(Failure) {
+        duration = .seconds(try decimal(Self.timeLimit, in: 0.01...Self.maxSeconds) ?? 60)
+        rate = try decimal(Self.rate, in: 0...1_000_000) ?? 5
+        let typed = arguments[Self.concurrency] ?? "1n"
+        let factor = typed.hasSuffix("n") ? cluster.nodes : 1
+        guard let count = Int(typed.hasSuffix("n") ? typed.dropLast() : typed[...]),
+            (1...Self.maxClients / factor).contains(count)
+        else {
+            throw .usage(
+                "--concurrency takes 1 to \(Self.maxClients) clients, written as 4 or 2n, not \"\(typed)\"",
+                of: verb
+            )
+        }
+        clients = count * factor
+        availability = arguments[Self.availability] == "total" ? 1 : try decimal(Self.availability, in: 0...1) ?? 0
+        // Maelstrom counts an echo that is not answered as a wrong one, but it neither kills nor pauses nodes.
+        if plan.workload == .echo, nemesis.kinds.allSatisfy({ $0 == .partition }) { availability = 1 }
+        workloadOptions.keyCount = try arguments.number(Self.keyCount, in: 1...64, of: verb) ?? workloadOptions.keyCount
+        workloadOptions.maxWritesPerKey =
+            try arguments.number(Self.maxWrites, in: 1...Int.max, of: verb) ?? workloadOptions.maxWritesPerKey
+        workloadOptions.maxTransactionLength =
+            try arguments.number(Self.maxLength, in: 1...1_000, of: verb) ?? workloadOptions.maxTransactionLength
+    }
+
+    private mutating func readIsolation() throws(Failure) {
+        guard plan.workload == .transactions else { return }
+        let named = words(of: Self.models)
+        let advice = "Add --consistency-models \(MaelstromPlan.Isolation.names.joined(separator: " or "))"
+        if named.isEmpty {
+            throw Failure(
+                .usage,
+                "strict-serializable, which Maelstrom checks by default, is not checked here",
+                advice: advice
+            )
+        }
+        if let model = named.first(where: { MaelstromPlan.Isolation(rawValue: $0) == nil }) {
+            throw Failure(.usage, "the consistency model \(model) is not checked here", advice: advice)
+        }
+        plan.isolation =
+            named.contains(MaelstromPlan.Isolation.readCommitted.rawValue) ? .readCommitted : .readUncommitted
+    }
+
+    /// Returns the absolute path of the program, because each node runs in a folder of its own.
+    private func program() throws(Failure) -> String {
+        guard let path = arguments[Self.bin], !path.isEmpty else {
+            throw .usage("missing option: --bin FILE, the program to test", of: verb)
+        }
+        let absolute = try invocation.exactLayout().path(of: path)
+        guard let file = try reporting(FileInfo.ifExists(at: absolute, followingLinks: true)) else {
+            throw Failure(
+                .failed,
+                "--bin names \(path), which does not exist",
+                advice: "Give the path of your program. If it is compiled, build it first"
+            )
+        }
+        guard file.kind == .regular else {
+            throw Failure(.failed, "--bin names \(path), which is no file", advice: "Give the path of your program")
+        }
+        if file.mode & 0o111 == 0 {
+            throw Failure(
+                .failed,
+                "\(path) cannot be executed",
+                advice: "Allow it with: chmod +x \(ReadableText.forShell(path))"
+            )
+        }
+        return Directory.resolved(File.split(absolute).folder) + "/" + File.split(absolute).name
+    }
+
+    private func words(of option: CommandOption) -> [String] {
+        arguments[option]?.split { $0 == "," || $0.isWhitespace }.map(String.init) ?? []
+    }
+
+    private func decimal(_ option: CommandOption, in range: ClosedRange<Double>) throws(Failure) -> Double? {
+        guard let text = arguments[option] else { return nil }
+        guard let number = Double(text), range.contains(number) else {
+            let bounds = "from \(ReadableText.trimmed(range.lowerBound)) to \(ReadableText.trimmed(range.upperBound))"
+            throw .usage("--\(option.name) takes a number \(bounds), not \"\(text)\"", of: verb)
+        }
+        return number
+    }
+
+    /// The command line that draws the same requests and faults again.
+    var again: String {
+        let typed = Self.options.filter { $0 != Self.seed }.flatMap { option in
+            arguments[option].map { ["--\(option.name)"] + (option.value == nil ? [] : [$0]) } ?? []
+        }
+        let rest = arguments.operands.count > 1 ? ["--"] + arguments.operands.dropFirst() : []
+        return (["supervisor", "maelstrom", "test"] + typed + ["--seed", String(seed)] + rest).map(
+            ReadableText.forShell
+        ).joined(separator: " ")
+    }
+
+    /// Returns one of our own sentences with the names that the program knows: `n0` for node-1.
+    func renamed(_ text: String) -> String {
+        let pieces = text.split(separator: "node-", omittingEmptySubsequences: false)
+        return pieces.dropFirst().reduce(String(pieces[0])) { result, piece in
+            let digits = piece.prefix { $0.isASCII && $0.isNumber }
+            return result + (Int(digits).map(plan.id) ?? "node-\(digits)") + piece.dropFirst(digits.count)
+        }
+    }
+}
+
+extension CaseIterable where Self: RawRepresentable<String> {
+    fileprivate static var names: [String] { allCases.map(\.rawValue) }
+}

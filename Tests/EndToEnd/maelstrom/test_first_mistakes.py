@@ -1,0 +1,138 @@
+"""What `supervisor maelstrom test` says to a program that breaks the protocol, and to a wrong command line."""
+
+import json
+import re
+import signal
+import subprocess
+import sys
+
+import pytest
+
+from cluster import SUPERVISOR, SUPPORT
+from eventually import eventually
+from glomers import GREETED, NODE, command, environment, program, run
+from processes import processes_of
+
+ECHO = GREETED + 'reply(echo=body["echo"])'
+INIT_OK = '{"type": "init_ok", "in_reply_to": 1}'
+#: Each test would take an hour if the mistake did not end it.
+LONG = ["--time-limit", 3600, "--node-count", 1]
+
+
+@pytest.mark.parametrize(("lines", "sentence"), [
+    (f'send(message["src"], {INIT_OK}, end="")', r"without a line end"),
+    (GREETED + 'send(message["src"], {"type": "echo_ok"}, end="")', r"without a line end"),
+    (f'send(message["src"], {INIT_OK}, flush=False)', r"has not answered init[^\n]*\n.*flush"),
+    ("pass", r"has not answered init"),
+    ('print("starting up", flush=True)', r"no message: starting up\n.*standard error"),
+    ("print({'src': me}, flush=True)", r"not JSON .*double quotes"),
+    ('print(json.dumps(message, indent=1), flush=True)', r"in the middle of a message"),
+    (f'send(message["src"], {INIT_OK}, end=""); reply()', r"more after a message, on the same line"),
+    (f"print(json.dumps({INIT_OK}), flush=True)", r"a message without src"),
+    ('print(json.dumps({"src": me, "dest": me, "body": {}, "msg_id": 1}), flush=True)', r"msg_id outside its body"),
+    (f'send("c77", {INIT_OK})', r"whose dest is nobody"),
+    ('send("seqkv", {})', r"whose dest is nobody[^\n]*\n.*seq-kv"),
+    (f'send(message["src"], {INIT_OK}, source="me")', r"whose src is nobody"),
+    ('send("seq-kv", {}, source="lin-kv")', r"whose src is a service"),
+    ("os.dup2(2, 1); reply()", r"has closed or redirected its standard output"),
+    ('reply(type="init")', r"is no init_ok"),
+    ("reply(in_reply_to=0)", r"init, whose msg_id is 1, with a reply that has in_reply_to 0"),
+    (GREETED + 'send(message["src"], {"type": "echo_ok", "echo": 1})', r"echo, whose msg_id is 1, with a reply that lacks in_reply_to"),
+    (GREETED + 'reply(echo=body["echo"], in_reply_to=1)', r"echo, whose msg_id is 2, with a reply that has in_reply_to 1"),
+    (GREETED + 'reply(text=body["echo"])', r'lacks echo[^\n]*\n.*"echo": VALUE'),
+    (GREETED + 'reply(echo=body["echo"], more=1)', r"the extra member more"),
+    (GREETED + 'body["nothing"]', r"has crashed: KeyError: 'nothing' \(node.py:\d+\)[\s\S]*Traceback"),
+    ("reply(); break", r"has ended by itself"),
+    ('os.write(1, b"x" * (9 << 20)); time.sleep(3600)', r"a line of more than"),
+    (GREETED + 'while True: send(me, {"padding": "x" * (1 << 20)})', r"sends faster than n0 reads"),
+])
+def test_a_mistake_ends_the_test_with_a_sentence(tmp_path, lines, sentence):
+    result = run(tmp_path, command("echo", program(tmp_path, lines), *LONG))
+    assert result.returncode == 1 and result.stdout.startswith("✗ not valid: n0 "), result.stdout + result.stderr
+    assert re.search(sentence, result.stdout), result.stdout
+    assert processes_of(tmp_path) == []
+
+
+@pytest.mark.parametrize("lines", [
+    "print(flush=True)\n" + ECHO,
+    GREETED + 'reply(echo=body["echo"]); reply(echo=body["echo"]); send(message["src"], {"type": "gossip"})',
+    GREETED + 'print(json.dumps({"src": me, "dest": message["src"], "body": body | {"type": "echo_ok", "in_reply_to": body["msg_id"]}})'
+    """.replace('"type"', '"type": "echo", "type"'), end="\\r\\n", flush=True)""",
+    'if body["type"] == "init": time.sleep(3)\n' + ECHO,
+    'if body["type"] == "init": send("seq-kv", {"type": "write", "msg_id": 1}); sys.stdin.readline()\n' + ECHO,
+    GREETED + 'import select; print(" ", end="", flush=True); select.select([], [], [], 0.6); reply(echo=body["echo"])',
+], ids=["blank lines", "messages that answer nothing", "a key twice, and CRLF", "a slow start", "a service before init_ok",
+        "a line in two parts"])
+def test_what_maelstrom_accepts_is_no_mistake(tmp_path, lines):
+    result = run(tmp_path, command("echo", program(tmp_path, lines)))
+    assert result.returncode == 0 and result.stdout.startswith("✓ valid"), result.stdout + result.stderr
+
+
+def test_a_request_that_is_never_answered_is_named(tmp_path):
+    result = run(tmp_path, command("echo", program(tmp_path, GREETED)))
+    assert result.returncode == 1 and "has not answered echo (no reply within 5" in result.stderr
+
+
+@pytest.mark.parametrize(("text", "mode", "sentence"), [
+    (None, 0, "does not exist"),
+    ("#!/bin/sh\n", 0o644, "chmod +x ./node"),
+    ("print(1)\n", 0o755, "#!/usr/bin/env python3"),
+    ("#!/bin/sh\r\n", 0o755, "CRLF"),
+])
+def test_a_program_that_cannot_be_executed(tmp_path, text, mode, sentence):
+    if text is not None:
+        (tmp_path / "node").write_text(text)
+        (tmp_path / "node").chmod(mode)
+    result = run(tmp_path, command("echo", "./node", *LONG))
+    assert result.returncode == 1 and sentence in result.stdout + result.stderr, result
+
+
+@pytest.mark.parametrize(("words", "sentence"), [
+    ("serve", "`maelstrom serve` is not supported"),
+    ("test -w echo", "missing option: --bin"),
+    ("test --bin x --test-count 3", "--test-count; it is not supported"),
+    ("test --bin x --nodes n1", "--nodes; Maelstrom's names for nodes are not supported"),
+    ("test --bin x -w txn-list-append", "txn-list-append is not supported"),
+    ("test --bin x -w txn-rw-register", "strict-serializable, which Maelstrom checks by default, is not checked"),
+    ("test --bin x -w txn-rw-register --consistency-models serializable", "serializable is not checked"),
+    ("test --bin x --nemesis clock", "some of partition,kill,pause"),
+    ("test --bin x --concurrency n", "written as 4 or 2n"),
+    ("test --bin x --rate nan", "--rate takes a number"),
+    ("test --bin x --availability 2", "--availability takes a number from 0 to 1"),
+])
+def test_what_is_not_supported_is_refused_by_name(tmp_path, words, sentence):
+    result = run(tmp_path, [SUPERVISOR, "maelstrom", *words.split()])
+    assert result.returncode == 2 and sentence in result.stderr and not (tmp_path / "store").exists(), result.stderr
+
+
+def test_nodes_count_from_1_without_node_count_and_their_logs_can_be_followed(tmp_path):
+    result = run(tmp_path, [SUPERVISOR, "maelstrom", "test", "-w", "echo", "--bin", NODE, "--time-limit", "1", "--log-stderr", "echo"])
+    assert result.returncode == 0 and "n5 | I am n5 of ['n1', 'n2', 'n3', 'n4', 'n5']" in result.stderr
+
+
+def test_it_needs_no_interception(tmp_path):
+    refusing = [sys.executable, SUPPORT / "programs/refuse.py", "seccomp"]
+    assert run(tmp_path, [*refusing, *command("broadcast", NODE, "--nemesis", "partition", "broadcast")]).returncode == 0
+
+
+def test_the_users_own_store_stays(tmp_path):
+    (tmp_path / "store/latest").mkdir(parents=True)
+    document = json.loads(run(tmp_path, command("echo", NODE, "--json", "echo")).stdout)
+    assert document["logs"].startswith("store/echo/") and list((tmp_path / "store/latest").iterdir()) == []
+
+
+def test_files_that_cannot_be_saved_do_not_change_the_verdict(tmp_path):
+    (tmp_path / "store").write_text("mine")
+    result = run(tmp_path, command("echo", NODE, "echo"))
+    assert (result.returncode, "cannot save" in result.stderr, (tmp_path / "store").read_text()) == (0, True, "mine")
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
+def test_a_test_that_is_ended_leaves_nothing_running(tmp_path, number):
+    words = command("broadcast", NODE, *LONG, "--log-stderr", "broadcast")
+    with subprocess.Popen(words, cwd=tmp_path, env=environment(tmp_path), stderr=subprocess.PIPE, text=True) as process:
+        assert "I am n0" in process.stderr.readline()
+        process.send_signal(number)
+        assert process.wait() == (130 if number == signal.SIGINT else -number)
+    eventually(lambda: processes_of(tmp_path) == [] and list((tmp_path / "scratch").iterdir()) == [], "the end of the cluster")
+    assert (tmp_path / "store/latest/node-logs/n0.log").exists() == (number == signal.SIGINT)

@@ -1,0 +1,124 @@
+"""The checkers of `supervisor maelstrom test`: each passes a right node, and catches the bugs that are planted in it."""
+
+import json
+import re
+
+import pytest
+
+from cluster import SUPERVISOR
+from glomers import GREETED, WORKLOADS, command, program, report, run
+from processes import processes_of
+
+PARTITIONS = ["--nemesis", "partition", "--nemesis-interval", 0.2, "--seed", 1]
+BUSY = ["--rate", 1000, "--concurrency", "3n", "--time-limit", 3]
+#: The lines of a kafka node that is right if it is alone, except that it does not answer `commit_offsets`.
+ONE_LOG = """\
+logs = globals().setdefault("logs", {})
+if body["type"] == "send": log = logs.setdefault(body["key"], []); log.append([len(log), body["msg"]]); reply(offset=len(log) - 1)
+if body["type"] == "poll": reply(msgs={key: logs.get(key, [])[start:] for key, start in body["offsets"].items()})
+if body["type"] == "list_committed_offsets": reply(offsets={})
+"""
+
+
+@pytest.mark.parametrize("workload", WORKLOADS)
+def test_a_right_node_is_valid(tmp_path, workload):
+    document = report(tmp_path, workload, *PARTITIONS, "--concurrency", "2n", "--latency", 2, "--latency-dist", "exponential")
+    assert (document["valid"], document["page"], bool(document["faults"])) == (True, None, True), document
+    assert all(tally["count"] for tally in document["requests"].values())
+    assert (tmp_path / document["logs"] / "n2.log").read_text() == "I am n2 of ['n0', 'n1', 'n2']\n"
+    assert run(tmp_path, [SUPERVISOR, "hunt", "judge", document["history"]]).returncode == 0
+    assert (processes_of(tmp_path), list((tmp_path / "scratch").iterdir())) == ([], [])
+
+
+@pytest.mark.parametrize(("workload", "bug", "options", "reason", "is_ours"), [
+    ("echo", "shouts", [], r'returns "HELLO (\d+)" for "hello \1"', False),
+    ("unique-ids", "no-prefix", [], r"gives out the id \d+, which n\d had given out before", False),
+    ("broadcast", "sends-once", PARTITIONS, r"lacks? \d+, which n\d had acknowledged", True),
+    ("g-set", "doubles", [], r"has \d+ twice", True),
+    ("g-counter", "stale-read", ["--node-count", 15, "--rate", 300], r"counts \d+, although the acknowledged", False),
+    ("pn-counter", "one-maximum", ["--seed", 1], r"counts -?\d+, although", False),
+    ("lin-kv", "sequential", BUSY, r"answers a read with|does not find|lets \d replace", None),
+    ("lin-kv", "false-mismatch", BUSY, r"answers a read with|does not find", None),
+    ("kafka", "overwrites", BUSY, r"has \d+ at offset \d+ of key \d+, where", False),
+    ("kafka", "doubles", [], r"and n\d had it at offset", False),
+    ("kafka", "skips", [], r"skips \d+ at offset", False),
+    ("kafka", "reverses", [], r"returns offset \d+ of key \d+ after offset", False),
+    ("kafka", "loses", ["--key-count", 1, "--time-limit", 3], r"no node returns \d+, which", False),
+    ("kafka", "commits-ahead", BUSY, r"lists offset \d+ of key \d+ as committed", True),
+    ("txn-rw-register", "interleaves", [*BUSY, "--node-count", 1, "--concurrency", 12, "--key-count", 2, "--max-txn-length", 8,
+                                        "--consistency-models", "read-uncommitted"], r"\(G0\)", None),
+    ("txn-rw-register", "aborts", BUSY, r"\(G1a\)", False),
+    ("txn-rw-register", "dirty", BUSY, r"\(G0\)|\(G1[bc]\)", False),
+])
+def test_a_planted_bug_is_caught(tmp_path, workload, bug, options, reason, is_ours):
+    document = report(tmp_path, workload, *options, bug=bug)
+    assert document["valid"] is False and re.search(reason, document["reason"]), document
+    assert is_ours in (None, document["beyond_maelstrom"] is not None)
+    assert all(witness["bodies"] for witness in document["witnesses"]) and document["witnesses"]
+    assert (tmp_path / document["page"]).is_file()
+    judged = run(tmp_path, [SUPERVISOR, "hunt", "judge", document["history"]])
+    assert judged.returncode == 1 and document["reason"] in judged.stdout
+
+
+def test_read_uncommitted_allows_what_read_committed_forbids(tmp_path):
+    assert report(tmp_path, "txn-rw-register", "--node-count", 1, "--consistency-models", "read-uncommitted", bug="aborts")["valid"]
+
+
+def test_kills_and_pauses_reach_the_processes(tmp_path):
+    document = report(tmp_path, "kafka", "--nemesis", "kill,pause", "--nemesis-interval", 0.3, "--time-limit", 3, "--seed", 1)
+    assert document["valid"] and {"is killed", "stands still"} == {*re.findall("is killed|stands still", str(document["faults"]))}
+    assert "".join(log.read_text() for log in (tmp_path / document["logs"]).iterdir()).count("I am") > 3
+
+
+def test_availability_counts_errors(tmp_path):
+    options = ["--node-count", 1, "--consistency-models", "read-uncommitted", "--time-limit", 2]
+    assert report(tmp_path, "txn-rw-register", *options, "--availability", 0.5, bug="aborts")["valid"]
+    document = report(tmp_path, "txn-rw-register", *options, "--availability", "total", bug="aborts")
+    assert document["broken"] == "availability" and "although all had to succeed" in document["reason"]
+
+
+def test_a_type_of_request_that_always_fails_is_not_valid(tmp_path):
+    binary = program(tmp_path, GREETED + 'reply(value=0) if body["type"] == "read" else reply(type="error", code=10)')
+    result = run(tmp_path, command("g-counter", binary))
+    assert result.returncode == 1 and result.stdout.startswith("✗ not valid: no add has succeeded")
+
+
+def test_a_commit_that_always_fails_is_not_valid(tmp_path):
+    binary = program(tmp_path, GREETED + ONE_LOG + 'if body["type"] == "commit_offsets": reply(type="error", code=10)')
+    result = run(tmp_path, command("kafka", binary, "--node-count", 1))
+    assert result.returncode == 1 and result.stdout.startswith("✗ not valid: no commit_offsets has succeeded")
+
+
+def test_a_poll_that_ignores_its_offset_is_not_repeated(tmp_path):
+    lines = ONE_LOG.replace("[start:]", "[:1]") + 'if body["type"] == "commit_offsets": reply()'
+    document = json.loads(run(tmp_path, command("kafka", program(tmp_path, GREETED + lines), "--node-count", 1, "--json")).stdout)
+    assert "to a poll from offset 1" in document["reason"]
+    assert {len(read["bodies"]) for read in json.loads((tmp_path / document["history"]).read_text())["after"]} == {2}
+
+
+@pytest.mark.parametrize("workload", ["unique-ids", "g-counter"])
+def test_a_test_without_requests_is_unknown(tmp_path, workload):
+    assert report(tmp_path, workload, "--rate", 0)["valid"] is None
+
+
+def test_a_tiny_rate_makes_one_request(tmp_path):
+    assert report(tmp_path, "echo", "--rate", 1e-30)["requests"]["echo"]["count"] == 1
+
+
+def test_an_echo_is_not_due_from_a_killed_node(tmp_path):
+    document = report(tmp_path, "echo", "--nemesis", "kill", "--nemesis-interval", 0.3, "--time-limit", 2, "--seed", 1)
+    assert document["valid"] and document["requests"]["echo"]["succeeded"] < document["requests"]["echo"]["count"]
+
+
+def test_messages_are_counted_without_those_of_clients(tmp_path):
+    """Each echo goes to lin-tso and back, to a peer, and from there to the client, in the client's name."""
+    binary = program(tmp_path, GREETED + """\
+if body["type"] == "echo" and me == "n0": reply(echo=body["echo"]); send("lin-tso", {"type": "ts", "msg_id": 1})
+elif body["type"] == "echo": send("n0", body, source=message["src"])""")
+    document = json.loads(run(tmp_path, command("echo", binary, "--json")).stdout)
+    assert document["valid"] and 0 <= 2 * document["requests"]["echo"]["count"] - document["messages"] <= 2 * 3
+
+
+def test_latency_delays_messages_between_nodes_and_shows_in_the_stable_latencies(tmp_path):
+    document = report(tmp_path, "broadcast", "--latency", 300, "--topology", "line", "--time-limit", 2)
+    assert document["valid"] and document["stable_latency_seconds"]["max"] > 0.3

@@ -127,6 +127,12 @@ def test_files_that_cannot_be_saved_do_not_change_the_verdict(tmp_path):
     assert (result.returncode, "cannot save" in result.stderr, (tmp_path / "store").read_text()) == (0, True, "mine")
 
 
+def test_a_failure_of_the_supervisor_is_no_verdict(tmp_path):
+    result = run(tmp_path, command("echo", program(tmp_path, GREETED + "os.kill(os.getppid(), 9)"), *LONG))
+    assert (result.returncode, result.stdout) == (7, "") and "nothing is known about the program" in result.stderr, result.stdout + result.stderr
+    eventually(lambda: processes_of(tmp_path) == [], "the end of the cluster")
+
+
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
 def test_a_test_that_is_ended_leaves_nothing_running(tmp_path, number):
     words = command("broadcast", NODE, *LONG, "--log-stderr", "broadcast")

@@ -38,7 +38,14 @@ extension Verb {
         run: { invocation throws(Failure) in
             let setup = try TestSetup(invocation)
             CurrentProcess.raiseDescriptorLimit()
-            try MaelstromTest.run(setup)
+            do throws(Failure) {
+                try MaelstromTest.run(setup)
+            } catch {
+                // The usual advice is about a cluster that stays, and this one is gone by now.
+                if error.exitCode == .noCluster { throw NodeWatch.daemonHasExited }
+                // Exit code 1 is a verdict on the program, so a failure of ours, such as a full disk, must not have it.
+                throw error.exitCode == .failed && error != .silent(.failed) ? error.exiting(with: .unknown) : error
+            }
         }
     )
 }

@@ -26,6 +26,10 @@ extension Mishap {
 
 /// Follows the events of a test's cluster: which nodes are ready, and whether one has had a ``Mishap``.
 final class NodeWatch: EventSource {
+    static let daemonHasExited = Failure(
+        .unknown,
+        "the daemon of the test has exited; nothing is known about the program"
+    )
     private static let logInterval: Duration = .milliseconds(50)
 
     private let cluster: HuntedCluster
@@ -63,9 +67,7 @@ final class NodeWatch: EventSource {
 
     override func ready(_ readiness: Readiness) {
         do throws(Failure) {
-            guard let news = try events.drain() else {
-                throw Failure(.failed, "the daemon of the test has exited; nothing is known about the program")
-            }
+            guard let news = try events.drain() else { throw Self.daemonHasExited }
             news.forEach(take)
         } catch {
             trouble = .failure(error)

@@ -126,7 +126,7 @@ final class MaelstromTest {
         let healed = MonotonicClock.now()
         let machine = Machine.current
         let ticksBefore = machine?.ticks()
-        var before = try traffic()
+        var (before, isStillSending) = (try traffic(), false)
         while true {
             let began = MonotonicClock.now()
             var hasLooked = false
@@ -148,9 +148,9 @@ final class MaelstromTest {
             let now = try traffic()
             // The store was final before that read began, and the nodes have been silent since, so it stands for Maelstrom's.
             if result.hasReadStaleState, now.changes == before.changes, now.messages == after.messages { break }
-            before = now
+            (before, isStillSending) = (now, now.messages > after.messages)
         }
-        if let ticksBefore, let ticks = machine?.ticks() {
+        if isStillSending, let ticksBefore, let ticks = machine?.ticks() {
             result.wasOverloaded =
                 Double(ticks.idle - ticksBefore.idle) < Self.leastIdleShare * Double(ticks.all - ticksBefore.all)
         }

@@ -20,7 +20,7 @@ struct TestResult {
     var messages = 0
     /// Whether seq-kv has answered from an old state during the last final reads that were wrong.
     var hasReadStaleState = false
-    /// Whether the processors were busy all the time that the nodes had to agree.
+    /// Whether the nodes were still sending, and the processors were busy all the time that the nodes had to agree.
     var wasOverloaded = false
 
     init(_ record: TestRecord) {

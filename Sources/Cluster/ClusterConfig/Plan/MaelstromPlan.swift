@@ -44,6 +44,6 @@ package struct MaelstromPlan: Equatable, Sendable {
         self.workload = workload
     }
 
-    /// Returns the name that a node has in the protocol, such as `n0` for node-1.
+    /// Returns a node's id in the protocol, such as `n0` for node-1.
     package func id(of node: Int) -> String { "n\(node - 1 + firstID)" }
 }

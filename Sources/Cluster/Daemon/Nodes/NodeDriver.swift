@@ -76,8 +76,7 @@ struct Submission {
         (self.object, text) = (object, String(decoding: body, as: UTF8.self))
     }
 
-    /// The text if it is a TRANSACTION message, or else wrapped in one. It is copied unchanged, so that numbers keep all
-    /// their digits.
+    /// The submitted text as a TRANSACTION message, wrapped if necessary. Copying the text keeps all digits of its numbers.
     var transactionMessage: String {
         object["type"] == "TRANSACTION" && object["data"] != nil ? text : "{\"type\":\"TRANSACTION\",\"data\":\(text)}"
     }

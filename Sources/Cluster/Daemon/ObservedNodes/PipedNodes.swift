@@ -29,7 +29,7 @@ final class PipedNodes {
     var notes: [String] {
         let members = cluster.nodes.map(\.number)
         guard processes.values.contains(where: { $0.members != members }) else { return [] }
-        return ["some nodes still have the node_ids of the cluster as it was; tell them with: supervisor restart all"]
+        return ["some nodes have an outdated list of node_ids; update it with: supervisor restart all"]
     }
 
     func reported(_ process: Process, of pid: Int) {

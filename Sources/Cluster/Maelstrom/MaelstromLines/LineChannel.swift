@@ -2,7 +2,7 @@ import EventLoop
 import MaelstromModel
 import Posix
 
-/// Reads and writes lines, on a pair of pipes or on a socket. Neither direction blocks.
+/// Reads and writes lines on two pipes or one socket, without blocking.
 package final class LineChannel {
     package enum Event {
         /// Without its line end, and valid only during the call. Blank lines are skipped.

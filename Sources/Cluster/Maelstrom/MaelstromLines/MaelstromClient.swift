@@ -40,7 +40,7 @@ package final class MaelstromClient {
         for request in open.values { loop.cancel(request.timer) }
     }
 
-    /// Sends a request with the next `msg_id`. `done` is called once, in a later turn of the loop.
+    /// Sends a request with the next `msg_id`. Calls `done` once, and never before returning.
     package func ask(_ body: JSONObject, within timeout: Duration, done: @escaping (Answer) -> Void) {
         lastID += 1
         var (id, body, failure): (Int, JSONObject, Answer?) = (lastID, body, nil)

@@ -129,7 +129,7 @@ extension MaelstromPlan {
 extension SeededGenerator {
     /// Draws from the exponential distribution with the mean 1.
     ///
-    /// This is von Neumann's method (Knuth, TAOCP 2, section 3.4.1), because a pure target has no logarithm.
+    /// Uses von Neumann's method (Knuth, TAOCP 2, section 3.4.1), because this module cannot import `log`.
     fileprivate mutating func exponential() -> Double {
         var rounds = 0.0
         while true {

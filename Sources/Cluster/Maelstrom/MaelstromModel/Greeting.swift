@@ -1,7 +1,7 @@
 import ClusterConfig
 import JSON
 
-/// The requests that each new process of a node has to answer before it serves clients.
+/// The requests, `init` and `topology`, that a node must answer after each start before it serves clients.
 package struct Greeting {
     private var requests: ArraySlice<JSONObject>
     private var id = 1

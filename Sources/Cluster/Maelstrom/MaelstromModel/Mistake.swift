@@ -114,7 +114,7 @@ extension Mistake {
         return Mistake(
             "has written a message whose dest is nobody: \(quote(line))",
             advice:
-                "A reply goes to the src of its request. The nodes are in node_ids of init, and the services are \(services)"
+                "A reply goes to the src of its request. The init message lists the nodes in node_ids, and the services are \(services)"
         )
     }
 }

@@ -88,12 +88,12 @@ private struct KeyRequest {
     }
 }
 
-/// A store that answers from old states where it may. No sender ever goes back behind a state that it has seen.
+/// The store of seq-kv. It may answer from an old state, but never from one older than the sender has already seen.
 private struct SequentialStore {
     /// How many changes a read can lag behind.
     private static let maxLag = 1_000
 
-    /// The values of each key, the oldest first, with the number of the state that has first held them.
+    /// Each key's values, oldest first, with the number of the state in which each was written.
     private var versions: [String: [(state: Int, value: JSONValue?)]] = [:]
     private(set) var newest = 0
     private var seen: [Party: Int] = [:]

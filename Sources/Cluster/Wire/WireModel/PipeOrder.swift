@@ -1,7 +1,7 @@
 import ControlAPI
 import JSON
 
-/// A new process of a node that speaks Maelstrom's protocol. Its standard input and output travel with the order.
+/// Tells the wire process about a new process that speaks Maelstrom's protocol. The order carries the two pipes.
 package struct PipeOrder: Equatable, Sendable {
     package let node: Int
     package let pid: Int

@@ -126,8 +126,7 @@ final class FaultPlayer {
         if !faults(.clock, on: [node]).isEmpty { set(.clock, on: [node], from: []) {} }
     }
 
-    /// Brings a node into the state that its active faults of one kind ask for. Where they overlap, the end of one must
-    /// not end the other.
+    /// Applies a node's active faults of one kind. If two overlap, the second stays in effect when the first ends.
     ///
     /// - Parameter before: those that were active until now.
     private func set(_ kind: Fault.Kind, on nodes: [Int], from before: [Int], refused: @escaping () -> Void) {

@@ -122,7 +122,7 @@ final class Hunter {
     /// Gives each story a life.
     ///
     /// - Parameters:
-    ///   - isSearch: true during the search, where most races run on a busy machine to save time.
+    ///   - isSearch: true during the search. Most races then run without waiting for an idle machine.
     ///   - judged: receives each finished life before its cluster is reset. It returns false to cancel the remaining
     ///     lives. The hunter also cancels them when an accused cluster turns out to be only slow.
     func run(

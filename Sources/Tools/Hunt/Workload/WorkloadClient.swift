@@ -91,7 +91,7 @@ package final class WorkloadClient {
         done: @escaping (Call) -> Void
     ) {
         let began = MonotonicClock.now() - origin
-        // A workload may send something else than the story says, such as an amount for a counter.
+        // A workload may replace the story's value. A counter, for example, sends an amount.
         let sent = plan.workload?.request(for: operation, key: key).operation ?? operation
         func attempt(_ order: [Int], refusal: (node: Int, answer: NodeAnswer)?) {
             let (node, rest) = (order[0], order.filter { $0 != order[0] })

@@ -27,7 +27,7 @@ final class NodePipes {
     /// When bytes without a line end have last arrived.
     private var lineGrew = Instant.origin
     private var port: ClientPort?
-    /// The advice for each mistake that was reported. A program makes the same one again and again.
+    /// The advice already given. Programs repeat their mistakes, and one report of each is enough.
     private var advised: Set<String> = []
     private lazy var timer = DeadlineTimer(wire.loop) { [unowned self] in lookAtProcess() }
     private var wire: WireProcess { carrier.wire }
@@ -44,7 +44,7 @@ final class NodePipes {
 
     /// Carries what an exited process has left in its pipe, and closes it.
     func finish() {
-        // A descendant may hold the pipe open and go on writing, so this reads no more than a pipe holds.
+        // A child process may keep writing to the pipe, so the number of reads is limited.
         for _ in 0..<16 where channel.read() {}
         close()
     }
@@ -73,7 +73,7 @@ final class NodePipes {
         }
     }
 
-    /// The process has usually exited. Its input stays open for a moment, so that one that lives on does not end because of us.
+    /// Reports a process that closed its output but still runs. Its input stays open until then, or it would exit.
     private func outputEnded() {
         wire.loop.schedule(after: Self.checkInterval) { [channel, order, weak wire] in
             if ProcessTree.threads(under: Int32(clamping: order.pid)).contains(where: { $0.state == "S" }) {

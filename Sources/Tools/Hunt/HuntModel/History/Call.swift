@@ -37,7 +37,7 @@ package struct Call: Equatable, Sendable {
     package let answer: NodeAnswer
     /// The step of the story; nil for a request before or after the story.
     package var step: ClientRequest?
-    /// The number of the client in a test, which makes one call after the other.
+    /// The number of the test client that made this call. Each client makes one call at a time.
     package var client: Int?
 
     package init(

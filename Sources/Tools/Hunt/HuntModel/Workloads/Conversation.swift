@@ -2,7 +2,7 @@ import Basics
 import JSON
 import MaelstromModel
 
-/// The messages between a client and a node that make up one call. Most calls have one request and one reply.
+/// The requests and replies of one call. Most calls have one request and one reply.
 package struct Conversation {
     /// The errors after which a request has certainly had no effect.
     private static let definiteErrors: Set<Int> = [1, 10, 11, 12, 14, 20, 21, 22, 30]

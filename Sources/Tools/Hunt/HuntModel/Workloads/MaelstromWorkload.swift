@@ -2,7 +2,7 @@ import Basics
 import ClusterConfig
 import JSON
 
-// A workload says what clients ask of nodes that speak Maelstrom's protocol, and what the nodes have to keep. `maelstrom test`
+// A workload defines the requests that clients send in Maelstrom's protocol, and the rule for the replies. `maelstrom test`
 // and `hunt` share it. Each is one file here, with its checker unless one of the hunt's fits.
 //
 //     MaelstromWorkload   what such a file provides

@@ -105,7 +105,7 @@ private struct Transaction {
     func lastWrite(of key: String) -> String? { asked.last { $0.isWrite && $0.key == key }?.value }
 }
 
-/// Checks the two weakest levels of isolation, as Adya defines them ("Weak Consistency", 1999, section 3.2).
+/// Checks read uncommitted and read committed, as Adya defines them ("Weak Consistency", 1999, section 3.2).
 ///
 ///     G0    transactions overwrite each other in a cycle
 ///     G1a   a transaction reads what a refused one has written
@@ -240,7 +240,7 @@ struct IsolationChecker: Checker {
                 "\(node) is left with values at keys \(ReadableText.few(keys)) that no order of the \(edges.count) transactions which wrote them explains (G0)"
             let shown = reads.filter { $0.asked.contains { keys.contains($0.key) } }.map(\.call)
             var breach = Breach(of: name, .convergence, text, witnesses: edges.map { all[$0.to].call } + shown)
-            breach.leniency = "Maelstrom does not look at the values that stay, and so misses most cases of G0"
+            breach.leniency = "Maelstrom does not check the final values, and so misses most cases of G0"
             return breach
         }
         return nil

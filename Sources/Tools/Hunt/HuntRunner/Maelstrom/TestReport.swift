@@ -92,7 +92,7 @@ struct TestReport {
         return
             "That was still so \(Int(result.settling.seconds)) s after the last \(result.history.faults.isEmpty ? "request" : "fault and request")"
             + (result.wasOverloaded
-                ? ". All processors were busy meanwhile, so the nodes may only be too slow here; try a lower --rate"
+                ? ". All processors were busy, so this machine may be too slow for the nodes; try a lower --rate"
                 : "")
     }
 
@@ -128,7 +128,7 @@ struct TestReport {
     }
 
     private func lines(of call: Call) -> [String] {
-        // Of a log that was read page by page, the last page shows that nothing more came.
+        // A final read polls a log several times. The last poll proves that the message is missing.
         let isPaged = result.breach?.property == .convergence && call.answer.gist == nil
         guard let trip = isPaged ? call.answer.roundTrips.last : call.answer.roundTrips.first else {
             return ["client → \(call.node)  \(call.answer.gist?.asked ?? call.operation.name): \(call.answer.text)"]

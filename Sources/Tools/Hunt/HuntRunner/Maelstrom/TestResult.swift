@@ -18,7 +18,7 @@ struct TestResult {
     var settling = Duration.zero
     /// The messages between nodes and services, up to the end of the last final reads.
     var messages = 0
-    /// Whether seq-kv has answered from an old state during the last final reads that were wrong.
+    /// Whether seq-kv gave a stale answer during the latest failed round of final reads.
     var hasReadStaleState = false
     /// Whether the nodes were still sending, and the processors were busy all the time that the nodes had to agree.
     var wasOverloaded = false
@@ -47,7 +47,7 @@ struct TestResult {
 
 /// The logs of a test's nodes.
 struct TestLogs {
-    /// The times of lines are estimates, so lines count from a little before a call to a little after it.
+    /// Log times are estimates, so a line written this long after a call still belongs to it.
     static let slack: Duration = .milliseconds(20)
 
     private let paths: [String: String]

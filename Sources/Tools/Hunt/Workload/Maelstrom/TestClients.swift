@@ -53,7 +53,7 @@ package final class TestClients {
         (nodeCount, idle, random) = (nodes.count, Array(0..<concurrency), SeededGenerator(seed: ~seed))
     }
 
-    /// Makes requests at random gaps, so many a second on average, unless all clients are waiting for replies.
+    /// Sends `rate` requests a second on average, at random intervals. It pauses while all clients wait for replies.
     package func begin(rate: Double, for time: Duration) {
         end = origin + time
         if rate > 0 { (meanGap, due) = (.seconds(min(1 / rate, Self.longestGap)), origin) }

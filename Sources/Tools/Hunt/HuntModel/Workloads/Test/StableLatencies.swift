@@ -1,4 +1,4 @@
-/// Measures how long each value of a set takes until no read lacks it any more, as Maelstrom does.
+/// Measures Maelstrom's stable latency: the time until every read returns a value.
 ///
 /// The time counts from the value's acknowledgement, or from an earlier read that has returned it, to the start of the last
 /// read that lacks it. It is at least 0. Reads are taken as they end and not kept, because each may hold thousands of values.

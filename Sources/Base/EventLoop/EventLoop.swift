@@ -19,6 +19,7 @@ import Posix
 package final class EventLoop {
     /// The most events handled in one turn, so that they cannot delay the timers for long.
     package static let eventsPerTurn = 256
+    private static let shortWaitsBeforePolling = 2
 
     /// The time at which the current turn began to handle events. The clock is read once a turn.
     package private(set) var now: Instant
@@ -27,7 +28,8 @@ package final class EventLoop {
     package var endOfTurn: (() -> Void)?
 
     /// How long the loop polls for the next event before it sleeps. Polling takes processor time, but a process that is
-    /// awake answers sooner. The loop yields to other processes that want to run.
+    /// awake answers sooner. The loop yields to other processes that want to run, and polls only while events follow
+    /// each other closely.
     package var busyPollTime: Duration = .zero
 
     /// The precision of deadlines. The loop never wakes before one.
@@ -44,6 +46,9 @@ package final class EventLoop {
     private var sources = SourceTable()
     private var timers = TimerQueue<() -> Void>()
     private var isStopped = false
+    /// How many waits in a row have ended within twice the ``busyPollTime``. A sleeping loop needs some of that time to
+    /// wake up.
+    private var shortWaits = 0
 
     /// - Parameter precision: the precision to try first. The loop falls back to milliseconds by itself.
     /// - Throws: EMFILE if no descriptors are left.
@@ -77,7 +82,8 @@ package final class EventLoop {
     /// Waits for the first event or timer, at most until `deadline`, and handles what is ready.
     package func turn(until deadline: Instant = .distantFuture) throws(SystemCallError) {
         let count = try wait(until: min(deadline, timers.nextDeadline ?? .distantFuture))
-        now = MonotonicClock.now()
+        let last = exchange(&now, with: MonotonicClock.now())
+        if busyPollTime > .zero { shortWaits = now - last < busyPollTime + busyPollTime ? shortWaits + 1 : 0 }
         for index in 0..<count {
             let event = events[index]
             sources.source(for: Registration(token: event.data.u64))?.ready(Readiness(rawValue: event.events))
@@ -90,7 +96,9 @@ package final class EventLoop {
 
     /// Waits for events and returns how many there are.
     private func wait(until deadline: Instant) throws(SystemCallError) -> Int {
-        if busyPollTime > .zero, let count = busyPoll(until: min(deadline, now + busyPollTime)) { return count }
+        if shortWaits >= Self.shortWaitsBeforePolling, let count = busyPoll(until: min(deadline, now + busyPollTime)) {
+            return count
+        }
         var count = precision == .nanoseconds ? waitExactly(until: deadline) : waitRoughly(until: deadline)
         // A sandbox may answer an unknown system call with EPERM.
         if count < 0, errno == ENOSYS || errno == EPERM, precision == .nanoseconds {

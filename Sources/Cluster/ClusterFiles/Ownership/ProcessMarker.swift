@@ -54,7 +54,9 @@ package enum ProcessMarker {
     /// Returns the marker in an environment with zero-terminated entries.
     package static func marker(in environment: [UInt8]) -> String? {
         let prefix = Array("\(variable)=".utf8)
-        let entry = environment.split(separator: 0).first { $0.starts(with: prefix) }
-        return entry.map { String(decoding: $0.dropFirst(prefix.count), as: UTF8.self) }
+        return environment.withUnsafeBufferPointer { bytes in
+            let entry = bytes.split(separator: 0).first { $0.starts(with: prefix) }
+            return entry.map { String(decoding: $0.dropFirst(prefix.count), as: UTF8.self) }
+        }
     }
 }

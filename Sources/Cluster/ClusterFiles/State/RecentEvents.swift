@@ -55,7 +55,7 @@ package struct RecentEvents {
 
     /// Parses lines lazily. Skips a line that is incomplete because the daemon was killed.
     private var newestFirst: some Sequence<ClusterEvent> {
-        kept.lines.reversed().lazy.compactMap { try? ClusterEvent(parsing: $0) }
+        kept.newestFirst.lazy.compactMap { try? ClusterEvent(parsing: $0) }
     }
 
     /// Returns no warning for cursor 0, which asks for all available events.
@@ -94,9 +94,14 @@ package struct RecentLines {
         self.count = count
     }
 
-    /// The lines without line feeds, the oldest first.
-    package var lines: [ArraySlice<UInt8>] {
-        bytes.split(separator: Self.lineFeed)
+    /// The lines without line feeds. Each is found only when it is asked for, because most readers want only a few.
+    package var newestFirst: some Sequence<ArraySlice<UInt8>> {
+        sequence(state: bytes[...]) { rest in
+            guard rest.popLast() != nil else { return nil }
+            let start = rest.lastIndex(of: Self.lineFeed).map { $0 + 1 } ?? rest.startIndex
+            defer { rest = rest[..<start] }
+            return rest[start...]
+        }
     }
 
     /// The lines to keep, with line feeds.

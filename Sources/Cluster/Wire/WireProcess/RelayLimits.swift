@@ -16,7 +16,7 @@ enum RelayLimits {
     static let loopCheckInterval: Duration = .seconds(1)
     /// How long to wait after the end of a stream before checking whether the program has closed its socket.
     static let timeToClose: Duration = .milliseconds(5)
-    /// How long the process stays awake after it has relayed something, because an answer often follows.
+    /// How long the process stays awake during a quick exchange, because another answer often follows.
     static let busyPollTime: Duration = .microseconds(50)
     /// How long messages are gathered before they are reported.
     static let reportPause: Duration = .milliseconds(10)

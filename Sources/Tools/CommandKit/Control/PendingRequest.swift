@@ -9,8 +9,16 @@ package final class PendingRequest {
     private var body: [UInt8] = []
 
     /// Sends the request.
-    package init(_ call: APICall, to layout: Layout, _ waiter: DaemonWaiter) throws(Failure) {
-        connection = try ControlConnection(to: layout, limits: ControlClient.limits, waiter)
+    ///
+    /// - Parameter answered: an earlier request that has its whole response. Its connection is used again if it is open.
+    package init(_ call: APICall, to layout: Layout, _ waiter: DaemonWaiter, after answered: PendingRequest? = nil)
+        throws(Failure)
+    {
+        if let open = answered?.connection, !open.isClosed {
+            connection = open
+        } else {
+            connection = try ControlConnection(to: layout, limits: ControlClient.limits, waiter)
+        }
         try connection.send(call)
     }
 

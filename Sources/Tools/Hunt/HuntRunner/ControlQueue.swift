@@ -11,7 +11,7 @@ final class ControlQueue {
     private final class Exchange: EventSource {
         let request: PendingRequest
         var done: Done?
-        var ended: () -> Void = {}
+        var ended: (_ isAnswered: Bool) -> Void = { _ in }
 
         init(_ request: PendingRequest, _ done: @escaping Done) {
             self.request = request
@@ -26,7 +26,7 @@ final class ControlQueue {
             } catch {
                 result = .failure(error)
             }
-            ended()
+            ended((try? result.get()) != nil)
             done?(result)
         }
     }
@@ -37,6 +37,8 @@ final class ControlQueue {
     private var waiting: [(call: APICall, done: Done)] = []
     private var current: Exchange?
     private var others: [Exchange] = []
+    /// The latest request that has succeeded, whose connection is free for the next.
+    private var answered: PendingRequest?
 
     init(_ layout: Layout, _ waiter: DaemonWaiter, _ loop: EventLoop) {
         self.layout = layout
@@ -70,10 +72,11 @@ final class ControlQueue {
 
     private func begin(_ call: APICall, _ done: @escaping Done) -> Exchange? {
         do {
-            let exchange = Exchange(try PendingRequest(call, to: layout, waiter), done)
+            let exchange = Exchange(try PendingRequest(call, to: layout, waiter, after: answered.take()), done)
             try reporting(loop.register(exchange.request.rawValue, source: exchange, interest: .readable))
-            exchange.ended = { [unowned self, unowned exchange] in
+            exchange.ended = { [unowned self, unowned exchange] isAnswered in
                 loop.deregister(exchange)
+                if isAnswered { answered = exchange.request }
                 if current === exchange { current = nil }
                 others.removeAll { $0 === exchange }
                 sendNext()

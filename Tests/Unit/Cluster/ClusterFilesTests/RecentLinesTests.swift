@@ -5,7 +5,7 @@ import Testing
 @Suite("Recent lines")
 struct RecentLinesTests {
     private func texts(_ lines: RecentLines) -> [String] {
-        lines.lines.map { String(decoding: $0, as: UTF8.self) }
+        lines.newestFirst.reversed().map { String(decoding: $0, as: UTF8.self) }
     }
 
     @Test(arguments: [("", []), ("a", ["a"]), ("a\n", ["a"]), ("a\nb", ["a", "b"]), ("a\nb\nc\n", ["b", "c"])])

@@ -18,20 +18,10 @@ import WireModel
 
 /// Carries the messages of nodes that speak Maelstrom's protocol.
 final class PipeCarrier {
-    private struct Delayed: Comparable {
-        let arrival: Instant
-        let id: Int
-        let source: Party
-        let destination: Party
-        let body: [UInt8]
-
-        static func < (left: Delayed, right: Delayed) -> Bool { (left.arrival, left.id) < (right.arrival, right.id) }
-    }
-
     /// Delayed messages that are due within this time of each other take one turn of the loop.
     private static let timerGrain: Duration = .milliseconds(1)
     /// What a waiting message costs besides its body.
-    private static let overheadBytes = 100
+    private static let overheadBytes = 200
 
     unowned let wire: WireProcess
     /// As the daemon that has started the latest process has read it.
@@ -45,9 +35,7 @@ final class PipeCarrier {
     private var nextClient = 0
     private var services = Services(seed: .random(in: .min ... .max))
     private var random = SeededGenerator(seed: .random(in: .min ... .max))
-    private var delayed = Heap<Delayed>()
     private var delayedBytes = 0
-    private lazy var timer = DeadlineTimer(wire.loop) { [unowned self] in deliverDue() }
     private var unflushed: [LineChannel] = []
     /// An upper bound of the bytes that wait. It is counted again when it reaches the limit.
     private var estimate = 0
@@ -172,24 +160,16 @@ final class PipeCarrier {
 
     private func transmit(_ body: UnsafeRawBufferPointer, from source: Party, to destination: Party) {
         guard plan.latency > .zero else { return deliver(body, from: source, to: destination) }
-        lastID += 1
         let arrival = wire.loop.now + plan.drawLatency(using: &random)
-        delayed.insert(
-            Delayed(arrival: arrival, id: lastID, source: source, destination: destination, body: Array(body))
-        )
         delayedBytes += body.count + Self.overheadBytes
-        if arrival < timer.deadline { timer.set(to: arrival.roundedUp(to: Self.timerGrain)) }
+        wire.loop.schedule(at: arrival.roundedUp(to: Self.timerGrain)) { [weak self, body = Array(body)] in
+            guard let self else { return }
+            delayedBytes -= body.count + Self.overheadBytes
+            body.withUnsafeBytes { deliver($0, from: source, to: destination) }
+        }
     }
 
     // MARK: Arriving
-
-    private func deliverDue() {
-        while let first = delayed.first, first.arrival <= wire.loop.now, let message = delayed.popFirst() {
-            delayedBytes -= message.body.count + Self.overheadBytes
-            message.body.withUnsafeBytes { deliver($0, from: message.source, to: message.destination) }
-        }
-        timer.set(to: delayed.first?.arrival.roundedUp(to: Self.timerGrain) ?? .distantFuture)
-    }
 
     /// Hands a message to its receiver at once. It is lost if that is a node without a process.
     func deliver(_ body: UnsafeRawBufferPointer, from source: Party, to destination: Party) {

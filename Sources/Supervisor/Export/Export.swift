@@ -72,7 +72,7 @@ enum Export {
         }
         let layout = try invocation.layout()
         let plan = try layout.loadPlan()
-        if plan.maelstrom != nil {
+        guard plan.usesSockets else {
             throw Failure(
                 .configuration,
                 "nodes that speak Maelstrom's protocol cannot be exported: nothing would carry their messages"

@@ -140,16 +140,19 @@ extension ClusterPlan {
         worker.command != NodeProgram.builtIn || overrides.keys.contains { !program(of: $0).isBuiltIn }
     }
 
+    /// Whether the nodes reach each other through sockets. Otherwise they hand each message to the wire process.
+    package var usesSockets: Bool { maelstrom == nil }
+
     /// The links that the mesh should have; those of built-in nodes follow from the topology.
-    package var expectedLinks: MeshPolicy.Links { maelstrom != nil ? .none : runsOwnPrograms ? mesh.links : .full }
+    package var expectedLinks: MeshPolicy.Links { !usesSockets ? .none : runsOwnPrograms ? mesh.links : .full }
 
     /// Whether connections between nodes are to pass through the wire: a program of the user's own applies no faults.
     package var observesConnections: Bool {
-        wire == .all || (runsOwnPrograms && maelstrom == nil || hosts == .separate || allowsPowerCuts) && wire == .on
+        wire == .all || (runsOwnPrograms && usesSockets || hosts == .separate || allowsPowerCuts) && wire == .on
     }
 
-    /// Whether a wire process runs. It carries Maelstrom's messages without intercepting any call, even with `wire: off`.
-    package var needsWireProcess: Bool { observesConnections || maelstrom != nil }
+    /// Whether a wire process runs. Nodes without sockets need one even with `wire: off`, and no interception.
+    package var needsWireProcess: Bool { observesConnections || !usesSockets }
 
     /// Returns the addresses that a node knows when it starts.
     ///

@@ -25,8 +25,7 @@ extension Cluster {
             nodes: nodes.map { $0.status(now: now) }
         )
         status.notes = setup.plan.warnings + interception.notes + hooks.notes + [noteOnOldWorkers].compactMap(\.self)
-        status.notes += observer?.pipes?.notes ?? []
-        (status.sample, status.pipeTraffic) = (observer?.pipes?.sample, observer?.pipes?.traffic)
+        observer?.drivers.describe(in: &status)
         (status.unreached, status.caveats) = (interception.unreached, interception.caveats)
         if interception.isActive {
             var open = OpenSockets(interception.book)

@@ -59,6 +59,7 @@ struct Reset {
     }
 
     private func heal(beforeRenewingFrom template: TemplateFolder) throws(APIError) {
+        cluster.observer?.drivers.reset()
         cluster.interception.discardConnections()
         cluster.interception.traps.releaseAll()
         if !cluster.faults.isEmpty { try onDisk(cluster.setFaults(Faults())) }

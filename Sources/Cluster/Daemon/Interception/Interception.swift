@@ -93,7 +93,6 @@ final class Interception {
 
     /// Closes all connections between nodes, and drops the messages that are delayed or held in them.
     func discardConnections() {
-        if cluster.observer?.pipes != nil { cluster.wire.process.send(.forgetPipes) }
         guard cluster.nodes.count > 1 else { return }
         var apart = Faults()
         DaemonLog.noting { try apart.divide(into: cluster.nodes.map { [$0.name] }) }
@@ -105,7 +104,6 @@ final class Interception {
     func wireExited() {
         for calls in nodes.all { calls.takeBackFromWire() }
         traps.releaseAll()
-        cluster.observer?.pipes?.processes = [:]
         links.wireExited()
         transactionLoop.reported(senders: [])
     }

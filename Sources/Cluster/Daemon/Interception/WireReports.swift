@@ -41,11 +41,7 @@ final class WireReports {
             interception.traps.sprung(id, from: from, to: to, type: type, summary: summary)
         case .met(let revision, let contacts): interception.contacts.reported(contacts, before: revision)
         case .loop(let senders): interception.transactionLoop.reported(senders: senders, isInherited: isInHandover)
-        case .piped(let pid, let members, let isReady):
-            cluster.observer?.pipes?.reported(PipedNodes.Process(members: members, isReady: isReady), of: pid)
-        case .mistake(let pid, let problem, let advice, let isCertain):
-            cluster.observer?.pipes?.reported(.init(problem, advice: advice), of: pid, isCertain: isCertain)
-        case .carried(let traffic): cluster.observer?.pipes?.traffic = traffic
+        case .pipes(let report): cluster.observer?.drivers.received(report)
         case .messages(let batch): record(batch)
         }
     }

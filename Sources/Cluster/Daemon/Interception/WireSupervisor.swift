@@ -55,12 +55,9 @@ final class WireSupervisor {
         ]
     }
 
-    /// - Throws: if the nodes cannot run without a wire that is missing: they speak Maelstrom's protocol, or are to have
-    ///   separate hosts.
+    /// - Throws: if a wire is missing that the drivers need, or that gives the nodes separate hosts.
     func requireForNodes() throws(APIError) {
-        if cluster.setup.plan.maelstrom != nil {
-            try requireProcess(since: 5, for: "nodes that speak Maelstrom's protocol")
-        }
+        try cluster.observer?.drivers.requireWire()
         guard cluster.setup.plan.hosts == .separate,
             let reason = isActive ? Loopback.obstacle : obstacle ?? "its process has not started"
         else { return }
@@ -170,6 +167,7 @@ final class WireSupervisor {
     private func processExited() {
         sharesBook = false
         cluster.interception.wireExited()
+        cluster.observer?.drivers.wireExited()
         guard cluster.shutdown == nil, isActive else { return }
         cluster.events.record(.warning, message: "the wire process has exited; connections between nodes were closed")
         let now = cluster.loop.now

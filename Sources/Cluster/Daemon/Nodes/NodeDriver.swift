@@ -7,7 +7,8 @@ import Supervision
 /// Everything that the daemon knows of a node's program, and may ask of it.
 ///
 /// A ``ReportingNode`` asks the program over its link. An ``ObservedNode`` finds out from outside: from the port, the wire
-/// and the files. A ``PipedNode`` has the wire talk to the program on its standard input and output. The node, the cluster and the API do not know which of them they talk to.
+/// and the files. A ``PipedNode`` has the wire talk to the program on its standard input and output. The node, the
+/// cluster and the API do not know which of them they talk to.
 ///
 /// A node keeps its driver through all of its processes. It announces readiness with
 /// ``Node/readinessChanged(_:)``, pools with ``Node/poolChanged(_:)``, links in ``Cluster/formation`` and messages in

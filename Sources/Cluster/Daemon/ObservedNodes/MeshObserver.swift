@@ -4,7 +4,7 @@ import EventLoop
 import Posix
 import Supervision
 
-/// Finds the links and messages between all ``ObservedNode``s.
+/// Finds the links and messages between programs that do not report them.
 ///
 /// A link has two ends, and two sources would contradict each other while links come and go. So if any node is observed,
 /// the links of all are: on the wire, or in the kernel's table where there is no wire.
@@ -13,9 +13,7 @@ final class MeshObserver {
     private static let timeout: Duration = .seconds(2)
 
     private unowned let cluster: Cluster
-    let pools: ProgramPools
-    /// Nil unless the nodes speak Maelstrom's protocol.
-    let pipes: PipedNodes?
+    let drivers: any DriverGroup
     private lazy var table = KernelLinks(cluster, self)
     private var kernel: KernelLinks? { cluster.wire.isActive ? nil : table }
     private lazy var quietTimer = DeadlineTimer(cluster.loop) { [unowned self] in isQuiet = true }
@@ -31,16 +29,15 @@ final class MeshObserver {
         let plan = cluster.setup.plan
         guard plan.runsOwnPrograms || plan.observesConnections, !plan.worker.reports else { return nil }
         self.cluster = cluster
-        pools = try ProgramPools(loop: cluster.loop)
-        pipes = plan.maelstrom.map { PipedNodes($0, cluster) }
+        drivers =
+            if let maelstrom = plan.maelstrom { PipedNodes(maelstrom, cluster) } else {
+                try ObservedNodes(cluster.loop)
+            }
         cluster.messages.isFedOnDemand = false
     }
 
     /// Returns nil for a node that reports itself.
-    func makeDriver(for node: Node) -> (any NodeDriver)? {
-        if let pipes { return PipedNode(node, self, among: pipes) }
-        return node.settings.program.isBuiltIn ? nil : ObservedNode(node, self)
-    }
+    func makeDriver(for node: Node) -> (any NodeDriver)? { drivers.makeDriver(for: node, self) }
 
     subscript(name: String) -> ObservedNode? { cluster.node(name)?.driver as? ObservedNode }
 

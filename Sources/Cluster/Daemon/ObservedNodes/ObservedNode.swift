@@ -15,7 +15,9 @@ import WireCalls
 //
 // ObservedNode puts these behind the NodeDriver protocol. OwnProgram explains why a process has ended.
 //
-// A program that speaks Maelstrom's protocol has no port and no pool. Its driver is a PipedNode, one of the PipedNodes.
+// A program that speaks Maelstrom's protocol has no port and no pool. Its driver is a PipedNode.
+//
+// ObservedNodes and PipedNodes hold what the drivers of each kind share, behind the DriverGroup protocol.
 
 /// Drives a program that knows nothing of the supervisor. Readiness comes from its port, its pool from its folder, and
 /// links and messages from the ``MeshObserver``.
@@ -25,6 +27,7 @@ final class ObservedNode: NodeDriver {
 
     private unowned let node: Node
     private unowned let observer: MeshObserver
+    private unowned let pools: ProgramPools
     private let program: OwnProgram
     private lazy var client = ProgramClient(
         node.name,
@@ -51,9 +54,8 @@ final class ObservedNode: NodeDriver {
     /// the node.
     private var isHarmedByProbe = false
 
-    init(_ node: Node, _ observer: MeshObserver) {
-        self.node = node
-        self.observer = observer
+    init(_ node: Node, _ observer: MeshObserver, _ pools: ProgramPools) {
+        (self.node, self.observer, self.pools) = (node, observer, pools)
         program = OwnProgram(node)
     }
 
@@ -67,7 +69,7 @@ final class ObservedNode: NodeDriver {
 
     func attach(to process: NodeProcess) {
         node.watchLog(notingGrowth: true)
-        pool = observer.pools.follow(node.cluster.layout.nodePath(node.name), sync: node.cluster.lastSync) {
+        pool = pools.follow(node.cluster.layout.nodePath(node.name), sync: node.cluster.lastSync) {
             [unowned node] in node.poolChanged($0)
         }
         harm = ProbeHarm()

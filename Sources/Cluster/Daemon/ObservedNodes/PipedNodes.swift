@@ -1,9 +1,10 @@
 import ClusterConfig
 import ControlAPI
 import JSON
+import WireModel
 
-/// What the wire process has reported about the nodes that speak Maelstrom's protocol.
-final class PipedNodes {
+/// What the drivers of nodes that speak Maelstrom's protocol share: the wire process's reports about their pipes.
+final class PipedNodes: DriverGroup {
     /// A process whose standard input and output the wire process holds.
     struct Process {
         /// The numbers of the nodes that its `init` has named.
@@ -15,7 +16,7 @@ final class PipedNodes {
     let plan: MaelstromPlan
     /// By pid. A new daemon learns of them before it adopts the nodes.
     var processes: [Int32: Process] = [:]
-    var traffic = PipeTraffic()
+    private var traffic = PipeTraffic()
     /// How many requests were submitted.
     var submissions = 0
 
@@ -25,24 +26,41 @@ final class PipedNodes {
 
     var sample: JSONValue { plan.workload.sample(submissions + 1) }
 
-    /// What `status` says if `add` or `remove` has changed the cluster, of which the protocol cannot tell a running node.
-    var notes: [String] {
+    func makeDriver(for node: Node, _ observer: MeshObserver) -> (any NodeDriver)? {
+        PipedNode(node, observer, among: self)
+    }
+
+    func describe(in status: inout ClusterStatus) {
+        (status.sample, status.pipeTraffic) = (sample, traffic)
+        // The protocol cannot tell a running node that `add` or `remove` has changed the cluster.
         let members = cluster.nodes.map(\.number)
-        guard processes.values.contains(where: { $0.members != members }) else { return [] }
-        return ["some nodes have an outdated list of node_ids; update it with: supervisor restart all"]
+        if processes.values.contains(where: { $0.members != members }) {
+            status.notes.append("some nodes have an outdated list of node_ids; update it with: supervisor restart all")
+        }
     }
 
-    func reported(_ process: Process, of pid: Int) {
-        let (pid, isKnown) = (Int32(clamping: pid), cluster.wire.hasTakenOver)
-        // The report may have crossed the exit of the process.
-        guard isKnown || processes[pid] != nil else { return }
-        processes[pid] = process
-        if process.isReady { driver(of: pid)?.becameReady() }
+    // MARK: The wire process
+
+    func requireWire() throws(APIError) {
+        try cluster.wire.requireProcess(since: 5, for: "nodes that speak Maelstrom's protocol")
     }
 
-    func reported(_ mistake: ClusterEvent.Mistake, of pid: Int, isCertain: Bool) {
-        driver(of: Int32(clamping: pid))?.made(mistake, isCertain: isCertain)
+    func received(_ report: PipeReport) {
+        switch report {
+        case .piped(let pid, let members, let isReady):
+            let pid = Int32(clamping: pid)
+            // The report may have crossed the exit of the process.
+            guard cluster.wire.hasTakenOver || processes[pid] != nil else { return }
+            processes[pid] = Process(members: members, isReady: isReady)
+            if isReady { driver(of: pid)?.becameReady() }
+        case .mistake(let pid, let problem, let advice, let isCertain):
+            driver(of: Int32(clamping: pid))?.made(.init(problem, advice: advice), isCertain: isCertain)
+        case .carried(let carried): traffic = carried
+        }
     }
+
+    func reset() { cluster.wire.process.send(.forgetPipes) }
+    func wireExited() { processes = [:] }
 
     private func driver(of pid: Int32) -> PipedNode? {
         cluster.nodes.first { $0.process?.pid == pid }?.driver as? PipedNode

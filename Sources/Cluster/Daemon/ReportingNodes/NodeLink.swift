@@ -6,8 +6,6 @@ import WebSocket
 
 /// A WebSocket connection over which a program reports to its ``ReportingNode``; see docs/reference/node-link.md.
 final class NodeLink: ConnectionOwner {
-    typealias Answer = (Result<(id: String, isDuplicate: Bool), APIError>) -> Void
-
     private static let registrationTimeout: Duration = .seconds(5)
     /// The built-in node closes its link after a larger message, and the transactions behind that one would be lost.
     private static let maxOrderBytes = 1 << 20
@@ -23,7 +21,7 @@ final class NodeLink: ConnectionOwner {
     /// Nil before the registration, and once the link is retired.
     private weak var driver: ReportingNode?
     /// Submitted transactions that the program has not answered yet, by request number.
-    private var submissions: [Int: Answer] = [:]
+    private var submissions: [Int: NodeDriver.Answer] = [:]
     private var nextRequest = 1
     private(set) var lastSynced = 0 { didSet { cluster.meshChanged() } }
     private lazy var syncTimer = DeadlineTimer(cluster.loop) { [unowned self] in
@@ -49,8 +47,12 @@ final class NodeLink: ConnectionOwner {
     func received(_ payload: UnsafeRawBufferPointer, _ kind: MessageKind, on connection: Connection) {
         do {
             let message = kind == .text ? try WorkerMessage(parsing: payload) : nil
-            guard registration != nil else { return register(message) }
-            if let message { try received(message) } else { try driver?.reported(messages: payload) }
+            guard let registration else { return register(message) }
+            if let message {
+                try received(message, from: registration.node)
+            } else {
+                try driver?.reported(messages: payload)
+            }
         } catch {
             refuse("not a message of a worker", .invalidPayload, detail: "\(error)")
         }
@@ -65,7 +67,7 @@ final class NodeLink: ConnectionOwner {
         driver.registered(found, on: self)
     }
 
-    private func received(_ message: WorkerMessage) throws(DamagedMessageBatch) {
+    private func received(_ message: WorkerMessage, from name: String) throws(DamagedMessageBatch) {
         switch message {
         case .register: refuse("registered already")
         case .peers(let joined, let left): driver?.reported(joined: joined, left: left)
@@ -79,7 +81,7 @@ final class NodeLink: ConnectionOwner {
             isOfFirstRelease = true
             sync(request: cluster.lastSync)
         case .submitted(let request, .stored(let id, let isDuplicate)):
-            submissions.removeValue(forKey: request)?(.success((id, isDuplicate)))
+            submissions.removeValue(forKey: request)?(.success(Receipt(id: id, node: name, isDuplicate: isDuplicate)))
         case .submitted(let request, .failed(let code, let message)):
             let error = APIError(APIError.Code(rawValue: code) ?? .rejected, message)
             submissions.removeValue(forKey: request)?(.failure(error))
@@ -115,7 +117,7 @@ final class NodeLink: ConnectionOwner {
         send(.welcome(heartbeatSeconds: interval, faults: numbered(faults, 0), messagesPerSecond: reportRate))
     }
 
-    func submit(_ message: String, answer: @escaping Answer) throws(APIError) {
+    func submit(_ message: String, answer: @escaping NodeDriver.Answer) throws(APIError) {
         let order = SupervisorMessage.submit(request: nextRequest, message: message).json.bytes()
         guard order.count <= Self.maxOrderBytes else {
             throw APIError(.rejected, "the transaction is too large: \(message.utf8.count) bytes")

@@ -75,9 +75,7 @@ final class ReportingNode: NodeDriver {
 
     func submit(_ submission: Submission, answer: @escaping Answer) throws(APIError) {
         guard let link else { throw APIError(.unavailable, "\(node.name) has lost its link to the daemon") }
-        try link.submit(submission.transactionMessage) { [name = node.name] in
-            answer($0.map { Receipt(id: $0.id, node: name, isDuplicate: $0.isDuplicate) })
-        }
+        try link.submit(submission.transactionMessage, answer: answer)
     }
 
     var isOutdated: Bool { link?.isOfFirstRelease == true }

@@ -35,12 +35,7 @@ package enum WireReport: Equatable, Sendable {
     case met(revision: Int, [FaultContact])
     /// The nodes that send each other the same transactions without end; empty once their connections have closed.
     case loop(senders: [String])
-    /// The wire process has the pipes of a process, which was told of these nodes. It is ready once it has answered.
-    case piped(pid: Int, members: [Int], isReady: Bool)
-    /// A process has broken Maelstrom's protocol; or it is about to, if that is not certain.
-    case mistake(pid: Int, problem: String, advice: String, isCertain: Bool)
-    /// Precedes ``synced(request:)`` if there are pipes.
-    case carried(PipeTraffic)
+    case pipes(PipeReport)
     /// Messages between nodes: the bytes of a ``ControlAPI/MessageBatch``.
     case messages([UInt8])
 
@@ -95,21 +90,7 @@ package enum WireReport: Equatable, Sendable {
             self = .sprung(trap: try fields.id(), from: from, to: to, type: type, summary: summary ?? "")
         case "met":
             self = .met(revision: try fields.integer("revision", in: 0...Int.max), try FaultContact.list(in: fields))
-        case "piped":
-            self = .piped(
-                pid: try fields.integer("pid"),
-                members: try fields.integers("members"),
-                isReady: try fields.bool("ready")
-            )
-        case "mistake":
-            let (problem, advice) = (try fields.string("problem"), try fields.string("advice"))
-            self = .mistake(
-                pid: try fields.integer("pid"),
-                problem: problem,
-                advice: advice,
-                isCertain: try fields.bool("certain")
-            )
-        case "carried": self = .carried(try PipeTraffic(try fields.object("traffic")))
+        case "piped", "mistake", "carried": self = .pipes(try PipeReport(fields))
         case "loop": self = .loop(senders: try fields.strings("senders"))
         case "speaks":
             guard let form = StreamProtocol(rawValue: try fields.string("form")) else {
@@ -152,17 +133,7 @@ package enum WireReport: Equatable, Sendable {
             ]
         case .met(let revision, let contacts):
             document = ["type": "met", "revision": .integer(revision), "met": .array(contacts.map(\.json))]
-        case .piped(let pid, let members, let isReady):
-            document = [
-                "type": "piped", "pid": .integer(pid), "members": .array(members.map(JSONValue.integer)),
-                "ready": .bool(isReady),
-            ]
-        case .mistake(let pid, let problem, let advice, let isCertain):
-            document = [
-                "type": "mistake", "pid": .integer(pid), "problem": .string(problem), "advice": .string(advice),
-                "certain": .bool(isCertain),
-            ]
-        case .carried(let traffic): document = ["type": "carried", "traffic": traffic.json]
+        case .pipes(let report): document = report.json
         case .loop(let senders): document = ["type": "loop", "senders": .array(senders.map(JSONValue.string))]
         case .speaks(let id, let form):
             document = ["type": "speaks", "id": .integer(id), "form": .string(form.rawValue)]

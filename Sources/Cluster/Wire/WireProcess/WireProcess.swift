@@ -174,7 +174,7 @@ package final class WireProcess: EventSource {
             case .sync(let request):
                 recorder.take(now: loop.now, all: true) { report(.messages(Array($0))) }
                 for link in datagramLinks.values { link.reportOverflow() }
-                if let pipes { report(.carried(pipes.traffic)) }
+                if let pipes { report(.pipes(.carried(pipes.traffic))) }
                 report(.synced(request: request))
             case .end: loop.stop()
             }

@@ -78,8 +78,8 @@ package struct TemporaryMesh {
         like first: TemporaryMesh? = nil
     ) throws(Failure) {
         var own = plan
-        // Maelstrom's nodes need a wire process even where it cannot intercept their calls.
-        if own.wire != .off { own.wire = plan.maelstrom != nil && Self.obstacleOfMachine != nil ? .on : .all }
+        // Nodes without sockets need a wire process even where it cannot intercept their calls.
+        if own.wire != .off { own.wire = plan.usesSockets || Self.obstacleOfMachine == nil ? .all : .on }
         own.allowsPowerCuts = false
         let room = try Self.room(forCopies: count)
         let contents = first?.contents ?? CopyContents(of: layout, plan, copyingWhole: wholes, into: room)

@@ -35,14 +35,11 @@ extension Hunt {
     }
 
     private func noteObstacles(_ hunter: Hunter) throws(Failure) {
-        let useless = setup.kinds.filter { $0.needsDatagrams && !hunter.sendsDatagrams }.map(\.rawValue)
+        let useless = setup.kinds.filter { $0.needsDatagrams && !hunter.traffic.hasSingleMessages }.map(\.rawValue)
         if !Set(setup.kinds).isSuperset(of: Fault.Kind.usual), !useless.isEmpty {
             report.notes.append("not tried: \(useless.joined(separator: ", ")) (the nodes have sent no datagrams)")
         }
-        if setup.cluster.maelstrom != nil, setup.kinds == HuntPlan.usual(for: setup.cluster).faults {
-            let advice = "add them with --faults usual,drop"
-            report.notes.append("not tried: kills, duplicates and other faults that Maelstrom never makes; \(advice)")
-        }
+        if let omitted = setup.plan.omission(from: setup.kinds) { report.notes.append("not tried: \(omitted)") }
         for reason in Set(setup.kinds.filter { !$0.needsDatagrams }.compactMap { hunter.obstacles[$0] }).sorted() {
             let kinds = setup.kinds.filter { hunter.obstacles[$0] == reason && !$0.needsDatagrams }.map(\.rawValue)
             report.notes.append("not tried: \(kinds.joined(separator: ", ")) (\(reason))")

@@ -71,8 +71,6 @@ struct HuntSetup {
         let subject = program.isBuiltIn ? "the built-in node" : command.count > 50 ? cluster.name : command
         return "hunting in \(ReadableText.count(cluster.nodes, "node")) of \(subject), with seed \(seed)\n"
             + "the promise: \(plan.keep.promise)"
-            + (cluster.maelstrom.map {
-                "\nin messages, node-1 is \($0.id(of: 1))" + (plan.workload == nil ? "" : ", and the value v5 is 5")
-            } ?? "")
+            + (plan.legend.map { "\n\($0)" } ?? "")
     }
 }

@@ -25,8 +25,8 @@ final class HuntedCluster {
     let client: WorkloadClient
     let waiter: DaemonWaiter
     private let daemon: DaemonStart
-    /// Whether the nodes are known to send datagrams to each other.
-    var sendsDatagrams = false
+    /// As far as it is known. Datagrams show only once the nodes have sent some.
+    var traffic: Traffic
     /// The files that power cuts have spared, a sentence each.
     var notesOnPower: Set<String> = []
     private(set) var habits: Set<Habit> = []
@@ -55,7 +55,7 @@ final class HuntedCluster {
 
     init(_ mesh: TemporaryMesh, _ plan: HuntPlan, _ invocation: Invocation, _ huntLoop: HuntLoop) {
         let (transport, signals) = (huntLoop.transport, huntLoop.signals)
-        (self.mesh, self.plan) = (mesh, plan)
+        (self.mesh, self.plan, traffic) = (mesh, plan, mesh.plan.usesSockets ? .connections : .messages)
         loop = transport.loop
         let console = invocation.console
         waiter = DaemonWaiter(invocation, mesh.layout, signals)
@@ -135,6 +135,13 @@ final class HuntedCluster {
         var tap = Tap(try EventStream<MessageEvent>(mesh.layout, waiter, after: cursor, follows: false))
         try tap.readAll { if case .message(let message) = $0 { messages.append(message) } }
         return messages
+    }
+
+    func lookForDatagrams() throws(Failure) {
+        guard traffic == .connections, try messages(after: 0).contains(where: { $0.marks.contains(.datagram) }) else {
+            return
+        }
+        traffic = .datagrams
     }
 
     /// Returns the crashes since the latest reset.

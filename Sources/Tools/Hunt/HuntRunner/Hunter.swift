@@ -17,7 +17,7 @@ final class Hunter {
     var generator: StoryGenerator
     /// Why kinds of fault are not possible.
     private(set) var obstacles: [Fault.Kind: String] = [:]
-    private(set) var sendsDatagrams = false
+    private(set) var traffic = Traffic.connections
     /// How long the ready nodes have taken to acknowledge their first write.
     private(set) var firstWriteDelay = Duration.zero
     /// What the survey has noted, and everything that ``newRemarks()`` has returned.
@@ -79,7 +79,7 @@ final class Hunter {
             if let breach, breach.promise == Checkers.afterHealing.name, let write = breach.witnesses.first {
                 throw cluster.failure("the nodes stop taking writes", shownBy: write)
             }
-            try lookForDatagrams(in: life)
+            if obstacles[.hold] == nil { try life.cluster.lookForDatagrams() }
             (firstWriteDelay, startDuration) = (life.firstWriteDelay, life.startDuration ?? .zero)
             generator.requestTime = life.history.shortestRequest
             generator.isTempoFixed = plan.life != nil
@@ -88,20 +88,16 @@ final class Hunter {
                 ?? StoryGenerator.tempo(startingIn: startDuration - life.timeOfLostWrites)
             return true
         }
-        generator.kinds = setup.kinds.filter { obstacles[$0] == nil && (sendsDatagrams || !$0.needsDatagrams) }
-        cluster.sendsDatagrams = sendsDatagrams
-        pool.prepare = { [sendsDatagrams] in
+        traffic = cluster.traffic
+        generator.kinds = setup.kinds.filter {
+            obstacles[$0] == nil && (traffic.hasSingleMessages || !$0.needsDatagrams)
+        }
+        pool.prepare = { [traffic] in
             $0.adapt(to: survey)
-            $0.sendsDatagrams = sendsDatagrams
+            $0.traffic = traffic
         }
         remarks = survey.notes
         for remark in try survey.notes + newRemarks() { setup.invocation.console.note(remark) }
-    }
-
-    private func lookForDatagrams(in life: Life) throws(Failure) {
-        guard obstacles[.hold] == nil else { return }
-        if setup.cluster.maelstrom != nil { return sendsDatagrams = true }
-        sendsDatagrams = try life.cluster.messages(after: 0).contains { $0.marks.contains(.datagram) }
     }
 
     /// Returns what the copies have noticed since the last call: traffic that faults do not reach, and services of the

@@ -40,7 +40,7 @@ final class NodePipes {
     }
 
     /// Tells the daemon that these pipes exist, and how far the node is.
-    func reportState() { wire.report(.piped(pid: order.pid, members: order.members, isReady: port != nil)) }
+    func reportState() { wire.report(.pipes(.piped(pid: order.pid, members: order.members, isReady: port != nil))) }
 
     /// Carries what an exited process has left in its pipe, and closes it.
     func finish() {
@@ -77,10 +77,7 @@ final class NodePipes {
     private func outputEnded() {
         wire.loop.schedule(after: Self.checkInterval) { [channel, order, weak wire] in
             if ProcessTree.threads(under: Int32(clamping: order.pid)).contains(where: { $0.state == "S" }) {
-                let mistake = Mistake.closedOutput
-                wire?.report(
-                    .mistake(pid: order.pid, problem: mistake.problem, advice: mistake.advice, isCertain: true)
-                )
+                wire?.report(Mistake.closedOutput.report(of: order.pid, isCertain: true))
             }
             channel.close()
         }
@@ -89,7 +86,7 @@ final class NodePipes {
 
     func report(_ mistake: Mistake, isCertain: Bool = true) {
         guard !isCertain || advised.insert(mistake.advice).inserted else { return }
-        wire.report(.mistake(pid: order.pid, problem: mistake.problem, advice: mistake.advice, isCertain: isCertain))
+        wire.report(mistake.report(of: order.pid, isCertain: isCertain))
     }
 
     // MARK: The greeting
@@ -154,5 +151,11 @@ final class NodePipes {
     private func accuse(of mistake: Mistake) {
         timer.cancel()
         report(mistake)
+    }
+}
+
+extension Mistake {
+    fileprivate func report(of pid: Int, isCertain: Bool) -> WireReport {
+        .pipes(.mistake(pid: pid, problem: problem, advice: advice, isCertain: isCertain))
     }
 }

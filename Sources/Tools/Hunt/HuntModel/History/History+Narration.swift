@@ -192,7 +192,7 @@ extension ActiveFault {
     package var beginning: String {
         let time = .milliseconds(fault.length) + overtime
         let length = time <= .milliseconds(Fault.moment) ? "a moment" : ReadableText.span(time)
-        let amount = fault.amount
+        let (amount, units) = (fault.amount, traffic == .messages ? "messages" : "datagrams")
         let deed =
             switch fault.kind {
             case .kill: "\(who) is killed, and starts again after \(length)"
@@ -200,22 +200,23 @@ extension ActiveFault {
             case .pause: "\(who) stands still for \(length)"
             case .cut: "\(who) \(are) cut off from the others for \(length)"
             case .silence:
-                "\(who) \(are) cut off from the others for \(length)" + (meetsPipes ? "" : ", and dials hang")
+                "\(who) \(are) cut off from the others for \(length)" + (traffic == .messages ? "" : ", and dials hang")
             case .oneway: "nothing passes \(way) for \(length)"
-            case .tear where meetsDatagrams: "the link breaks for \(length), and \(subject ?? "") does not get through"
+            case .tear where traffic.hasSingleMessages:
+                "the link breaks for \(length), and \(subject ?? "") does not get through"
             case .tear: "the link breaks for \(length), in the middle of \(subject ?? "")"
             case .hold: "\(subject ?? "") is \(length) late"
             case .race:
                 "all \(fault.race?.type.map { "\($0) " } ?? "")messages are held"
                     + (nodes.isEmpty ? "" : ", and so is everything from \(who)")
             case .delay: "messages \(way) take \(amount) ms"
-            case .loss where meetsPipes: "\(amount) % of the messages \(way) are lost"
-            case .loss where meetsDatagrams: "\(amount) % of the packets \(way) are lost; only TCP sends them again"
+            case .loss where traffic == .messages: "\(amount) % of the messages \(way) are lost"
+            case .loss where traffic == .datagrams:
+                "\(amount) % of the packets \(way) are lost; only TCP sends them again"
             case .loss: "\(amount) % of the packets \(way) have to be sent again"
             case .drop: "\(amount) % of the messages \(way) are lost"
-            case .duplicate: "\(amount) % of the \(meetsPipes ? "messages" : "datagrams") \(way) arrive twice"
-            case .reorder:
-                "\(amount) % of the \(meetsPipes ? "messages" : "datagrams") \(way) arrive after the next one"
+            case .duplicate: "\(amount) % of the \(units) \(way) arrive twice"
+            case .reorder: "\(amount) % of the \(units) \(way) arrive after the next one"
             case .disk: "the disk of \(who) takes \(amount) ms for each sync"
             case .clock: "the clock of \(who) jumps \(abs(amount)) s \(amount < 0 ? "back" : "ahead")"
             }

@@ -56,7 +56,7 @@ package struct RaceDirector: Sendable {
     private let nodes: ClosedRange<Int>
     /// The nodes whose messages wait whatever their type, so that the others miss them.
     private let silenced: [Int]
-    private let meetsDatagrams: Bool
+    private let traffic: Traffic
     /// How long to wait for an answer, or for the rest of a broadcast.
     private let timeout: Duration
     private var moves: ArraySlice<Race.Move>
@@ -77,7 +77,7 @@ package struct RaceDirector: Sendable {
 
     package init(_ race: Race, of fault: ActiveFault, leader: Int, nodes: Int) {
         (self.race, self.nodes, silenced, moves) = (race, 1...nodes, fault.nodes, race.moves[...])
-        (meetsDatagrams, timeout) = (fault.meetsDatagrams, .milliseconds(max(10, fault.fault.length / 40)))
+        (traffic, timeout) = (fault.traffic, .milliseconds(max(10, fault.fault.length / 40)))
         if race.moves.contains(where: { $0.parties.contains(.leader) }) { cast[.leader] = leader }
     }
 
@@ -112,7 +112,8 @@ package struct RaceDirector: Sendable {
         case .awaitingAnswer(let id):
             // A restarted node loses datagrams until it listens again, so the director repeats the move until the node
             // answers.
-            let isRepeated = meetsDatagrams && gates.contains { $0.trap.id == id && starting.contains($0.trap.from) }
+            let isRepeated =
+                traffic.hasSingleMessages && gates.contains { $0.trap.id == id && starting.contains($0.trap.from) }
             endMove(repeating: isRepeated)
             advance()
         case .lingering:

@@ -9,10 +9,7 @@ package struct ActiveFault: Equatable, Sendable {
     package let fault: Fault
     package var nodes: [Int]
     package let message: HeldMessage?
-    /// Whether the nodes send datagrams, to which some faults do something else than to a connection.
-    package var meetsDatagrams = false
-    /// Whether the nodes speak Maelstrom's protocol, whose messages fare like datagrams.
-    package var meetsPipes = false
+    package var traffic = Traffic.connections
     /// How much longer than planned the fault has lasted, because the story has waited or was late.
     package var overtime = Duration.zero
 

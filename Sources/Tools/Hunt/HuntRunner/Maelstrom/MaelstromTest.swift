@@ -49,7 +49,6 @@ final class MaelstromTest {
         (self.setup, self.cluster, self.loop, line) = (setup, cluster, loop, LiveLine(setup.invocation.console))
         watch = try NodeWatch(cluster, setup)
         result = TestResult(TestRecord(setup.plan.makeWorkload(.plain, setup.workloadOptions), seed: setup.seed))
-        cluster.sendsDatagrams = true
         watch.say = { [unowned self] in note($0) }
     }
 

@@ -51,6 +51,19 @@ package struct HuntPlan {
     package var writesKeys: Bool { write?.uses("key") ?? hasKeyedWorkload }
     package var readsKeys: Bool { read?.uses("key") ?? hasKeyedWorkload }
 
+    /// Tells how the names and values of a story appear in messages; nil if they are the same there.
+    package var legend: String? {
+        cluster.maelstrom.map {
+            "in messages, node-1 is \($0.id(of: 1))" + (workload == nil ? "" : ", and the value v5 is 5")
+        }
+    }
+
+    /// Returns the faults that the plan has left out by itself, and how to add them; nil if the user has chosen others.
+    package func omission(from kinds: [Fault.Kind]) -> String? {
+        guard kinds == Self.usual(for: cluster).faults else { return nil }
+        return "kills, duplicates and other faults that Maelstrom never makes; add them with --faults usual,drop"
+    }
+
     private var hasKeyedWorkload: Bool {
         let other = ClientRequest.key(2)
         return workload?.request(for: .read, key: other).key == other

@@ -14,7 +14,7 @@ import Testing
         /// Begins a race among five nodes, of which node-5 leads.
         init(_ words: String, datagrams: Bool = false) throws {
             var fault = ActiveFault(try Story(parsing: "nodes 5\n0ms race \(words)").faults[0], leader: 5)
-            fault.meetsDatagrams = datagrams
+            fault.traffic = datagrams ? .datagrams : .connections
             director = RaceDirector(try #require(fault.fault.race), of: fault, leader: 5, nodes: 5)
             perform(director.begin(at: now))
         }

@@ -34,4 +34,5 @@ def test_the_live_page_sends_a_request_and_shows_the_messages_of_services(new_cl
         page.wait("mesh.messages.some((message) => message.to === 'seq-kv')")
         page.value("select({ message: mesh.messages.find((message) => message.to === 'seq-kv') })")
         page.wait("document.getElementById('panel').textContent.includes('seq-kv')")
+        assert "Pools" not in page.value("document.body.innerText")
         assert page.problems == []

@@ -11,7 +11,8 @@
 //   message   id, from, to, type, bytes, text, transaction, latencyMs, lost, and if true: datagram, duplicated,
 //             reordered; told when it is sent. A message without a type has a name in its place
 //   faults    partition (groups of nodes), slowMotion (every link takes a second longer), any
-//   verdict   formed, converged, isLinkless (no links are required); what the daemon says about the mesh as a whole
+//   verdict   formed, converged, isLinkless (no links are required), hasNoPools; what the daemon says about the mesh as
+//             a whole
 //   log       node, level, text, kind, isWarning; lines of one kind can be gathered
 //   missed    count; messages that cannot be shown. With `since`, nobody watched from then on
 
@@ -32,10 +33,12 @@ class Reports {
     this.faults = { partition: [], down: [], links: [] };
     this.apart = () => false;     // whether faults cut the link of two nodes
     this.impaired = new Map();    // "node-1 node-2" → the faults of that direction
+    this.hasNoPools = false;      // whether the nodes take other requests than transactions
   }
 
   // Tells what happened up to now. Events before `start` only say how things were then.
   past({ status, events, messages }, start) {
+    this.hasNoPools = Boolean(status.sample);
     const known = new Set(events.map(({ node }) => node));
     for (const { name, state } of status.nodes) if (!known.has(name)) this.#setState(name, state, start);
     // Events tell of partitions only, the status of all faults there are now.
@@ -50,7 +53,8 @@ class Reports {
   }
 
   // A status holds from `time` on, its faults perhaps for longer.
-  status({ mesh, nodes }, time, faultsSince = time) {
+  status({ mesh, nodes, sample }, time, faultsSince = time) {
+    this.hasNoPools = Boolean(sample);
     // Events come another way and may have overtaken the status.
     const isOld = (name) => this.changed.get(name) >= time;
     for (const { name, state } of nodes) if (!isOld(name)) this.#setState(name, state, time);
@@ -76,7 +80,10 @@ class Reports {
   // mean that a transaction has reached them all.
   #tellVerdict({ formed, converged, links_expected: expected }, ready, time) {
     const isLinkless = formed && expected === 0 && ready > 1;
-    this.tell({ event: 'verdict', time, isLinkless, formed: formed && !isLinkless, converged: isLinkless && converged ? null : converged });
+    this.tell({
+      event: 'verdict', time, isLinkless, formed: formed && !isLinkless, converged: isLinkless && converged ? null : converged,
+      hasNoPools: this.hasNoPools,
+    });
   }
 
   event({ event, time: written, node, state, message, mesh, partition }, earliest = 0) {

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import json
-import os
 import re
-import subprocess
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
@@ -13,10 +11,10 @@ from pathlib import Path
 import pytest
 
 from cluster import REPOSITORY as ROOT
-from cluster import SUPERVISOR, Cluster
+from cluster import Cluster
 from console_blocks import examples, shape
 from eventually import eventually
-from examples import ENVIRONMENT
+from examples import shell_output
 
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted(ROOT.glob("docs/**/*.md"))]
 MAX_WORDS = 2500
@@ -124,21 +122,10 @@ def test_commands_print_what_the_page_shows(cluster: Cluster, name: str, nodes: 
     save_files(ROOT / name, cluster)
     if nodes:
         cluster.do("up", nodes)
-    environment = os.environ | ENVIRONMENT | {"PATH": f"{SUPERVISOR.parent}:{ENVIRONMENT['PATH']}"}
 
     def prints(command: str, shown: str) -> bool:
-        result = subprocess.run(
-            ["bash", "-c", command],
-            cwd=cluster.directory,
-            env=environment,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-            timeout=60,
-            check=False,
-        )
-        assert result.returncode == 0, f"{command}: {result.stdout}"
-        assert not shown or shape(result.stdout) == shape(shown), command
+        output = shell_output(command, cluster.directory)
+        assert not shown or shape(output) == shape(shown), command
         return True
 
     for command, shown in examples(ROOT / name):

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import REPOSITORY, Cluster
+from cluster import REPOSITORY, SUPERVISOR, Cluster
 
 #: Adds what the examples in JavaScript and Python import to what the nodes inherit.
 ENVIRONMENT = {
@@ -24,6 +24,22 @@ def require(program: str) -> None:
     """Skips the test if `program` is not installed."""
     if shutil.which(program) is None:
         pytest.skip(f"{program} is not installed")
+
+
+def shell_output(command: str, directory: Path, code: int = 0, prefix: tuple[str, ...] = ()) -> str:
+    """Runs a command line of the documentation, which has to exit with `code`. Returns what a terminal would show."""
+    result = subprocess.run(
+        [*prefix, "bash", "-c", command],
+        cwd=directory,
+        env=os.environ | ENVIRONMENT | {"PATH": f"{SUPERVISOR.parent}:{ENVIRONMENT['PATH']}"},
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=60,
+        check=False,
+    )
+    assert result.returncode == code, f"{command}: {result.stdout}"
+    return result.stdout
 
 
 def copy_example(name: str, new_cluster: Callable[..., Cluster]) -> Cluster:

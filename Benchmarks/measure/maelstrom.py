@@ -31,9 +31,9 @@ def messages_a_second(folder: Path, node: Path) -> float:
     return float(report["messages"] / report["seconds"])
 
 
-def flood(folder: Path, node: Path) -> tuple[float, float, list[float]]:
+def flood(folder: Path, node: Path, topology: str) -> tuple[float, float, list[float]]:
     """Returns the messages a second, the supervisor's share of one core, and how many milliseconds each gossip was late."""
-    options = ["--node-count", 25, "--rate", 100, "--latency", LATENCY_MS, "--time-limit", SECONDS + 2]
+    options = ["--node-count", 25, "--rate", 100, "--latency", LATENCY_MS, "--topology", topology, "--time-limit", SECONDS + 2]
     with start(folder, command("broadcast", node, "--json", *options, "flood")) as process:
         time.sleep(1)
         before = own_seconds(folder)
@@ -68,12 +68,14 @@ def maelstrom(runs: int) -> Iterator[Figure]:
         subprocess.run(["clang", "-O2", REPOSITORY / "Benchmarks/maelstrom/node.c", "-o", node], check=True)
         rates = tuple(messages_a_second(folder, node) for _ in range(runs))
         yield Figure("messages between 5 nodes that only pass them on", "supervisor", "a second", rates)
-        rates, shares, lateness = zip(*(flood(folder, node) for _ in range(runs)))
-        yield Figure("messages between 25 nodes at rate 100", "supervisor", "a second", rates)
-        yield Figure("the supervisor's share of one core for these", "supervisor", "%", shares)
-        for name, share in [("median", 0.5), ("99th percentile", 0.99)]:
-            late = tuple(times[int(share * len(times))] for times in lateness)
-            yield Figure(f"a message of these is read late, {name}", "supervisor", "ms", late)
+        # Challenge 3d allows 30 messages a request. A flood sends 24 along a tree, and 56 through the grid.
+        for topology in ("tree4", "grid"):
+            rates, shares, lateness = zip(*(flood(folder, node, topology) for _ in range(runs)))
+            yield Figure("messages between 25 nodes at rate 100", topology, "a second", rates)
+            yield Figure("the supervisor's share of one core for these", topology, "%", shares)
+            for name, share in [("median", 0.5), ("99th percentile", 0.99)]:
+                late = tuple(times[int(share * len(times))] for times in lateness)
+                yield Figure(f"a message of these is read late, {name}", topology, "ms", late)
         programs: dict[str, list[object]] = {"broadcast": [node, "flood"]}
         for workload in ["unique-ids", "pn-counter", "lin-kv", "kafka", "txn-rw-register"]:
             programs[workload] = [sys.executable, "-S", NODE, workload]

@@ -19,7 +19,7 @@ import Posix
 package final class EventLoop {
     /// The most events handled in one turn, so that they cannot delay the timers for long.
     package static let eventsPerTurn = 256
-    private static let shortWaitsBeforePolling = 2
+    private static let quickTurnsBeforePolling = 2
 
     /// The time at which the current turn began to handle events. The clock is read once a turn.
     package private(set) var now: Instant
@@ -46,9 +46,9 @@ package final class EventLoop {
     private var sources = SourceTable()
     private var timers = TimerQueue<() -> Void>()
     private var isStopped = false
-    /// How many waits in a row have ended within twice the ``busyPollTime``. A sleeping loop needs some of that time to
-    /// wake up.
-    private var shortWaits = 0
+    /// How many turns in a row have followed the previous one within twice the ``busyPollTime``. The factor allows for
+    /// the time that a sleeping loop needs to wake up.
+    private var quickTurns = 0
 
     /// - Parameter precision: the precision to try first. The loop falls back to milliseconds by itself.
     /// - Throws: EMFILE if no descriptors are left.
@@ -83,7 +83,7 @@ package final class EventLoop {
     package func turn(until deadline: Instant = .distantFuture) throws(SystemCallError) {
         let count = try wait(until: min(deadline, timers.nextDeadline ?? .distantFuture))
         let last = exchange(&now, with: MonotonicClock.now())
-        if busyPollTime > .zero { shortWaits = now - last < busyPollTime + busyPollTime ? shortWaits + 1 : 0 }
+        quickTurns = busyPollTime > .zero && now < last + busyPollTime + busyPollTime ? quickTurns + 1 : 0
         for index in 0..<count {
             let event = events[index]
             sources.source(for: Registration(token: event.data.u64))?.ready(Readiness(rawValue: event.events))
@@ -96,7 +96,7 @@ package final class EventLoop {
 
     /// Waits for events and returns how many there are.
     private func wait(until deadline: Instant) throws(SystemCallError) -> Int {
-        if shortWaits >= Self.shortWaitsBeforePolling, let count = busyPoll(until: min(deadline, now + busyPollTime)) {
+        if quickTurns >= Self.quickTurnsBeforePolling, let count = busyPoll(until: min(deadline, now + busyPollTime)) {
             return count
         }
         var count = precision == .nanoseconds ? waitExactly(until: deadline) : waitRoughly(until: deadline)

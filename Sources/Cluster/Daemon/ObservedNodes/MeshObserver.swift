@@ -29,10 +29,11 @@ final class MeshObserver {
         let plan = cluster.setup.plan
         guard plan.runsOwnPrograms || plan.observesConnections, !plan.worker.reports else { return nil }
         self.cluster = cluster
-        drivers =
-            if let maelstrom = plan.maelstrom { PipedNodes(maelstrom, cluster) } else {
-                try ObservedNodes(cluster.loop)
-            }
+        if let maelstrom = plan.maelstrom {
+            drivers = PipedNodes(maelstrom, cluster)
+        } else {
+            drivers = try ObservedNodes(cluster.loop)
+        }
         cluster.messages.isFedOnDemand = false
     }
 

@@ -3,7 +3,7 @@ import EventLoop
 import Posix
 import WireModel
 
-/// What the drivers of programs with sockets share: the reader of their pools.
+/// The group of the drivers of programs with sockets. They share the reader of the pools.
 final class ObservedNodes: DriverGroup {
     private let pools: ProgramPools
 
@@ -15,8 +15,9 @@ final class ObservedNodes: DriverGroup {
         node.settings.program.isBuiltIn ? nil : ObservedNode(node, observer, pools)
     }
 
-    // These programs run without a wire, too, and their drivers hand it nothing: the Interception does.
     func describe(in status: inout ClusterStatus) {}
+
+    // These programs have no pipes, and also run without a wire. The Interception looks after their sockets.
     func requireWire() {}
     func received(_ report: PipeReport) {}
     func reset() {}

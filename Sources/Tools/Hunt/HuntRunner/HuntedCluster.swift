@@ -25,7 +25,7 @@ final class HuntedCluster {
     let client: WorkloadClient
     let waiter: DaemonWaiter
     private let daemon: DaemonStart
-    /// As far as it is known. Datagrams show only once the nodes have sent some.
+    /// How the nodes' messages travel. Datagrams are known only after ``lookForDatagrams()``.
     var traffic: Traffic
     /// The files that power cuts have spared, a sentence each.
     var notesOnPower: Set<String> = []

@@ -58,7 +58,8 @@ package struct HuntPlan {
         }
     }
 
-    /// Returns the faults that the plan has left out by itself, and how to add them; nil if the user has chosen others.
+    /// Says which usual faults the plan leaves out, and how to add them; nil if it leaves out none, or the user has chosen
+    /// other faults.
     package func omission(from kinds: [Fault.Kind]) -> String? {
         guard kinds == Self.usual(for: cluster).faults else { return nil }
         return "kills, duplicates and other faults that Maelstrom never makes; add them with --faults usual,drop"

@@ -17,6 +17,8 @@ struct Evidence {
     let outline: [String]
     /// The life's ``Judge/longestLull``.
     let longestLull: Duration
+    /// Whether requests have timed out while all processors were busy.
+    let mayBeOverload: Bool
     /// The document of the page.
     let run: [UInt8]
 
@@ -24,6 +26,7 @@ struct Evidence {
     init(of breach: Breach, in life: Life, _ setup: HuntSetup) throws(Failure) {
         let (plan, layout) = (setup.plan, life.cluster.mesh.layout)
         (self.breach, longestLull) = (breach, life.judge.longestLull)
+        mayBeOverload = breach.restsOnTimeout && life.wasMachineBusy
         history = life.history.json(keep: plan.keep.name, breach: breach)
         let steps = life.history.sentences(witnesses: breach.witnesses, writes: plan.keep.needs.writes)
         let ending = ReadableText.onOneLine(Self.time(of: breach, in: life) + breach.text)

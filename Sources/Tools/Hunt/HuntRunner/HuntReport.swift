@@ -65,7 +65,12 @@ struct HuntReport {
         let unconfirmed = "the nodes were not watched for the whole further minute, so they may only be slow"
         let hasty =
             "the shortened story has not yet had the whole time to settle; `supervisor hunt again` gives it that"
-        return notes + coverage.notesOnCrashes + (isUnconfirmed ? [unconfirmed] : []) + (isHastilyJudged ? [hasty] : [])
+        let overloaded = stories.filter { $0.trial.evidence?.mayBeOverload == true }.map {
+            "\($0.file.path): all processors were busy when the requests timed out, so the program may be right. "
+                + "Repeat the story on an idle machine, with --clusters 1"
+        }
+        let doubts = (isUnconfirmed ? [unconfirmed] : []) + (isHastilyJudged ? [hasty] : []) + overloaded
+        return notes + coverage.notesOnCrashes + doubts
             + partly.map { "\($0.name) was not checked in \($0.lives) of \(Self.lives(judgedLives)): \($0.reason)" }
     }
 

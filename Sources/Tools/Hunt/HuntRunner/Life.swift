@@ -10,6 +10,9 @@ import Workload
 /// Runs a story once: resets the cluster, warms it up and plays the story. Then it reads from the nodes and writes to
 /// them until the judge has a verdict.
 final class Life {
+    /// Most lives end sooner after healing, and need no look at the machine.
+    private static let timeBeforeWatchingLoad: Duration = .seconds(1)
+
     let story: Story
     let cluster: HuntedCluster
     private(set) var member: Crowd.Member
@@ -22,6 +25,7 @@ final class Life {
     private var origin = Instant.origin
     private var writes = 0
     private var leader = 1
+    private var load: (machine: Machine, ticks: (idle: Int, all: Int))?
     private lazy var timer = DeadlineTimer(cluster.loop) { [unowned self] in takeNextStep() }
 
     /// Nil while the life goes on.
@@ -38,6 +42,8 @@ final class Life {
     private(set) var storyStart: Int64 = 0
     /// The time from healing to the latest look or write.
     private(set) var timeSinceHealing = Duration.zero
+    /// Whether all processors have been busy while the life has waited for its nodes.
+    var wasMachineBusy: Bool { load.map { $0.machine.wasBusy(since: $0.ticks) } ?? false }
     var history: History { observation.history }
     var breach: Breach? { if case .success(let breach) = result { breach } else { nil } }
 
@@ -109,6 +115,9 @@ final class Life {
 
     private func takeNextStep() {
         timeSinceHealing = MonotonicClock.now() - origin - (history.healed ?? .zero)
+        if load == nil, timeSinceHealing > Self.timeBeforeWatchingLoad {
+            load = Machine.current.map { ($0, $0.ticks()) }
+        }
         if judge.next == .write { write() } else { look() }
     }
 

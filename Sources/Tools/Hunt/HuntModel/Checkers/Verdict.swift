@@ -41,6 +41,12 @@ package struct Breach: Equatable, Sendable {
     /// What Maelstrom would let pass, if the breach is of a rule that goes beyond Maelstrom's.
     package var leniency: String?
 
+    /// Whether the breach rests on a request that has got no answer in time, which a busy machine can cause, too.
+    package var restsOnTimeout: Bool {
+        guard case .availability = property else { return false }
+        return witnesses.contains { $0.outcome == .unknown && !$0.answer.isFromNode }
+    }
+
     package init(
         of promise: String,
         _ property: Property,

@@ -3,6 +3,9 @@ package struct Machine {
     /// Returns the text of a file; nil if there is none.
     package typealias Reader = (String) -> String?
 
+    /// With less idle time, a program may be slow only because it has to wait for a processor.
+    private static let minIdleShare = 0.05
+
     private let read: Reader
     /// The limits of memory in this process's cgroups, each with the file that tells how much of it is used.
     private var memoryLimits: [(bytes: Int, usage: String)] = []
@@ -27,6 +30,12 @@ package struct Machine {
     package func ticks() -> (idle: Int, all: Int) {
         let ticks = words(after: "cpu ", in: "/proc/stat").prefix(8).compactMap { Int($0) }
         return (ticks.dropFirst(3).first ?? 0, ticks.reduce(0, +))
+    }
+
+    /// Returns whether the processors have had next to no idle time since an earlier reading of ``ticks()``.
+    package func wasBusy(since before: (idle: Int, all: Int)) -> Bool {
+        let now = ticks()
+        return Double(now.idle - before.idle) < Self.minIdleShare * Double(now.all - before.all)
     }
 
     package func availableBytes() -> Int {

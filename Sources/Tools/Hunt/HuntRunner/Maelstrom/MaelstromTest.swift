@@ -13,8 +13,6 @@ import Workload
 final class MaelstromTest {
     /// How long the nodes may take to agree after the faults. Maelstrom always waits so long.
     static let settle: Duration = .seconds(10)
-    /// With less idle time of the processors, nodes may fail to agree only because they cannot run.
-    private static let leastIdleShare = 0.05
     private static let progressInterval: Duration = .milliseconds(250)
 
     private let setup: TestSetup
@@ -149,10 +147,7 @@ final class MaelstromTest {
             if result.hasReadStaleState, now.changes == before.changes, now.messages == after.messages { break }
             (before, isStillSending) = (now, now.messages > after.messages)
         }
-        if isStillSending, let ticksBefore, let ticks = machine?.ticks() {
-            result.wasOverloaded =
-                Double(ticks.idle - ticksBefore.idle) < Self.leastIdleShare * Double(ticks.all - ticksBefore.all)
-        }
+        if isStillSending, let machine, let ticksBefore { result.wasOverloaded = machine.wasBusy(since: ticksBefore) }
         let unavailability = clients.record.unavailability(below: setup.availability)
         if let unavailability, result.verdict.breach == nil || clients.record.successCount == 0 {
             result.verdict = .broken(unavailability)

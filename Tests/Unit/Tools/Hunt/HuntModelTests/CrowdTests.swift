@@ -78,6 +78,24 @@ import Testing
     }
 
     @Test(arguments: [
+        (Breach.Property.availability(node: nil), Outcome.unknown, false, true),
+        (.availability(node: nil), .unknown, true, false), (.availability(node: nil), .refused, false, false),
+        (.safety, .unknown, false, false),
+    ])
+    func onlyATimeoutCanBeTheMachinesFault(property: Breach.Property, outcome: Outcome, isFromNode: Bool, rests: Bool) {
+        var answer = NodeAnswer(outcome, "")
+        answer.isFromNode = isFromNode
+        let read = Call(.read, key: "k1", node: "node-1", time: .zero ... .zero, answer)
+        #expect(Breach(of: "answers", property, "", witnesses: [read]).restsOnTimeout == rests)
+    }
+
+    @Test func aMachineIsBusyWithNextToNoIdleTime() throws {
+        let free = try #require(machine())
+        #expect(free.wasBusy(since: (idle: 68, all: 50)))
+        #expect(!free.wasBusy(since: (idle: 67, all: 50)) && !free.wasBusy(since: free.ticks()))
+    }
+
+    @Test(arguments: [
         ["/sys/fs/cgroup/user/cpu.max": "50000 100000\n"], ["/sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us": "50000\n"],
         ["/proc/self/status": "Cpus_allowed:\t1\n"], ["/proc/stat": ""],
     ])

@@ -88,6 +88,13 @@ def test_what_does_not_fit_these_nodes_is_refused(piped):
     assert cluster.status()["notes"] == []
 
 
+def test_lines_that_fail_are_counted_as_requests(piped):
+    cluster = piped("broadcast")
+    cluster.do("up", 1)
+    result = cluster.run("send", "-", stdin='{"type": "read"}\n{"amount": 5}\n')
+    assert result.returncode == 6 and "1 of 2 requests failed" in result.stderr, result
+
+
 def talk(cluster, node, text):
     with socket.create_connection(("127.0.0.1", cluster.port(node)), timeout=30) as link:
         link.sendall(text.encode())

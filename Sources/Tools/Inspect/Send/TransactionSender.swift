@@ -138,10 +138,10 @@ struct TransactionSender {
             invocation.console.note(storedCount == 1 ? Send.duplicateNote : share)
         }
         guard failureCount > 0 else { return }
-        let all = ReadableText.count(failureCount + storedCount, "transaction")
-        throw Failure(
-            storedCount == 0 ? .failed : .someOnly,
-            "\(failureCount) of \(all) \(failureCount == 1 ? "was" : "were") not stored"
-        )
+        // The status only chooses the words, so a failure to get it must not replace this one.
+        let areRequests = (try? client.status())?.takesTransactions == false
+        let all = ReadableText.count(failureCount + storedCount, areRequests ? "request" : "transaction")
+        let fate = areRequests ? "failed" : "\(failureCount == 1 ? "was" : "were") not stored"
+        throw Failure(storedCount == 0 ? .failed : .someOnly, "\(failureCount) of \(all) \(fate)")
     }
 }

@@ -140,7 +140,7 @@ extension ClusterPlan {
         worker.command != NodeProgram.builtIn || overrides.keys.contains { !program(of: $0).isBuiltIn }
     }
 
-    /// Whether the nodes reach each other through sockets. Otherwise they hand each message to the wire process.
+    /// Whether the nodes reach each other through sockets. If not, the wire process carries their messages over pipes.
     package var usesSockets: Bool { maelstrom == nil }
 
     /// The links that the mesh should have; those of built-in nodes follow from the topology.

@@ -1,8 +1,8 @@
 import ControlAPI
 import WireModel
 
-/// The state that the drivers of a cluster's programs share. A group answers for all of these nodes, as a ``NodeDriver``
-/// does for one.
+/// Holds the state that all drivers of a cluster share. The daemon asks a ``NodeDriver`` about one node, and the group
+/// about all nodes.
 protocol DriverGroup: AnyObject {
     /// Returns nil for a node that reports itself.
     func makeDriver(for node: Node, _ observer: MeshObserver) -> (any NodeDriver)?
@@ -15,7 +15,7 @@ protocol DriverGroup: AnyObject {
     func requireWire() throws(APIError)
     /// Takes a report about the pipes that the drivers have handed to the wire process.
     func received(_ report: PipeReport)
-    /// Makes the wire process drop those pipes and their waiting messages, because the cluster is being reset.
+    /// Tells the wire process to close the nodes' pipes and to drop undelivered messages. A ``Reset`` calls this.
     func reset()
     /// Forgets the pipes, which have closed with the wire process.
     func wireExited()

@@ -6,8 +6,8 @@ import Supervision
 
 /// Finds the links and messages between programs that do not report them.
 ///
-/// A link has two ends, and two sources would contradict each other while links come and go. So if any node is observed,
-/// the links of all are: on the wire, or in the kernel's table where there is no wire.
+/// A node's report and an observation of the same link could disagree while links come and go. So if any node is observed,
+/// this class finds the links of all nodes. It uses the wire, or the kernel's table where there is no wire.
 final class MeshObserver {
     /// How long programs that are ready may take to make their first link, before they seem to make none.
     private static let timeout: Duration = .seconds(2)

@@ -3,7 +3,7 @@ import EventLoop
 import Posix
 import WireModel
 
-/// The group of the drivers of programs with sockets. They share the reader of the pools.
+/// Makes the drivers of programs that use sockets, and holds the ``ProgramPools`` that these drivers share.
 final class ObservedNodes: DriverGroup {
     private let pools: ProgramPools
 

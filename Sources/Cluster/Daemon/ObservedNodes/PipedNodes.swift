@@ -3,7 +3,7 @@ import ControlAPI
 import JSON
 import WireModel
 
-/// The group of the drivers of nodes that speak Maelstrom's protocol. It keeps the wire process's reports on their pipes.
+/// Makes the drivers of nodes that speak Maelstrom's protocol, and keeps the wire process's reports about their pipes.
 final class PipedNodes: DriverGroup {
     /// A process whose standard input and output the wire process holds.
     struct Process {

@@ -17,7 +17,7 @@ struct Evidence {
     let outline: [String]
     /// The life's ``Judge/longestLull``.
     let longestLull: Duration
-    /// Whether requests have timed out while all processors were busy.
+    /// Whether an overloaded machine may have caused the breach: requests timed out while all processors were busy.
     let mayBeOverload: Bool
     /// The document of the page.
     let run: [UInt8]

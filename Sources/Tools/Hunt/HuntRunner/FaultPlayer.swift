@@ -126,7 +126,7 @@ final class FaultPlayer {
         if !faults(.clock, on: [node]).isEmpty { set(.clock, on: [node], from: []) {} }
     }
 
-    /// Applies a node's active faults of one kind. If two overlap, the second stays in effect when the first ends.
+    /// Tells the daemon a node's current pause, clock or disk delay. If two faults of a kind overlap, the later one counts.
     ///
     /// - Parameter before: those that were active until now.
     private func set(_ kind: Fault.Kind, on nodes: [Int], from before: [Int], refused: @escaping () -> Void) {

@@ -10,7 +10,7 @@ import Workload
 /// Runs a story once: resets the cluster, warms it up and plays the story. Then it reads from the nodes and writes to
 /// them until the judge has a verdict.
 final class Life {
-    /// Most lives end sooner after healing, and need no look at the machine.
+    /// How long after healing a life begins to measure the machine's load. Most lives end earlier, and save that work.
     private static let timeBeforeWatchingLoad: Duration = .seconds(1)
 
     let story: Story

@@ -138,7 +138,7 @@ struct TransactionSender {
             invocation.console.note(storedCount == 1 ? Send.duplicateNote : share)
         }
         guard failureCount > 0 else { return }
-        // The status only chooses the words, so a failure to get it must not replace this one.
+        // The status only chooses the wording. If the daemon does not answer, the user still has to see the count.
         let areRequests = (try? client.status())?.takesTransactions == false
         let all = ReadableText.count(failureCount + storedCount, areRequests ? "request" : "transaction")
         let fate = areRequests ? "failed" : "\(failureCount == 1 ? "was" : "were") not stored"

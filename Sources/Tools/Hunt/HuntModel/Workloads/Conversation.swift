@@ -2,7 +2,7 @@ import Basics
 import JSON
 import MaelstromModel
 
-/// The requests and replies of one call. Most calls have one request and one reply.
+/// Tracks the messages that a client exchanges with a node for one operation: usually one request and its reply.
 package struct Conversation {
     /// The errors after which a request has certainly had no effect.
     private static let definiteErrors: Set<Int> = [1, 10, 11, 12, 14, 20, 21, 22, 30]

@@ -240,7 +240,8 @@ struct IsolationChecker: Checker {
                 "\(node) is left with values at keys \(ReadableText.few(keys)) that no order of the \(edges.count) transactions which wrote them explains (G0)"
             let shown = reads.filter { $0.asked.contains { keys.contains($0.key) } }.map(\.call)
             var breach = Breach(of: name, .convergence, text, witnesses: edges.map { all[$0.to].call } + shown)
-            breach.leniency = "Maelstrom does not check the final values, and so misses most cases of G0"
+            breach.leniency =
+                "Maelstrom does not check the final values, so it usually misses transactions that overwrite each other (G0)"
             return breach
         }
         return nil

@@ -43,7 +43,7 @@ extension Verb {
             } catch {
                 // The usual advice is about a cluster that stays, and this one is gone by now.
                 if error.exitCode == .noCluster { throw NodeWatch.daemonHasExited }
-                // Exit code 1 is a verdict on the program, so a failure of ours, such as a full disk, must not have it.
+                // Exit code 1 says that the program is wrong. Our own failures, such as a full disk, exit as unknown.
                 throw error.exitCode == .failed && error != .silent(.failed) ? error.exiting(with: .unknown) : error
             }
         }

@@ -18,7 +18,7 @@ struct TestResult {
     var settling = Duration.zero
     /// The messages between nodes and services, up to the end of the last final reads.
     var messages = 0
-    /// Whether seq-kv gave a stale answer during the latest failed round of final reads.
+    /// Whether seq-kv answered from an old state the last time that the final reads were wrong.
     var hasReadStaleState = false
     /// Whether the nodes were still sending, and the processors were busy all the time that the nodes had to agree.
     var wasOverloaded = false

@@ -58,8 +58,9 @@ package struct HuntPlan {
         }
     }
 
-    /// Says which usual faults the plan leaves out, and how to add them; nil if it leaves out none, or the user has chosen
-    /// other faults.
+    /// Returns a note on the usual faults that this plan skips, and on how to add them.
+    ///
+    /// - Returns: nil if the plan skips none, or if `kinds` is the user's own choice.
     package func omission(from kinds: [Fault.Kind]) -> String? {
         guard kinds == Self.usual(for: cluster).faults else { return nil }
         return "kills, duplicates and other faults that Maelstrom never makes; add them with --faults usual,drop"

@@ -80,7 +80,7 @@ package struct LogGrowthNotes {
         do { return try FileInfo.ifExists(at: self.path(ofLog: path)) != nil } catch { return true }
     }
 
-    /// Notes how far a log has grown since the last call. Returns whether it has.
+    /// Notes how far a log has grown since the last call. Returns its live file if it has.
     ///
     /// - Parameters:
     ///   - isSudden: whether nothing was written between the last call and this moment.
@@ -90,8 +90,8 @@ package struct LogGrowthNotes {
         atLog log: String,
         isSudden: Bool,
         now: Int64
-    ) throws(SystemCallError) -> Bool {
-        guard let live = LogSegment(log, before: nil) else { return false }
+    ) throws(SystemCallError) -> LogSegment? {
+        guard let live = LogSegment(log, before: nil) else { return nil }
         let end = live.range.upperBound
         if let latest, latest.end > end {
             // The log was truncated or replaced.
@@ -99,13 +99,13 @@ package struct LogGrowthNotes {
             (count, self.latest) = (0, nil)
         }
         defer { latest = (end, now) }
-        guard end > latest?.end ?? 0 else { return false }
+        guard end > latest?.end ?? 0 else { return nil }
         let from = isSudden ? now : latest?.at ?? live.modifiedMilliseconds
         let step = LogStep(end: end, from: from, to: max(from, min(live.modifiedMilliseconds, now)))
         if count >= Self.maxSteps { try compact() }
         try File.open(path, .appending).writeAll(Self.bytes(of: [step]))
         count += 1
-        return true
+        return live
     }
 
     /// Compacts the file by at least a quarter.

@@ -16,6 +16,7 @@ package struct LogSegment: Equatable {
     /// The positions of the bytes in the file.
     package let range: Range<Int64>
     package let modifiedMilliseconds: Int64
+    package let identity: FileInfo.Identity
 
     /// Returns the files of a log, the oldest first. Skips unreadable ones.
     ///
@@ -55,6 +56,7 @@ package struct LogSegment: Equatable {
         self.start = start
         range = first..<end
         modifiedMilliseconds = info.modifiedMilliseconds
+        identity = info.identity
     }
 }
 

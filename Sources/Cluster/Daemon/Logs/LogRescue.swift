@@ -40,6 +40,13 @@ final class LogRescue {
         return now < pauseEnd ? true : try stray.copy()
     }
 
+    /// Takes the place of ``look(now:)`` if the caller has just found the same file at the log's path. Returns whether it has.
+    func confirm(_ live: LogSegment) -> Bool {
+        guard stray == nil, live.identity == last?.identity else { return false }
+        last?.end = live.range.upperBound
+        return true
+    }
+
     func pause(until end: Instant) { pauseEnd = end }
 
     /// Copies the last lines, because the process has exited.

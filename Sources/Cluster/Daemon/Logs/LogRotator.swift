@@ -131,20 +131,20 @@ final class LogRotator: EventSource {
         check(path, after: (loop.now + pause).roundedUp(to: pause) - loop.now)
     }
 
-    /// Returns whether the log has grown since the last call; false if its growth is not noted.
+    /// Returns the live file if the log has grown since the last call; nil if its growth is not noted.
     ///
     /// - Parameter isSudden: whether the log was quiet until this moment.
     @discardableResult
-    private func noteGrowth(of path: String, isSudden: Bool) -> Bool {
+    private func noteGrowth(of path: String, isSudden: Bool) -> LogSegment? {
         do throws(SystemCallError) {
             let now = Timestamp.now().milliseconds
-            return try growing[path]?.look(atLog: path, isSudden: isSudden, now: now) ?? false
+            return try growing[path]?.look(atLog: path, isSudden: isSudden, now: now)
         } catch {
             DaemonLog.write(
                 "cannot note when \(path) grows; lines without a time may be shown in the wrong place: \(error)"
             )
             growing[path] = nil
-            return false
+            return nil
         }
     }
 
@@ -157,12 +157,16 @@ final class LogRotator: EventSource {
     private func check(_ path: String) {
         guard logs[path] != nil else { return }
         logs[path] = .quiet
+        // While a log keeps growing, checking it costs less than being told of each write.
+        let grown = noteGrowth(of: path, isSudden: false)
+        if let grown, grown.range.count < policy.maxSizeBytes, rescues[path]?.confirm(grown) ?? true {
+            return scheduleCheck(path)
+        }
         do throws(SystemCallError) {
-            // While a log keeps growing, checking it costs less than being told of each write.
-            var isGrowing = noteGrowth(of: path, isSudden: false)
+            var isGrowing = grown != nil
             if !isGrowing {
                 try watch.addFileAndNameOnce(path)
-                isGrowing = noteGrowth(of: path, isSudden: false)
+                isGrowing = noteGrowth(of: path, isSudden: false) != nil
             }
             if runRescue(of: path) { isGrowing = true }
             let size = try LogRotation.liveBytes(of: path) ?? 0

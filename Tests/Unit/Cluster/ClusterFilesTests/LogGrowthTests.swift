@@ -34,8 +34,8 @@ import Testing
             try notes.look(atLog: log, isSudden: true, now: 1)
             #expect(LogGrowthNotes.steps(ofLog: log).isEmpty)
             try File.open(log, .appending).writeAll(Array("one\n".utf8))
-            try notes.look(atLog: log, isSudden: true, now: 1_000)
-            try notes.look(atLog: log, isSudden: false, now: 2_000)
+            #expect(try notes.look(atLog: log, isSudden: true, now: 1_000)?.range == 0..<4)
+            #expect(try notes.look(atLog: log, isSudden: false, now: 2_000) == nil)
             // The next daemon.
             notes = LogGrowthNotes(ofLog: log)
             try File.open(log, .appending).writeAll(Array("two\n".utf8))

@@ -174,6 +174,7 @@ final class Cluster {
         let rate = messages.isWatched ? max(1, messages.perSecond / max(1, nodes.count)) : nil
         guard rate != reportRate else { return }
         reportRate = rate
+        wire.shareWatch()
         for node in nodes { node.driver.reportRateChanged() }
     }
 

@@ -87,6 +87,11 @@ final class WireSupervisor {
     /// Whether the wire process has answered this sync request or a later one; true without a wire.
     func hasSynced(_ request: Int) -> Bool { !isActive || lastSynced >= request }
 
+    /// Tells the wire process whether a client reads the messages.
+    func shareWatch() {
+        if process.revision >= 6 { process.send(.watched(cluster.messages.isWatched)) }
+    }
+
     /// Keeps the address book of the wire process equal to the daemon's.
     func share(_ change: BookChange) {
         if sharesBook { process.send(.book(change.json)) }
@@ -149,6 +154,7 @@ final class WireSupervisor {
             processExited()
         }
         process.send(.faults(cluster.faults))
+        shareWatch()
         let recovery = WireRecovery(cluster)
         recovery.restartUnansweredNodes()
         // A new wire process reports at once, when the first nodes are just starting and have nothing to repair.

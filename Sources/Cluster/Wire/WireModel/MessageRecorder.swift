@@ -84,6 +84,9 @@ package final class MessageRecorder {
 
     package var isEmpty: Bool { batch.isEmpty && counted.isEmpty }
 
+    /// The size of the messages that wait to be reported one by one.
+    package var byteCount: Int { batch.bytes.count }
+
     /// When ``take(now:all:_:)`` has something to report; nil if there is nothing.
     package var nextReport: Instant? {
         if !batch.isEmpty { return .origin }

@@ -30,6 +30,8 @@ package enum WireOrder: Equatable, Sendable {
     case trap(Trap)
     /// Let the trap's message go on, or stop waiting for one.
     case release(trap: Int)
+    /// Whether a client reads the messages. If none does, they need not be reported at once.
+    case watched(Bool)
     /// Answer with ``WireReport/synced(request:)`` after carrying out all earlier orders and reporting everything.
     case sync(request: Int)
     /// Exit. All nodes have stopped.
@@ -74,6 +76,7 @@ package enum WireOrder: Equatable, Sendable {
         case "faults": self = .faults(try Faults(try fields.object("faults")))
         case "trap": self = .trap(try Trap(try fields.object("trap")))
         case "release": self = .release(trap: try fields.id())
+        case "watched": self = .watched(try fields.bool("watched"))
         case "sync": self = .sync(request: try fields.integer("request"))
         case "end": self = .end
         default: throw fields.bad("type", "an order that this release knows")
@@ -103,6 +106,7 @@ package enum WireOrder: Equatable, Sendable {
         case .faults(let faults): document = ["type": "faults", "faults": faults.json]
         case .trap(let trap): document = ["type": "trap", "trap": trap.json]
         case .release(let id): document = ["type": "release", "id": .integer(id)]
+        case .watched(let isWatched): document = ["type": "watched", "watched": .bool(isWatched)]
         case .sync(let request): document = ["type": "sync", "request": .integer(request)]
         case .end: document = ["type": "end"]
         }

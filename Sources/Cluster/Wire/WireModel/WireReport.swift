@@ -46,7 +46,8 @@ package enum WireReport: Equatable, Sendable {
     /// Counts the additions within a ``version``. Revision 1 has traps, retransmissions, and drops lines of JSON.
     /// Revision 2 has datagrams and the address book. Revision 3 reports what faults have met, summarises held messages,
     /// and knows of delayed syncs. Revision 4 has traps that hold all matching messages. Revision 5 has pipes.
-    package static let revision = 5
+    /// Revision 6 knows whether a client reads the messages.
+    package static let revision = 6
 
     /// The first byte of a batch, which is binary. No JSON text begins with it.
     private static let messagesMark: UInt8 = 1

@@ -20,6 +20,9 @@ enum RelayLimits {
     static let busyPollTime: Duration = .microseconds(50)
     /// How long messages are gathered before they are reported.
     static let reportPause: Duration = .milliseconds(10)
+    /// The same while nobody waits for them, unless they reach ``unwatchedReportBytes``.
+    static let unwatchedReportPause: Duration = .milliseconds(250)
+    static let unwatchedReportBytes = 256 << 10
     /// How many calls a daemon may have received after the last announced one. The factor allows for calls that signals
     /// have interrupted, which use up numbers, too.
     static let unannouncedCalls: UInt64 = 2 * WireOrder.callsPerAnnouncement

@@ -44,7 +44,8 @@ package final class WireProcess: EventSource {
     private var loopCheck: TimerID?
     let recorder = MessageRecorder(maxBatchBytes: RelayLimits.unreadBytes)
     let traps = ArmedTraps()
-    private var reportTimer: TimerID?
+    private var isWatched = true
+    private var nextReport: (timer: TimerID, isUrgent: Bool)?
 
     /// - Parameter listener: where daemons connect; see ``EventLoop/PacketChannel``.
     package init(_ listener: consuming FileDescriptor) throws(SystemCallError) {
@@ -110,7 +111,7 @@ package final class WireProcess: EventSource {
         }
         for change in book.contents { report(.book(change.json)) }
         for link in datagramLinks.values { link.reportLink() }
-        for node in pipes?.nodes.values.map(\.self) ?? [] { node.reportState() }
+        for node in pipes?.nodes ?? [] { node.reportState() }
         for calls in kept.values {
             calls.answerLostCalls()
             calls.receive(false)
@@ -171,6 +172,9 @@ package final class WireProcess: EventSource {
             case .faults(let faults): apply(faults)
             case .trap(let trap): traps.arm(trap)
             case .release(let id): releaseTraps { $0 == id }
+            case .watched(let isWatched):
+                self.isWatched = isWatched
+                if !recorder.isEmpty { recorded() }
             case .sync(let request):
                 recorder.take(now: loop.now, all: true) { report(.messages(Array($0))) }
                 for link in datagramLinks.values { link.reportOverflow() }
@@ -325,12 +329,19 @@ package final class WireProcess: EventSource {
 
     /// Reports recorded messages soon: a report for each one would wake the daemon as often.
     func recorded() {
-        guard reportTimer == nil else { return }
-        reportTimer = loop.schedule(after: RelayLimits.reportPause) { [unowned self] in reportMessages() }
+        if nextReport?.isUrgent == true { return }
+        // The daemon itself reads the messages of connections, to learn about links and pools.
+        let isUrgent = isWatched || !connections.isEmpty || recorder.byteCount >= RelayLimits.unwatchedReportBytes
+        if let nextReport {
+            guard isUrgent else { return }
+            loop.cancel(nextReport.timer)
+        }
+        let pause = isUrgent ? RelayLimits.reportPause : RelayLimits.unwatchedReportPause
+        nextReport = (loop.schedule(after: pause) { [unowned self] in reportMessages() }, isUrgent)
     }
 
     private func reportMessages() {
-        reportTimer = nil
+        nextReport = nil
         // While the daemon is slow or gone, the recorder counts what does not fit.
         guard let daemon else { return }
         if daemon.waitingBytes < RelayLimits.unreadBytes {

@@ -343,7 +343,7 @@ private func frame(
             .relay(id: 3, from: "node-1", to: "node-2"), .faults(faults), .sync(request: 3), .end,
             .trap(Trap(id: 1)), .trap(Trap(id: 2, type: "A", from: "a", to: "b", nth: 3, deliversHalf: true)),
             .holding(pid: 77, call: .max), .release(trap: 2), .receiveCalls(pid: 77), .book(["a": 1]),
-            .datagram(route: ["to": 2], [0, 1, 0]),
+            .datagram(route: ["to": 2], [0, 1, 0]), .watched(true), .watched(false),
         ]
         for order in orders { #expect(try WireOrder(parsing: order.bytes) == order) }
         let reports: [WireReport] = [

@@ -75,6 +75,18 @@ final class RelayBench {
         }
     }
 
+    /// Carries datagrams of 4 KiB, and returns whether they are reported after the usual pause.
+    func reportsSoon(datagrams count: Int) throws -> Bool {
+        let link = relay.datagrams(from: 1, to: 2)
+        let payload = [UInt8](repeating: UInt8(ascii: "x"), count: 4 << 10)
+        for _ in 0..<count { _ = payload.withUnsafeBytes { link.carry($0, hasReceiver: true, delivery: { _ in }) } }
+        // Timers run in the order of their deadlines, however slow the machine is.
+        var isReported: Bool?
+        relay.loop.schedule(after: RelayLimits.reportPause) { [relay] in isReported = relay.recorder.isEmpty }
+        try wait { isReported != nil }
+        return isReported == true
+    }
+
     /// Returns the reported messages, as `sender: text`.
     func messages() throws -> [String] {
         var lines: [String] = []

@@ -17,6 +17,25 @@ import WireModel
         }
     }
 
+    @Test(arguments: [(true, 1, true), (false, 1, false), (false, 100, true)])
+    func aFewDatagramsThatNobodyWatchesAreReportedLater(isWatched: Bool, count: Int, isSoon: Bool) throws {
+        try RelayBench.run { bench, dialler, accepter in
+            try dialler.crash()
+            try accepter.crash()
+            try bench.wait { bench.reports.contains(.closed(id: 1)) }
+            try bench.order(.watched(isWatched))
+            #expect(try bench.reportsSoon(datagrams: count) == isSoon)
+            try bench.wait { try bench.messages().count == count }
+        }
+    }
+
+    @Test func whileThereAreConnectionsMessagesAreReportedSoon() throws {
+        try RelayBench.run { bench, _, _ in
+            try bench.order(.watched(false))
+            #expect(try bench.reportsSoon(datagrams: 1))
+        }
+    }
+
     @Test func aProgramThatHasStoppedSendingStillGetsItsAnswer() throws {
         try RelayBench.run { bench, dialler, accepter in
             try dialler.say("ping")

@@ -31,15 +31,14 @@ package struct Instant: Hashable, Comparable, Sendable {
     /// Work that is not urgent is rounded, so that it happens at the same time in all processes and wakes the machine
     /// once.
     package func roundedUp(to grain: Duration) -> Instant {
-        guard grain.nanoseconds > 0 else { return self }
-        let beyond = nanoseconds % grain.nanoseconds
-        return beyond == 0 ? self : self + (grain - .nanoseconds(beyond))
+        let down = roundedDown(to: grain)
+        return down == self ? self : down + grain
     }
 
     /// Rounds down to a multiple of `grain` since the origin; returns the instant itself if `grain` is not positive.
     package func roundedDown(to grain: Duration) -> Instant {
-        guard grain.nanoseconds > 0 else { return self }
-        return Instant(nanoseconds: nanoseconds - nanoseconds % grain.nanoseconds)
+        let grain = grain.nanoseconds
+        return grain > 0 ? Instant(nanoseconds: nanoseconds - nanoseconds % grain) : self
     }
 
     package static func - (later: Instant, earlier: Instant) -> Duration {

@@ -97,12 +97,11 @@ package struct MessageBatch: Sendable {
         append(UInt32(clamping: header.delayMicroseconds))
         append(UInt16(text.count))
         bytes.append(header.marks.rawValue | (header.isLost ? 1 : 0))
-        let (from, to) = (from.utf8.prefix(Self.maxNameLength), to.utf8.prefix(Self.maxNameLength))
-        bytes.append(UInt8(from.count))
-        bytes.append(UInt8(to.count))
+        bytes.append(UInt8(min(from.utf8.count, Self.maxNameLength)))
+        bytes.append(UInt8(min(to.utf8.count, Self.maxNameLength)))
         bytes.append(UInt8(type.count))
-        bytes += from
-        bytes += to
+        append(name: from)
+        append(name: to)
         bytes.append(contentsOf: type)
         bytes.append(contentsOf: text)
         count += 1
@@ -110,6 +109,11 @@ package struct MessageBatch: Sendable {
 
     private mutating func append(_ number: some FixedWidthInteger) {
         withUnsafeBytes(of: number.littleEndian) { bytes.append(contentsOf: $0) }
+    }
+
+    private mutating func append(name: String) {
+        var name = name
+        name.withUTF8 { bytes += UnsafeBufferPointer(rebasing: $0.prefix(Self.maxNameLength)) }
     }
 
     /// Cuts a text between two characters.

@@ -66,7 +66,12 @@ package struct DatagramQueue {
     ) -> Fate {
         let (link, type) = (context.link, bytes.messageType)
         var context = context
-        context.marks.insert(.datagram)
+        context.marks = .datagram
+        // Most datagrams meet no fault.
+        if !isCut, !link.isImpaired, !context.hasTraps, isEmpty {
+            context.report(datagram: bytes, type: type, isLost: false)
+            return .passes
+        }
         if isCut { link.note(.cut) }
         let isLost = isCut || link.losesDatagram(type: type)
         if isLost || usedBytes + Self.cost(ofBytes: bytes.count) > Self.maxBytes {

@@ -48,6 +48,7 @@ package final class LinkDirection {
         return hasHit
     }
 
+    var isImpaired: Bool { conditions != nil }
     var losesMessages: Bool { conditions?.impairment.losesMessages ?? false }
 
     /// Decides whether a message is lost.

@@ -40,6 +40,8 @@ package struct StreamContext {
         return delayed
     }
 
+    var hasTraps: Bool { !traps.isEmpty }
+
     func springTraps(_ message: MessageText) -> TrappedMessage? {
         traps.isEmpty
             ? nil : message.bytes.withUnsafeBytes { springTraps(type: $0.messageType, summary: message.summary) }

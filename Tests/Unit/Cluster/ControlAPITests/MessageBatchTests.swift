@@ -67,6 +67,13 @@ import Testing
         #expect(try entries(batch([sample]).bytes).first?.text == String(sample.text.dropLast()))
     }
 
+    @Test func aLongNameIsCut() throws {
+        var sample = Copy(MessageBatch.Header(microseconds: 0, bytes: 1))
+        sample.from = String(repeating: "n", count: MessageBatch.maxNameLength + 1)
+        let entry = try #require(try entries(batch([sample]).bytes).first)
+        #expect([entry.from, entry.to] == [String(sample.from.dropLast()), sample.to])
+    }
+
     @Test func aBatchThatEndsTooEarlyIsDamaged() throws {
         let bytes = batch(Self.samples).bytes
         // Between two entries, the beginning is a whole batch.

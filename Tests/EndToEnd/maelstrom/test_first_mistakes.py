@@ -53,6 +53,12 @@ def test_a_mistake_ends_the_test_with_a_sentence(tmp_path, lines, sentence):
     assert processes_of(tmp_path) == []
 
 
+def test_a_flood_of_delayed_messages_is_bounded(tmp_path):
+    binary = program(tmp_path, GREETED + 'while True: send(me, {"padding": "x" * (1 << 20)})')
+    result = run(tmp_path, command("echo", binary, *LONG, "--latency", 60_000))
+    assert result.returncode == 1 and "n0 sends faster than the network delivers" in result.stdout, result.stdout + result.stderr
+
+
 @pytest.mark.parametrize("lines", [
     "print(flush=True)\n" + ECHO,
     GREETED + 'reply(echo=body["echo"]); reply(echo=body["echo"]); send(message["src"], {"type": "gossip"})',

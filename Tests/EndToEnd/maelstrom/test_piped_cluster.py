@@ -127,6 +127,18 @@ def test_nodes_that_outlive_the_wire_process_are_restarted(new_cluster, tmp_path
     assert ask(cluster, 2, type="echo", echo=1)["echo"] == 1
 
 
+def test_messages_that_have_arrived_do_not_count_as_a_flood(new_cluster, tmp_path):
+    """A message of 1 MiB circles until it has carried more than may wait at a time."""
+    binary = program(tmp_path, GREETED + """\
+if body.get("round", 0) < 150: send(me, {"type": "circle", "round": body.get("round", 0) + 1, "padding": "x" * (1 << 20)})
+else: print("done", file=sys.stderr)
+if "msg_id" in body: reply()""")
+    cluster = new_cluster(f"template: none\nworker: {{command: [{binary}]}}\nmaelstrom: {{workload: echo, latency: 1ms}}\n")
+    cluster.do("up", 1)
+    cluster.do("send")
+    eventually(lambda: "done" in (cluster.folder(1) / "node.log").read_text(), "the last round")
+
+
 def test_a_mistake_is_a_warning_and_stops_a_hunt(new_cluster, tmp_path):
     binary = program(tmp_path, 'print("hello", flush=True)')
     cluster = new_cluster(f"template: none\nworker: {{command: [{binary}]}}\nmaelstrom: echo\n")

@@ -122,3 +122,17 @@ elif body["type"] == "echo": send("n0", body, source=message["src"])""")
 def test_latency_delays_messages_between_nodes_and_shows_in_the_stable_latencies(tmp_path):
     document = report(tmp_path, "broadcast", "--latency", 300, "--topology", "line", "--time-limit", 2)
     assert document["valid"] and document["stable_latency_seconds"]["max"] > 0.3
+
+
+def test_a_constant_latency_keeps_the_order_of_messages(tmp_path):
+    """n0 sends itself a burst for each request, and answers when the last message has arrived."""
+    binary = program(tmp_path, GREETED + """\
+if body["type"] == "echo":
+    asked, expected = message, 0
+    for number in range(300): send(me, {"type": "count", "number": number, "padding": "x" * number})
+    continue
+assert body == {"type": "count", "number": expected, "padding": "x" * expected}
+expected += 1
+if expected == 300: message, body = asked, asked["body"]; reply(echo=body["echo"])""")
+    result = run(tmp_path, command("echo", binary, "--node-count", 1, "--latency", 5))
+    assert result.returncode == 0, result.stdout + result.stderr

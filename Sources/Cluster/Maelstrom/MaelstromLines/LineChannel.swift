@@ -55,9 +55,8 @@ package final class LineChannel {
     {
         let (reader, writer) = (Source(input), Source(output))
         (self.loop, self.isSocket, self.reader, self.writer) = (loop, isSocket, reader, writer)
-        // The handler may drop the last other reference to this channel.
-        reader.action = { [weak self] in self?.read() }
-        writer.action = { [weak self] in self?.flush() }
+        reader.action = { [unowned self] in read() }
+        writer.action = { [unowned self] in flush() }
         try loop.register(reader.descriptor.rawValue, source: reader, interest: .readable)
     }
 

@@ -36,7 +36,7 @@ final class NodePipes {
         (self.order, number, self.channel, self.carrier) = (order, order.node, channel, carrier)
         greeter = carrier.join(nil)
         greeting = Greeting(of: order.node, among: order.members, carrier.plan)
-        channel.handler = { [weak self] in self?.handle($0) }
+        channel.handler = { [unowned self] in handle($0) }
     }
 
     /// Tells the daemon that these pipes exist, and how far the node is.

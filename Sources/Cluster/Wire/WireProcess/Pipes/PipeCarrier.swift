@@ -23,18 +23,33 @@ final class PipeCarrier {
     /// What a waiting message costs besides its body.
     private static let overheadBytes = 200
 
+    /// A node that messages may name, because an `init` has listed it.
+    private final class Member {
+        /// Nil while it has no process.
+        var pipes: NodePipes?
+        /// The lines that wait for its process to start and to finish its greeting; nil if lines do not wait.
+        var held: [UInt8]? = []
+    }
+
+    /// Consecutive messages that arrive together. They share one timer and one buffer.
+    private final class DelayedBatch {
+        let arrival: Instant
+        var bodies: [UInt8] = []
+        var messages: [(body: Range<Int>, source: Party, destination: Party)] = []
+
+        init(arrival: Instant) { self.arrival = arrival }
+    }
+
     unowned let wire: WireProcess
     /// As the daemon that has started the latest process has read it.
     var plan: MaelstromPlan
-    private(set) var nodes: [Int: NodePipes] = [:]
-    /// The nodes that messages may name: all that any process was told of.
-    private var members: Set<Int> = []
-    /// The lines for nodes whose first process is still to come, or has not finished its greeting.
-    private var held: [Int: [UInt8]] = [:]
+    /// Indexed by the nodes' numbers, because each message needs several look-ups.
+    private var members: [Member?] = []
     private var clients: [Int: ClientPort.Client] = [:]
     private var nextClient = 0
     private var services = Services(seed: .random(in: .min ... .max))
     private var random = SeededGenerator(seed: .random(in: .min ... .max))
+    private var latestBatch: DelayedBatch?
     private var delayedBytes = 0
     private var unflushed: [LineChannel] = []
     /// An upper bound of the bytes that wait. It is counted again when it reaches the limit.
@@ -53,27 +68,38 @@ final class PipeCarrier {
 
     // MARK: Nodes and clients
 
+    var nodes: [NodePipes] { members.compactMap { $0?.pipes } }
+
     /// Takes over the standard input and output of a new process.
     func add(_ order: PipeOrder, input: consuming FileDescriptor, output: consuming FileDescriptor)
         throws(SystemCallError)
     {
-        nodes[order.node]?.finish()
-        for member in order.members where members.insert(member).inserted { held[member] = [] }
-        held[order.node] = held[order.node] ?? []
+        let member = admit(order.node)
+        member.pipes?.finish()
+        for number in order.members { admit(number) }
+        member.held = member.held ?? []
         let pipes = NodePipes(order, try LineChannel(reading: output, writing: input, wire.loop), self)
-        nodes[order.node] = pipes
+        member.pipes = pipes
         pipes.greet()
     }
 
+    @discardableResult
+    private func admit(_ number: Int) -> Member {
+        while members.count <= number { members.append(nil) }
+        let member = members[number] ?? Member()
+        members[number] = member
+        return member
+    }
+
     func ended(_ pipes: NodePipes) {
-        guard nodes[pipes.number] === pipes else { return }
-        (nodes[pipes.number], held[pipes.number]) = (nil, nil)
+        guard let member = members[pipes.number], member.pipes === pipes else { return }
+        (member.pipes, member.held) = (nil, nil)
         wire.exitIfUseless()
     }
 
     /// Lets a node have the messages of other nodes, from now on.
     func release(_ pipes: NodePipes) {
-        if let lines = held.removeValue(forKey: pipes.number) { write(to: pipes.channel) { $0 += lines } }
+        if let lines = members[pipes.number]?.held.take() { write(to: pipes.channel) { $0 += lines } }
     }
 
     /// Returns the number of a new client.
@@ -87,7 +113,7 @@ final class PipeCarrier {
 
     /// Closes all pipes and ports.
     func close() {
-        for pipes in nodes.values { pipes.close() }
+        for pipes in nodes { pipes.close() }
     }
 
     // MARK: Sending
@@ -107,11 +133,11 @@ final class PipeCarrier {
         case .client(let number): clients[number]?.send(line)
         case .node(let receiver) where receiver != sender.number:
             // A node that asks others while it starts needs their replies.
-            if !held.isEmpty { release(sender) }
+            release(sender)
             let link = wire.datagrams(from: sender.number, to: receiver)
             let passes = link.carry(
                 body,
-                hasReceiver: nodes[receiver] != nil,
+                hasReceiver: members[receiver]?.pipes != nil,
                 delivery: { [weak self] in self?.transmit($0, from: source, to: destination) }
             )
             if passes { transmit(body, from: source, to: destination) }
@@ -123,7 +149,7 @@ final class PipeCarrier {
 
     private func exists(_ party: Party) -> Bool {
         switch party {
-        case .node(let number): members.contains(number)
+        case .node(let number): members.indices.contains(number) && members[number] != nil
         case .client(let number): number < nextClient
         case .service: true
         }
@@ -133,7 +159,9 @@ final class PipeCarrier {
     func reserve(_ bytes: Int) throws(Mistake) {
         estimate += bytes + Self.overheadBytes
         guard estimate > MaelstromLimits.waitingBytes else { return }
-        let unread = members.map { (node: $0, bytes: (nodes[$0]?.channel.waitingBytes ?? 0) + (held[$0]?.count ?? 0)) }
+        let unread = members.enumerated().map {
+            (node: $0, bytes: ($1?.pipes?.channel.waitingBytes ?? 0) + ($1?.held?.count ?? 0))
+        }
         estimate = unread.reduce(delayedBytes + bytes) { $0 + $1.bytes }
         guard estimate > MaelstromLimits.waitingBytes else { return }
         let slowest = delayedBytes > estimate / 2 ? nil : unread.max { $0.bytes < $1.bytes }
@@ -161,25 +189,47 @@ final class PipeCarrier {
     private func transmit(_ body: UnsafeRawBufferPointer, from source: Party, to destination: Party) {
         guard plan.latency > .zero else { return deliver(body, from: source, to: destination) }
         let arrival = wire.loop.now + plan.drawLatency(using: &random)
+        let batch = delayedBatch(arrivingAt: arrival.roundedUp(to: Self.timerGrain))
+        batch.messages.append((batch.bodies.count..<batch.bodies.count + body.count, source, destination))
+        batch.bodies += body
         delayedBytes += body.count + Self.overheadBytes
-        wire.loop.schedule(at: arrival.roundedUp(to: Self.timerGrain)) { [weak self, body = Array(body)] in
-            guard let self else { return }
-            delayedBytes -= body.count + Self.overheadBytes
-            body.withUnsafeBytes { deliver($0, from: source, to: destination) }
-        }
+    }
+
+    private func delayedBatch(arrivingAt arrival: Instant) -> DelayedBatch {
+        if let latestBatch, latestBatch.arrival == arrival { return latestBatch }
+        let batch = DelayedBatch(arrival: arrival)
+        latestBatch = batch
+        wire.loop.schedule(at: arrival) { [weak self] in self?.deliver(batch) }
+        return batch
     }
 
     // MARK: Arriving
+
+    private func deliver(_ batch: DelayedBatch) {
+        if latestBatch === batch { latestBatch = nil }
+        delayedBytes -= batch.bodies.count + batch.messages.count * Self.overheadBytes
+        batch.bodies.withUnsafeBytes { bodies in
+            for (body, source, destination) in batch.messages {
+                deliver(UnsafeRawBufferPointer(rebasing: bodies[body]), from: source, to: destination)
+            }
+        }
+    }
 
     /// Hands a message to its receiver at once. It is lost if that is a node without a process.
     func deliver(_ body: UnsafeRawBufferPointer, from source: Party, to destination: Party) {
         lastID += 1
         let line = { [plan, lastID] in plan.write(body, numbered: lastID, from: source, to: destination, into: &$0) }
-        switch (destination, source) {
-        case (.service(let service), _): serve(body, from: source, at: service)
-        case (.node(let number), .node) where !held.isEmpty && held[number] != nil: line(&held[number, default: []])
-        case (.node(let number), _): if let channel = nodes[number]?.channel { write(to: channel, line) }
-        case (.client(let number), _):
+        switch destination {
+        case .service(let service): serve(body, from: source, at: service)
+        case .node(let number):
+            guard let member = members[number] else { return }
+            if case .node = source, var held = member.held.take() {
+                line(&held)
+                member.held = held
+            } else if let channel = member.pipes?.channel {
+                write(to: channel, line)
+            }
+        case .client(let number):
             var bytes: [UInt8] = []
             line(&bytes)
             bytes.dropLast().withUnsafeBytes { clients[number]?.send($0) }
@@ -194,7 +244,7 @@ final class PipeCarrier {
             do throws(Mistake) {
                 try reserve(reply.count)
             } catch {
-                if case .node(let number) = sender { nodes[number]?.report(error) }
+                if case .node(let number) = sender { members[number]?.pipes?.report(error) }
                 return
             }
             if !sender.isClient {

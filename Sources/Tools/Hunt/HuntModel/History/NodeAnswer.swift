@@ -55,6 +55,9 @@ package struct NodeAnswer: Equatable, Sendable {
     package init(_ outcome: Outcome, _ text: String, values: [String] = []) {
         self.outcome = outcome
         self.values = values
+        self.text = text
+        // Most texts are one word, such as `read_ok`, and need none of Unicode's tables.
+        if text.utf8.count <= Self.maxTextLength, text.utf8.allSatisfy({ 0x21...0x7E ~= $0 }) { return }
         let start = text.prefix(Self.maxTextLength)
         let line = start.split(whereSeparator: \.isWhitespace).joined(separator: " ")
         self.text = ReadableText.onOneLine(line) + (start.endIndex < text.endIndex ? "…" : "")

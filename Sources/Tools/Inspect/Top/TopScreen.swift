@@ -146,7 +146,7 @@ struct TopScreen {
             // Wide enough for most states, so that a change moves no column.
             Table.Cell(Self.padded(node.state.rawValue, -8), node.state.tone),
             Table.Cell(node.peers.map { String($0.count) } ?? "-"),
-            Table.Cell(node.transactions.map(String.init) ?? "-"),
+            Table.Cell(node.transactions.map(String.init) ?? (state.status.takesTransactions ? "-" : "")),
             Self.rate(messages?.received),
             Self.rate(messages?.sent),
             Table.Cell(Self.padded(share.map { ReadableText.decimal($0 * 100, places: 1) + " %" } ?? "-", 7)),

@@ -45,6 +45,14 @@ import Testing
         #expect(lines[23].hasSuffix("? help  q quit"))
     }
 
+    @Test func nodesThatTakeOtherRequestsHaveNoColumnOfTransactions() {
+        var status = clusterStatus(of: 3)
+        status.sample = ["type": "read"]
+        for index in status.nodes.indices { status.nodes[index].transactions = nil }
+        let headings = lines(TopState(status, at: .origin), 120, 24)[1]
+        #expect(headings.contains("PEERS") && !headings.contains("TRANSACTIONS"))
+    }
+
     @Test func digestsTakeOnlyTheRowsThatAreLeft() {
         var state = state(nodes: 3)
         var digest = topMessage(3, 2)

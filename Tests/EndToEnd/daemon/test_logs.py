@@ -145,6 +145,11 @@ def test_a_node_that_writes_without_end_takes_a_bounded_part_of_the_disk(writing
     assert cluster.restarts() == 0
 
 
+def test_a_log_that_never_pauses_is_rotated(writing: Callable[..., Cluster]) -> None:
+    cluster = writing("import os, time\nwhile True: os.write(1, b'x' * 99 + b'\\n'); time.sleep(0.0005)", SMALL)
+    eventually(lambda: "node.log.3" in files(cluster), "three rotations")
+
+
 #: When, how much it matters, what, and fields, whose values are in quotes where they have blanks.
 WORKER_LINE = re.compile(
     r'\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z (debug|info|warn|error) [a-z][^=]*?( [a-z_]+=([^ "]+|"[^"]*"))*'

@@ -99,7 +99,7 @@ def shrinking(name: str, prepare: Callable[[], AbstractContextManager[Path]], ru
     if None in times:
         note(f"{name}: {times.count(None)} of {runs} hunts have found nothing")
     if found := tuple(took for took in times if took is not None):
-        yield Figure("from the breach to the short story", name, "s", found)
+        yield Figure(f"from the breach to the short story, {name}", "supervisor", "s", found)
 
 
 def servers(runs: int) -> Iterator[Figure]:
@@ -113,5 +113,5 @@ def servers(runs: int) -> Iterator[Figure]:
             continue
         if server.name in ("etcd-serializable", "zookeeper-stale-read"):
             rates = tuple(faults_a_minute(server, seed) for seed in range(1, runs + 1))
-            yield Figure("faults in a hunt, with the cure", server.name, "a minute", rates)
+            yield Figure(f"faults in a hunt of {server.name}, with the cure", "supervisor", "a minute", rates)
         yield from shrinking(server.name, partial(server.folder, is_cured=False), runs)

@@ -71,15 +71,15 @@ def maelstrom(runs: int) -> Iterator[Figure]:
         # Challenge 3d allows 30 messages a request. A flood sends 24 along a tree, and 56 through the grid.
         for topology in ("tree4", "grid"):
             rates, shares, lateness = zip(*(flood(folder, node, topology) for _ in range(runs)))
-            yield Figure("messages between 25 nodes at rate 100", topology, "a second", rates)
-            yield Figure("the supervisor's share of one core for these", topology, "%", shares)
+            yield Figure(f"messages between 25 nodes at rate 100, {topology}", "supervisor", "a second", rates)
+            yield Figure(f"the share of one core for these, {topology}", "supervisor", "%", shares)
             for name, share in [("median", 0.5), ("99th percentile", 0.99)]:
                 late = tuple(times[int(share * len(times))] for times in lateness)
-                yield Figure(f"a message of these is read late, {name}", topology, "ms", late)
+                yield Figure(f"a message of these is read late, {name}, {topology}", "supervisor", "ms", late)
         programs: dict[str, list[object]] = {"broadcast": [node, "flood"]}
         for workload in ["unique-ids", "pn-counter", "lin-kv", "kafka", "txn-rw-register"]:
             programs[workload] = [sys.executable, "-S", NODE, workload]
         for workload, program in programs.items():
             took, megabytes = verdict(folder, workload, program)
-            yield Figure(f"the verdict on {REQUESTS:,} requests, after the time limit", workload, "s", (took,))
-            yield Figure("the command's memory for it", workload, "MB", (megabytes,))
+            yield Figure(f"the verdict on {REQUESTS:,} requests, after the time limit, {workload}", "supervisor", "s", (took,))
+            yield Figure(f"the command's memory for it, {workload}", "supervisor", "MB", (megabytes,))

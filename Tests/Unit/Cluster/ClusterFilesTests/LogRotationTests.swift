@@ -62,6 +62,17 @@ import Testing
         }
     }
 
+    @Test(arguments: places) func aCopyHasAllPartsInOneFile(place: String) throws {
+        try withLog(in: place) { path in
+            try LogCopy.make(of: path, at: "\(path)-copy")
+            #expect(try names(beside: path) == [])
+            try writeAndRotate(path, lines: 30_000, by: 5_000, keep: 20)
+            try LogCopy.make(of: path, at: "\(path)-copy")
+            let isWhole = try File.read("\(path)-copy", limitInBytes: 1 << 20) == numbered(0..<30_000)
+            #expect(isWhole)
+        }
+    }
+
     @Test(arguments: places) func onlyAsMuchAsWantedIsKept(place: String) throws {
         try withLog(in: place) { path in
             try writeAndRotate(path, lines: 100_000, by: 20_000, keep: 2)

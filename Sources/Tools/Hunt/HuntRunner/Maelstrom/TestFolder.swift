@@ -74,16 +74,10 @@ struct TestFolder {
         return (path, latest)
     }
 
-    /// Copies each node.log as n0.log, and its rotated parts as n0.log.1 and so on.
     private func copyLogs(to folder: String) throws(SystemCallError) {
         for node in cluster.nodes {
-            let (source, log) = File.split(cluster.mesh.layout.logPath(of: NodeName.name(of: node)))
-            for name in try Directory.list(source) where name.hasPrefix(log) {
-                try File.copy(
-                    "\(source)/\(name)",
-                    to: "\(folder)/\(setup.plan.id(of: node)).log\(name.dropFirst(log.count))"
-                )
-            }
+            let log = cluster.mesh.layout.logPath(of: NodeName.name(of: node))
+            try LogCopy.make(of: log, at: "\(folder)/\(setup.plan.id(of: node)).log")
         }
     }
 }

@@ -1,6 +1,7 @@
 """The checkers of `supervisor maelstrom test`: each passes a right node, and catches the bugs that are planted in it."""
 
 import json
+import os
 import re
 
 import pytest
@@ -136,3 +137,31 @@ expected += 1
 if expected == 300: message, body = asked, asked["body"]; reply(echo=body["echo"])""")
     result = run(tmp_path, command("echo", binary, "--node-count", 1, "--latency", 5))
     assert result.returncode == 0, result.stdout + result.stderr
+
+
+@pytest.mark.parametrize(("pause", "valid"), [("", None), ("time.sleep(0.2); ", False)], ids=["at work", "mostly asleep"])
+def test_nodes_that_are_still_at_work_are_not_accused(tmp_path, pause, valid):
+    """The node forgets each value, and keeps three messages to itself under way. It has one processor."""
+    binary = program(tmp_path, f"""\
+if body["type"] == "topology": [send(me, {{"type": "ping"}}) for _ in range(3)]
+if body["type"] == "ping": {pause}sum(range(100_000)); send(me, body)
+elif body["type"] == "read": reply(messages=[])
+else: reply()""")
+    one_processor = ["taskset", "-c", str(min(os.sched_getaffinity(0)))]
+    result = run(tmp_path, one_processor + command("broadcast", binary, "--json", "--node-count", 1, "--time-limit", 2, "--seed", 1))
+    document = json.loads(result.stdout)
+    assert (document["valid"], result.returncode) == (valid, 7 if valid is None else 1) and "no node has 0," in document["reason"]
+    assert ("lower --rate" in (document["advice"] or "")) == (valid is None)
+
+
+def test_a_log_that_is_being_rotated_is_saved_without_a_gap(tmp_path):
+    binary = program(tmp_path, """\
+def chatter():
+    for number in range(1 << 30): os.write(2, b"%09d%s\\n" % (number, b"x" * 100_000)); time.sleep(0.001)
+if body["type"] == "init": import threading; threading.Thread(target=chatter, daemon=True).start()
+""" + GREETED + 'reply(echo=body["echo"])')
+    result = run(tmp_path, command("echo", binary, "--node-count", 1))
+    assert result.returncode == 0 and result.stderr == "", result
+    [log] = (tmp_path / "store/latest/node-logs").iterdir()
+    numbers = [int(line[:9]) for line in log.read_bytes().split(b"\n")[1:-1]]
+    assert numbers == list(range(numbers[0], numbers[-1] + 1))

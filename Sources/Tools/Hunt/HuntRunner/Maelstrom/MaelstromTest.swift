@@ -13,6 +13,8 @@ import Workload
 final class MaelstromTest {
     /// How long the nodes may take to agree after the faults. Maelstrom always waits so long.
     static let settle: Duration = .seconds(10)
+    private static let looksAtWork = 10
+    private static let pauseBetweenLooks: Duration = .milliseconds(30)
     private static let progressInterval: Duration = .milliseconds(250)
 
     private let setup: TestSetup
@@ -147,13 +149,34 @@ final class MaelstromTest {
             if result.hasReadStaleState, now.changes == before.changes, now.messages == after.messages { break }
             (before, isStillSending) = (now, now.messages > after.messages)
         }
-        if isStillSending, let machine, let ticksBefore { result.wasOverloaded = machine.wasBusy(since: ticksBefore) }
+        // Under a CPU quota or an affinity mask, the machine's idle time says nothing.
+        let wasBusy = ticksBefore.flatMap { machine?.wasBusy(since: $0) } ?? true
         let unavailability = clients.record.unavailability(below: setup.availability)
         if let unavailability, result.verdict.breach == nil || clients.record.successCount == 0 {
             result.verdict = .broken(unavailability)
         } else if clients.record.requestCount == 0, result.verdict == .kept {
             result.verdict = .unknown("no request was made")
+        } else if let breach = result.verdict.breach, breach.property != .safety, isStillSending, wasBusy,
+            try nodesKeepWorking()
+        {
+            result.wasOverloaded = true
+            result.verdict = .unknown(
+                "the nodes were still at work \(Int(result.settling.seconds)) s after the last request; by then, \(breach.text)"
+            )
         }
+    }
+
+    /// Returns whether some node runs, or waits for a processor, at each of several looks. Other programs may keep the
+    /// machine busy, which does not excuse nodes that have nothing left to do.
+    private func nodesKeepWorking() throws(Failure) -> Bool {
+        let pids = try ControlClient(cluster.mesh.layout, cluster.waiter).status().nodes.compactMap(\.pid)
+        let isWorking = { (pid: Int) in ProcessTree.threads(under: Int32(clamping: pid)).contains { $0.state == "R" } }
+        for _ in 0..<Self.looksAtWork {
+            guard pids.contains(where: isWorking), try wait(until: MonotonicClock.now() + Self.pauseBetweenLooks) else {
+                return false
+            }
+        }
+        return true
     }
 
     private func traffic() throws(Failure) -> PipeTraffic {

@@ -60,7 +60,7 @@ struct TestReport {
         switch result.verdict {
         case .kept: return result.record.workload.checker.promise
         case .broken(let breach): return ReadableText.onOneLine(breach.text)
-        case .unknown(let reason): return reason
+        case .unknown(let reason): return ReadableText.onOneLine(reason)
         }
     }
 
@@ -68,6 +68,11 @@ struct TestReport {
         let (tone, word): (Style.Tone, String) =
             isValid == true ? (.good, "✓ valid") : isValid == false ? (.bad, "✗ not valid") : (.caution, "? unknown")
         return style(tone, word + ":") + " " + ReadableText.harmless(reason)
+    }
+
+    private var advice: String? {
+        guard result.wasOverloaded else { return result.mishap?.advice }
+        return "Either the nodes pass messages on without end, or this machine is too slow for them. Try a lower --rate"
     }
 
     /// What Maelstrom would let pass.
@@ -80,8 +85,7 @@ struct TestReport {
     // MARK: The proof
 
     private var proof: [String] {
-        guard isValid == false else { return [] }
-        let remarks = [result.mishap?.advice, settling, staleness, leniency.map { "This rule is ours. \($0)" }]
+        let remarks = [advice, settling, staleness, leniency.map { "This rule is ours. \($0)" }]
             .compactMap(\.self)
         return [remarks.map { "  \(ReadableText.harmless($0))" }, timeline.isEmpty ? [] : [""] + timeline, excerpts]
             .flatMap(\.self)
@@ -91,9 +95,6 @@ struct TestReport {
         guard let breach = result.breach, breach.property != .safety, result.settling >= .seconds(1) else { return nil }
         return
             "That was still so \(Int(result.settling.seconds)) s after the last \(result.history.faults.isEmpty ? "request" : "fault and request")"
-            + (result.wasOverloaded
-                ? ". All processors were busy, so this machine may be too slow for the nodes; try a lower --rate"
-                : "")
     }
 
     private var staleness: String? {
@@ -250,7 +251,7 @@ struct TestReport {
         let text = { JSONValue.optional($0, JSONValue.string) }
         return [
             "valid": .optional(isValid, JSONValue.bool), "reason": .string(reason),
-            "advice": text(result.mishap?.advice),
+            "advice": text(advice),
             "broken": text(result.mishap != nil ? "protocol" : result.breach?.promise),
             "beyond_maelstrom": text(leniency),
             "witnesses": .array(result.shownWitnesses.map { $0.json() }),

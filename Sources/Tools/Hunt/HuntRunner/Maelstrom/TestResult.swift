@@ -20,7 +20,7 @@ struct TestResult {
     var messages = 0
     /// Whether seq-kv answered from an old state the last time that the final reads were wrong.
     var hasReadStaleState = false
-    /// Whether the nodes were still sending, and the processors were busy all the time that the nodes had to agree.
+    /// Whether the verdict is unknown because the nodes were still working when their time to agree was up.
     var wasOverloaded = false
 
     init(_ record: TestRecord) {

@@ -46,7 +46,8 @@ def flood(folder: Path, node: Path, topology: str) -> tuple[float, float, list[f
 
 def verdict(folder: Path, workload: str, program: list[object]) -> tuple[float, float]:
     """Returns the seconds from the time limit to the first line, with the nodes' start and the final reads, and the megabytes."""
-    seconds = REQUESTS // 1000 + 1
+    # The clients make fewer requests than the rate while the machine is slow.
+    seconds = REQUESTS // 1000 + 2
     options = ["--node-count", 2, "--concurrency", "4n", "--rate", 1000, "--time-limit", seconds, "--", *program[1:]]
     began = time.monotonic()
     process = start(folder, command(workload, str(program[0]), *options))

@@ -40,7 +40,7 @@ final class LogRescue {
         return now < pauseEnd ? true : try stray.copy()
     }
 
-    /// Takes the place of ``look(now:)`` if the caller has just found the same file at the log's path. Returns whether it has.
+    /// Notes the log's new end if `live` is still the same file. If it returns false, call ``look(now:)``.
     func confirm(_ live: LogSegment) -> Bool {
         guard stray == nil, live.identity == last?.identity else { return false }
         last?.end = live.range.upperBound

@@ -67,7 +67,7 @@ package struct DatagramQueue {
         let (link, type) = (context.link, bytes.messageType)
         var context = context
         context.marks = .datagram
-        // Most datagrams meet no fault.
+        // A link without faults, traps or waiting datagrams needs none of the checks below.
         if !isCut, !link.isImpaired, !context.hasTraps, isEmpty {
             context.report(datagram: bytes, type: type, isLost: false)
             return .passes

@@ -20,7 +20,7 @@ enum RelayLimits {
     static let busyPollTime: Duration = .microseconds(50)
     /// How long messages are gathered before they are reported.
     static let reportPause: Duration = .milliseconds(10)
-    /// The same while nobody waits for them, unless they reach ``unwatchedReportBytes``.
+    /// How long messages are gathered while no client reads them. At ``unwatchedReportBytes`` the shorter pause applies.
     static let unwatchedReportPause: Duration = .milliseconds(250)
     static let unwatchedReportBytes = 256 << 10
     /// How many calls a daemon may have received after the last announced one. The factor allows for calls that signals

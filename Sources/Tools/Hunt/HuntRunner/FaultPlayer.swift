@@ -126,7 +126,8 @@ final class FaultPlayer {
         if !faults(.clock, on: [node]).isEmpty { set(.clock, on: [node], from: []) {} }
     }
 
-    /// Tells the daemon a node's current pause, clock or disk delay. If two faults of a kind overlap, the later one counts.
+    /// Sends the daemon the pause, clock change or disk delay that now applies to a node. If two faults of the same kind
+    /// overlap, the later one wins.
     ///
     /// - Parameter before: those that were active until now.
     private func set(_ kind: Fault.Kind, on nodes: [Int], from before: [Int], refused: @escaping () -> Void) {

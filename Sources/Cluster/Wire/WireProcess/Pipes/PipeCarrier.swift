@@ -43,7 +43,7 @@ final class PipeCarrier {
     unowned let wire: WireProcess
     /// As the daemon that has started the latest process has read it.
     var plan: MaelstromPlan
-    /// Indexed by the nodes' numbers, because each message needs several look-ups.
+    /// The index is the node's number. Each message needs several look-ups, and a dictionary would be slower.
     private var members: [Member?] = []
     private var clients: [Int: ClientPort.Client] = [:]
     private var nextClient = 0

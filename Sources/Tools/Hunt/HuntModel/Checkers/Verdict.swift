@@ -41,7 +41,7 @@ package struct Breach: Equatable, Sendable {
     /// What Maelstrom would let pass, if the breach is of a rule that goes beyond Maelstrom's.
     package var leniency: String?
 
-    /// Whether a request that proves the breach has timed out. A busy machine can cause that, too.
+    /// True if the evidence includes a request that timed out. On a busy machine, a correct program can time out too.
     package var restsOnTimeout: Bool {
         guard case .availability = property else { return false }
         return witnesses.contains { $0.outcome == .unknown && !$0.answer.isFromNode }

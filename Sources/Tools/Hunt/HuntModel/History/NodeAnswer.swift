@@ -56,7 +56,7 @@ package struct NodeAnswer: Equatable, Sendable {
         self.outcome = outcome
         self.values = values
         self.text = text
-        // Most texts are one word, such as `read_ok`, and need none of Unicode's tables.
+        // Most answers are one ASCII word, such as `read_ok`. They skip the clean-up below, which is slow.
         if text.utf8.count <= Self.maxTextLength, text.utf8.allSatisfy({ 0x21...0x7E ~= $0 }) { return }
         let start = text.prefix(Self.maxTextLength)
         let line = start.split(whereSeparator: \.isWhitespace).joined(separator: " ")

@@ -20,7 +20,7 @@ struct TestResult {
     var messages = 0
     /// Whether seq-kv answered from an old state the last time that the final reads were wrong.
     var hasReadStaleState = false
-    /// Whether the verdict is unknown because the nodes were still working when their time to agree was up.
+    /// True if the nodes were still busy at the deadline for agreeing. The verdict is then unknown.
     var wasOverloaded = false
 
     init(_ record: TestRecord) {

@@ -60,7 +60,7 @@ package struct HuntPlan {
 
     /// Returns a note on the usual faults that this plan skips, and on how to add them.
     ///
-    /// - Returns: nil if the plan skips none, or if `kinds` is the user's own choice.
+    /// - Returns: nil if the hunt leaves out no usual fault, or if the user has chosen the faults in `kinds`.
     package func omission(from kinds: [Fault.Kind]) -> String? {
         guard kinds == Self.usual(for: cluster).faults else { return nil }
         return "kills, duplicates and other faults that Maelstrom never makes; add them with --faults usual,drop"

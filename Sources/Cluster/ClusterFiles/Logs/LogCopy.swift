@@ -3,21 +3,22 @@ import Posix
 
 /// Copies a log, together with its rotated parts, into one file while programs keep writing to it.
 package enum LogCopy {
-    /// How long to wait for a running rotation. The wait has a limit, because the program may hold the lock itself.
-    private static let timeout: Duration = .seconds(10)
     private static let pause: Duration = .milliseconds(10)
     private static let portionBytes: Int64 = 1 << 20
 
     /// Makes no file if there is no log.
     ///
+    /// - Parameter deadline: ends the wait for a running rotation, because the program may hold the log's lock itself.
+    /// - Returns: false if the log was still locked then. The copy is made anyway, but may have a gap.
     /// - Throws: EEXIST if the target's name is taken.
-    package static func make(of path: String, at target: String) throws(SystemCallError) {
-        guard try FileInfo.ifExists(at: path) != nil else { return }
+    package static func make(of path: String, at target: String, deadline: Instant) throws(SystemCallError) -> Bool {
+        guard try FileInfo.ifExists(at: path) != nil else { return true }
         // This lock keeps a ``LogRotation`` from renaming and shortening the files during the copy.
         let live = try File.open(path, .reading)
-        let deadline = MonotonicClock.now() + timeout
-        while try !live.tryLocking(), MonotonicClock.now() < deadline {
+        var hasLock = try live.tryLocking()
+        while !hasLock, MonotonicClock.now() < deadline {
             _ = try Readable.wait(for: [], until: MonotonicClock.now() + pause)
+            hasLock = try live.tryLocking()
         }
         let copy = try File.open(target, .creating, mode: 0o644)
         for segment in LogSegment.all(of: path) {
@@ -28,5 +29,6 @@ package enum LogCopy {
             }
         }
         _ = consume live
+        return hasLock
     }
 }

@@ -64,12 +64,24 @@ import Testing
 
     @Test(arguments: places) func aCopyHasAllPartsInOneFile(place: String) throws {
         try withLog(in: place) { path in
-            try LogCopy.make(of: path, at: "\(path)-copy")
+            #expect(try LogCopy.make(of: path, at: "\(path)-copy", deadline: MonotonicClock.now()))
             #expect(try names(beside: path) == [])
             try writeAndRotate(path, lines: 30_000, by: 5_000, keep: 20)
-            try LogCopy.make(of: path, at: "\(path)-copy")
+            #expect(try LogCopy.make(of: path, at: "\(path)-copy", deadline: MonotonicClock.now()))
             let isWhole = try File.read("\(path)-copy", limitInBytes: 1 << 20) == numbered(0..<30_000)
             #expect(isWhole)
+        }
+    }
+
+    @Test(arguments: places) func aLockedLogIsCopiedAndReported(place: String) throws {
+        try withLog(in: place) { path in
+            let writer = try File.open(path, .appending)
+            try writer.writeAll(numbered(0..<10))
+            let isLocked = try writer.tryLocking()
+            let isSafe = try LogCopy.make(of: path, at: "\(path)-copy", deadline: MonotonicClock.now())
+            _ = consume writer
+            #expect(isLocked && !isSafe)
+            #expect(try File.read("\(path)-copy", limitInBytes: 1 << 10) == numbered(0..<10))
         }
     }
 

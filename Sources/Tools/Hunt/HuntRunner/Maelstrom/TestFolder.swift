@@ -13,6 +13,7 @@ import Posix
 struct TestFolder {
     static let page = "finding.html"
     static let history = "history.json"
+    private static let rotationTimeout: Duration = .seconds(10)
 
     /// The paths to show; nil for what was not saved.
     struct Saved {
@@ -75,9 +76,14 @@ struct TestFolder {
     }
 
     private func copyLogs(to folder: String) throws(SystemCallError) {
+        let deadline = MonotonicClock.now() + Self.rotationTimeout
         for node in cluster.nodes {
-            let log = cluster.mesh.layout.logPath(of: NodeName.name(of: node))
-            try LogCopy.make(of: log, at: "\(folder)/\(setup.plan.id(of: node)).log")
+            let (log, id) = (cluster.mesh.layout.logPath(of: NodeName.name(of: node)), setup.plan.id(of: node))
+            if try !LogCopy.make(of: log, at: "\(folder)/\(id).log", deadline: deadline) {
+                setup.invocation.console.note(
+                    "the saved log of \(id) may have a gap, because another process kept it locked"
+                )
+            }
         }
     }
 }

@@ -20,6 +20,7 @@ from .report import Figure
 SECONDS = 10
 LATENCY_MS = 100
 REQUESTS = 20_000
+RATE = 1000
 
 
 def start(folder: Path, words: list[str]) -> subprocess.Popen[str]:
@@ -44,11 +45,9 @@ def flood(folder: Path, node: Path, topology: str) -> tuple[float, float, list[f
     return report["messages"] / report["seconds"], share, sorted(took / 1000 - LATENCY_MS for took in times)
 
 
-def verdict(folder: Path, workload: str, program: list[object]) -> tuple[float, float]:
+def verdict(folder: Path, workload: str, program: list[object], seconds: int = REQUESTS // RATE + 1) -> tuple[float, float]:
     """Returns the seconds from the time limit to the first line, with the nodes' start and the final reads, and the megabytes."""
-    # The clients make fewer requests than the rate while the machine is slow.
-    seconds = REQUESTS // 1000 + 2
-    options = ["--node-count", 2, "--concurrency", "4n", "--rate", 1000, "--time-limit", seconds, "--", *program[1:]]
+    options = ["--node-count", 2, "--concurrency", "4n", "--rate", RATE, "--time-limit", seconds, "--", *program[1:]]
     began = time.monotonic()
     process = start(folder, command(workload, str(program[0]), *options))
     assert process.stdout is not None
@@ -58,8 +57,12 @@ def verdict(folder: Path, workload: str, program: list[object]) -> tuple[float, 
         rest = output.read()
     _, status, usage = os.wait4(process.pid, 0)
     process.returncode = os.waitstatus_to_exitcode(status)
-    if process.returncode != 0 or int(rest.split()[1]) < REQUESTS:
-        raise RuntimeError(f"{workload}: no valid test of {REQUESTS} requests:\n{first}{rest}")
+    if process.returncode != 0:
+        raise RuntimeError(f"{workload}: the test is not valid:\n{first}{rest}")
+    requests = int(rest.split()[1])
+    if requests < REQUESTS:
+        # Slow nodes keep the clients below the rate, so the test needs more time.
+        return verdict(folder, workload, program, seconds * REQUESTS // requests + 2)
     return took, usage.ru_maxrss / 1000
 
 

@@ -47,6 +47,7 @@ def test_faults_meet_the_messages(piped, wire):
     ask(cluster, 2, type="broadcast", message=8)
     eventually(lambda: held(cluster, 1) == [8], "the value to arrive")
     assert held(cluster, 3) == [7]
+    assert [(one["to"], one.get("duplicated", False)) for one in messages(cluster)[2:]] == [("node-1", True), ("node-3", False)]
 
 
 def test_a_restarted_node_is_greeted_again(piped):

@@ -35,6 +35,7 @@ def test_a_right_node_is_valid(tmp_path, workload):
     ("echo", "shouts", [], r'returns "HELLO (\d+)" for "hello \1"', False),
     ("unique-ids", "no-prefix", [], r"gives out the id \d+, which n\d had given out before", False),
     ("broadcast", "sends-once", PARTITIONS, r"lacks? \d+, which n\d had acknowledged", True),
+    ("broadcast", "invents", [], r"has 77777, which no client has written", True),
     ("g-set", "doubles", [], r"has \d+ twice", True),
     ("g-counter", "stale-read", ["--node-count", 15, "--rate", 300], r"counts \d+, although the acknowledged", False),
     ("pn-counter", "one-maximum", ["--seed", 1], r"counts -?\d+, although", False),

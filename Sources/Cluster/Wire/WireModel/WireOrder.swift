@@ -20,7 +20,7 @@ package enum WireOrder: Equatable, Sendable {
     case holding(pid: Int, call: UInt64)
     /// Relay between two sockets: the dialler's, and the one that leads to the accepter.
     case relay(id: Int, from: String, to: String)
-    /// Greet a process, and carry its messages. Report ``WireReport/piped(pid:members:isReady:)`` once it has answered.
+    /// Greet a process, and carry its messages. Report ``PipeReport/piped(pid:members:isReady:)`` once it has answered.
     case pipes(PipeOrder)
     /// Drop all messages on pipes, and empty the services. No node runs.
     case forgetPipes

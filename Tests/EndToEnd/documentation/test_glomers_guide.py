@@ -17,11 +17,13 @@ def matches(printed, shown):
 
 @pytest.mark.timeout(300)
 def test_the_bug_is_found_understood_and_mended(cluster, type_command):
-    *before, (again, mended) = examples(GUIDE)
-    for command, shown in before:
+    mend = re.search(r"above the line `(.*?)`\n\n```python\n(.*?)```", GUIDE.read_text(), re.DOTALL)
+    node, failed = cluster.directory / "node.py", None
+    for command, shown in examples(GUIDE):
+        if command == failed:
+            node.write_text(node.read_text().replace(mend[1], f"{mend[2]}\n{mend[1]}"))
+        if shown.startswith("✗"):
+            failed = command
         printed = type_command(command, code=int(shown.startswith("✗")))
         assert matches(printed, shown), f"{command}: {printed}"
-    node = cluster.directory / "node.py"
-    mend = re.search(r"above the line `(.*?)`\n\n```python\n(.*?)```", GUIDE.read_text(), re.DOTALL)
-    node.write_text(node.read_text().replace(mend[1], f"{mend[2]}\n{mend[1]}"))
-    assert matches(type_command(again), mended)
+    assert mend[2] in node.read_text()

@@ -27,6 +27,9 @@ enum Program {
         do {
             let (verb, arguments) = try ArgumentParser.parse(words, verbs: Verb.all)
             console = Console(environment: environment, arguments: arguments)
+            for option in arguments.respelled {
+                console.note("\(option) has a typographic dash in your command; it counts as the option anyway")
+            }
             return try run(verb, arguments, console, since: start).rawValue
         } catch {
             console.report(error)

@@ -111,6 +111,16 @@ def test_what_is_not_supported_is_refused_by_name(tmp_path, words, sentence):
     assert result.returncode == 2 and sentence in result.stderr and not (tmp_path / "store").exists(), result.stderr
 
 
+def test_the_en_dash_of_challenge_6c_does_not_switch_partitions_off(tmp_path):
+    result = run(tmp_path, command("txn-rw-register", NODE, "--json", "txn-rw-register", "\N{EN DASH}-nemesis", "partition"))
+    assert "cut off" in json.loads(result.stdout)["faults"][0] and "--nemesis has a typographic dash" in result.stderr
+
+
+def test_a_word_that_goes_to_the_program_is_shown(tmp_path):
+    result = run(tmp_path, command("echo", program(tmp_path, ECHO), "--nemesis", "partition", "kill"))
+    assert result.returncode == 0 and re.search(r"arguments +kill \(passed to your program\)", result.stdout), result.stdout
+
+
 def test_nodes_count_from_1_without_node_count_and_their_logs_can_be_followed(tmp_path):
     result = run(tmp_path, [SUPERVISOR, "maelstrom", "test", "-w", "echo", "--bin", NODE, "--time-limit", "1", "--log-stderr", "echo"])
     assert result.returncode == 0 and "n5 | I am n5 of ['n1', 'n2', 'n3', 'n4', 'n5']" in result.stderr

@@ -56,6 +56,23 @@ import Testing
         #expect(try parse("up", "").arguments.operands == [""])
     }
 
+    @Test(arguments: [
+        (["–-lines", "5"], "--lines"), (["-–lines", "5"], "--lines"), (["—lines=5"], "--lines=5"), (["−n", "5"], "-n"),
+    ])
+    func anOptionMayHaveTypographicDashes(words: [String], plain: String) throws {
+        let arguments = try ArgumentParser.parse(["logs"] + words, verbs: Verb.all).arguments
+        #expect(arguments[Logs.lines] == "5")
+        #expect(arguments.respelled == [plain])
+        #expect(arguments.operands == [])
+    }
+
+    @Test func otherWordsKeepTheirTypographicDashes() throws {
+        #expect(try parse("logs", "–nothing", "—", "--", "—json").arguments.operands == ["–nothing", "—", "—json"])
+        #expect(try parse("exec", "1", "echo", "—json").arguments.operands == ["1", "echo", "—json"])
+        #expect(try parse("logs", "-C", "—json").arguments[.directory] == "—json")
+        #expect(try parse("logs", "--json").arguments.respelled == [])
+    }
+
     @Test func whatIsUnknownIsRefusedWithTheNearest() {
         #expect(failure("stauts")?.message == "unknown verb \"stauts\"; did you mean status?")
         #expect(failure("stat")?.message == "unknown verb \"stat\"; did you mean status?")

@@ -6,6 +6,9 @@ import ClusterConfig
 /// `--name value`, `-nVALUE` or `-n VALUE`, and letters may be joined. After `--` every word is an operand. So is a negative
 /// number, which then gets an error about the number instead of "unknown option", and the command that a verb runs.
 package struct ArgumentParser {
+    /// The hyphen, and what typesetting turns it into: Unicode's hyphens, dashes and minus sign.
+    private static let dashes: String = "-\u{2010}\u{2011}\u{2012}\u{2013}\u{2014}\u{2212}"
+
     private let verbs: [Verb]
     private var verb: Verb?
     private var arguments = ParsedArguments()
@@ -30,15 +33,34 @@ package struct ArgumentParser {
                 parser.arguments.operands += [word] + rest
                 break
             }
-            if word.hasPrefix("--") {
-                try parser.takeLong(word.dropFirst(2), &rest)
-            } else if word.hasPrefix("-"), word != "-", Double(word) == nil {
-                try parser.takeLetters(word.dropFirst(), &rest)
-            } else {
-                try parser.takeOperand(word)
-            }
+            let plain = parser.plainSpelling(of: word)
+            if let plain { parser.arguments.respelled.append(plain) }
+            try parser.takeWord(plain ?? word, &rest)
         }
         return (parser.verb, parser.arguments)
+    }
+
+    /// Returns a known option with hyphens in place of its typographic dashes; nil for any other word.
+    ///
+    /// People copy commands from web pages. That of Gossip Glomers' challenge 6c has an en dash in `--nemesis`, and would
+    /// test without partitions if the word were an operand.
+    private func plainSpelling(of word: String) -> String? {
+        let start = word.prefix(while: Self.dashes.contains)
+        if start.allSatisfy(\.isASCII) { return nil }
+        let rest = word[start.endIndex...]
+        let name = rest.prefix { $0 != "=" }
+        let hyphens = name.count == 1 ? "-" : "--"
+        return known.contains { $0.isSpelled(hyphens + name) } ? hyphens + rest : nil
+    }
+
+    private mutating func takeWord(_ word: String, _ rest: inout ArraySlice<String>) throws(Failure) {
+        if word.hasPrefix("--") {
+            try takeLong(word.dropFirst(2), &rest)
+        } else if word.hasPrefix("-"), word != "-", Double(word) == nil {
+            try takeLetters(word.dropFirst(), &rest)
+        } else {
+            try takeOperand(word)
+        }
     }
 
     private var hasReachedCommand: Bool { verb?.takesCommand == true && !arguments.operands.isEmpty }
@@ -108,6 +130,8 @@ package struct ParsedArguments: Equatable, Sendable {
     private var values: [String: String] = [:]
     /// The name of an option that was given twice, with different values.
     package private(set) var contradicted: String?
+    /// The options that were typed with a typographic dash, in their plain spelling.
+    package fileprivate(set) var respelled: [String] = []
 
     package init() {}
 

@@ -176,7 +176,7 @@ struct TestReport {
     private var figures: [String] {
         let rows = [
             ("requests", requests), ("messages", messages), ("stable latency", latencies), ("faults", faults),
-            ("agreement", agreement),
+            ("agreement", agreement), ("arguments", programArguments),
         ]
         return table(rows.compactMap { name, text in text.map { (name, $0) } })
     }
@@ -228,6 +228,12 @@ struct TestReport {
     private var agreement: String? {
         isValid == true && !result.hasReadStaleState && result.settling >= .milliseconds(100)
             ? "\(ReadableText.span(result.settling)) after the last request" : nil
+    }
+
+    /// The words that went to the program. The user may have meant them for the test, as in `--nemesis partition kill`.
+    private var programArguments: String? {
+        let words = setup.programArguments.map(ReadableText.forShell)
+        return words.isEmpty ? nil : Self.clipped(words.joined(separator: " ")) + " (passed to your program)"
     }
 
     private func table(_ rows: [(String, String)]) -> [String] {

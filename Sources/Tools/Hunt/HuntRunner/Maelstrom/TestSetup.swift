@@ -76,6 +76,7 @@ struct TestSetup {
 
     private var arguments: ParsedArguments { invocation.arguments }
     private var verb: Verb { invocation.verb }
+    var programArguments: [String] { Array(arguments.operands.dropFirst()) }
 
     /// How long a client waits for a reply. Those of lin-kv give up sooner, so that they find a new leader.
     var replyTime: Duration {
@@ -95,7 +96,7 @@ struct TestSetup {
         try readClients()
         try readIsolation()
         cluster.name = plan.workload.rawValue
-        cluster.worker.command = [try program()] + arguments.operands.dropFirst()
+        cluster.worker.command = [try program()] + programArguments
         (cluster.maelstrom, cluster.lifecycle.restart) = (plan, .never)
     }
 
@@ -220,7 +221,7 @@ struct TestSetup {
         let typed = Self.options.filter { $0 != Self.seed }.flatMap { option in
             arguments[option].map { ["--\(option.name)"] + (option.value == nil ? [] : [$0]) } ?? []
         }
-        let rest = arguments.operands.count > 1 ? ["--"] + arguments.operands.dropFirst() : []
+        let rest = programArguments.isEmpty ? [] : ["--"] + programArguments
         return (["supervisor", "maelstrom", "test"] + typed + ["--seed", String(seed)] + rest).map(
             ReadableText.forShell
         ).joined(separator: " ")

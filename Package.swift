@@ -101,11 +101,28 @@ let package = Package(
         .executable(name: "node-worker", targets: ["NodeWorker"]),
         .executable(name: "websocket-echo", targets: ["WebSocketEcho"]),
     ],
-    targets: executables + tools + cluster + mesh + network + base + tests,
+    targets: withIndirectDependencies(executables + tools + cluster + mesh + network + base + tests),
     swiftLanguageModes: [.v6]
 )
 
 // MARK: How targets are built
+
+/// Makes each target depend on all libraries below it.
+///
+/// SwiftPM compiles a target again only if a direct dependency has changed. After `git pull`, a target that imports a
+/// lower one would keep its old code, and the build could fail to link.
+func withIndirectDependencies(_ targets: [Target]) -> [Target] {
+    let direct = Dictionary(uniqueKeysWithValues: targets.map { ($0.name, $0.dependencyNames) })
+    func below(_ name: String) -> Set<String> {
+        direct[name, default: []].reduce([]) { $0.union([$1]).union(below($1)) }
+    }
+    for target in targets {
+        let indirect = below(target.name).subtracting(target.dependencyNames)
+        let libraries = targets.filter { $0.type == .regular && indirect.contains($0.name) }
+        target.dependencies += libraries.map { .byName(name: $0.name) }
+    }
+    return targets
+}
 
 /// Warnings are errors only in `.ci/run`, so that a later compiler can still build this package.
 enum Build {
@@ -144,6 +161,10 @@ enum Build {
 }
 
 extension Target {
+    var dependencyNames: [String] {
+        dependencies.compactMap { if case .byNameItem(let name, _) = $0 { name } else { nil } }
+    }
+
     static func library(_ folder: String, on below: [Dependency] = [], _ build: Build = .usual) -> Target {
         .target(name: name(of: folder), dependencies: below, path: "Sources/\(folder)", swiftSettings: build.settings)
     }
@@ -168,7 +189,7 @@ extension Target {
 
     static func unitTests(of folder: String, with others: [Dependency] = []) -> Target {
         let subject = name(of: folder)
-        return .tests("\(subject)Tests", in: "Tests/Unit/\(folder)Tests", on: [.target(name: subject)] + others)
+        return .tests("\(subject)Tests", in: "Tests/Unit/\(folder)Tests", on: [.byName(name: subject)] + others)
     }
 
     static func tests(_ name: String, in path: String, on below: [Dependency]) -> Target {

@@ -14,7 +14,7 @@ LEVELS = {"Supervisor": 5, "NodeWorker": 5, "Tools": 4, "Cluster": 3, "Mesh": 2,
 
 @pytest.fixture(scope="module")
 def targets(tmp_path_factory):
-    """The folder of each target in Sources, and the targets that it lists."""
+    """The folder of each target in Sources, and the targets that it depends on."""
     command = ["swift", "package", "--scratch-path", tmp_path_factory.mktemp("package"), "dump-package"]
     return {
         target["name"]: (Path(target["path"]), {next(iter(each.values()))[0] for each in target["dependencies"]})
@@ -30,10 +30,6 @@ def files_with(pattern, folder="Sources"):
 def imports(folder):
     text = "".join(file.read_text() for file in (ROOT / folder).rglob("*.swift"))
     return set(re.findall(r"^import (\w+)", text, re.MULTILINE))
-
-
-def below(name, targets):
-    return {lower for direct in targets[name][1] for lower in {direct} | below(direct, targets)}
 
 
 def kinds():
@@ -56,7 +52,8 @@ def test_the_table_has_every_target(targets):
 
 
 def test_a_target_imports_only_what_is_below_it(targets):
-    allowed = {name: below(name, targets) | {"Glibc"} for name in targets}
+    """Each import has to be a dependency of the target itself, or SwiftPM does not compile the target again after a change."""
+    allowed = {name: below | {"Glibc"} for name, (_, below) in targets.items()}
     assert [(name, other) for name, (path, _) in targets.items() for other in imports(path) - allowed[name]] == []
 
 

@@ -36,6 +36,7 @@ LONG = ["--time-limit", 3600, "--node-count", 1]
     ('send("seq-kv", {}, source="lin-kv")', r"whose src is a service"),
     ("os.dup2(2, 1); reply()", r"has closed or redirected its standard output"),
     ('reply(type="init")', r"is no init_ok"),
+    ('reply(type="error", code=10)', r"is no init_ok[^\n]*\n.*needs a handler for init"),
     ("reply(in_reply_to=0)", r"init, whose msg_id is 1, with a reply that has in_reply_to 0"),
     (GREETED + 'send(message["src"], {"type": "echo_ok", "echo": 1})', r"echo, whose msg_id is 1, with a reply that lacks in_reply_to"),
     (GREETED + 'reply(echo=body["echo"], in_reply_to=1)', r"echo, whose msg_id is 2, with a reply that has in_reply_to 1"),

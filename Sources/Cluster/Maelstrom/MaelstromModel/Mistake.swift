@@ -144,6 +144,10 @@ extension Mistake {
     }
 
     package static func wrongType(of reply: JSONValue, to request: String) -> Mistake {
-        wrongReply(reply, to: request, flaw: "is no \(request)_ok", advice: "Give the reply the type \(request)_ok")
+        let advice =
+            reply["type"] == "error"
+            ? "Every node needs a handler for \(request) that answers \(request)_ok, even if it ignores the content"
+            : "Give the reply the type \(request)_ok"
+        return wrongReply(reply, to: request, flaw: "is no \(request)_ok", advice: advice)
     }
 }

@@ -62,6 +62,21 @@ def test_a_planted_bug_is_caught(tmp_path, workload, bug, options, reason, is_ou
     assert judged.returncode == 1 and document["reason"] in judged.stdout
 
 
+@pytest.mark.parametrize("padding", [0, 60_000], ids=["a short log", "a rotated log"])
+def test_the_log_of_a_failure_ends_with_the_request_that_it_is_about(tmp_path, padding):
+    """The one client asks as fast as the node answers. Requests 5 and 20 get the same id, and a flood follows in the log."""
+    binary = program(tmp_path, GREETED + f"""\
+number = body["msg_id"]
+os.write(2, b"request %d\\n" % number)
+if number == 21: os.write(2, (b"x" * {padding} + b"\\n") * 250)
+reply(id=5 if number == 20 else number)""")
+    output = run(tmp_path, command("unique-ids", binary, "--node-count", 1, "--rate", 5000, "--time-limit", 2)).stdout
+    assert [int(number) for number in re.findall(r"request (\d+)\n", output)] == [1, 2, 3, 4, 5, 16, 17, 18, 19, 20], output
+    assert re.findall(r"([\d.]+ s)  client ←", output) == re.findall(r"n0's log at (.*):", output)
+    page = (tmp_path / "store/latest/finding.html").read_text()
+    assert [int(number) for number in re.findall(r'"request (\d+)"', page)] == list(range(1, 21))
+
+
 def test_read_uncommitted_allows_what_read_committed_forbids(tmp_path):
     assert report(tmp_path, "txn-rw-register", "--node-count", 1, "--consistency-models", "read-uncommitted", bug="aborts")["valid"]
 

@@ -28,6 +28,8 @@ package final class LogFile {
     /// The next position to read, counted from the beginning of the whole log; nil for the beginning of the file.
     private var position: Int64?
     private var historyEnd: Int64 = 0
+    /// The position from which bytes are read but not returned.
+    private var cutoff: Int64 = .max
     private var earliest: Int64 = .min
     private var unsettledSince: Instant?
     private var splitter: LineSplitter
@@ -90,8 +92,12 @@ package final class LogFile {
     package var end: Int64 { LogTail(segments: LogSegment.all(of: path)).end }
 
     /// Returns the lines behind an earlier ``end``, or the last of them, including an incomplete one.
-    package func lines(from start: Int64, atMostBytes limit: Int64) -> [LogLine] {
+    ///
+    /// - Parameter end: leaves out the bytes from this position on.
+    package func lines(from start: Int64, to end: Int64 = .max, atMostBytes limit: Int64) -> [LogLine] {
         begin(last: 0)
+        (historyEnd, cutoff) = (min(historyEnd, end), end)
+        defer { cutoff = .max }
         position = max(start, historyEnd - limit)
         var lines: [LogLine] = []
         while let more = nextOfHistory() { lines += more }
@@ -111,7 +117,8 @@ package final class LogFile {
             case .bytes(let bytes):
                 let start = position.map { $0 - Int64(bytes.count) }
                 let isNew = start.map { $0 >= historyEnd } ?? true
-                lines += splitter.take(bytes, at: start, arrival: isNew ? Timestamp.now().milliseconds : nil)
+                let wanted = bytes.dropLast(Int(max(position ?? cutoff, cutoff) - cutoff))
+                lines += splitter.take(wanted, at: start, arrival: isNew ? Timestamp.now().milliseconds : nil)
                 hasMore = bytes.count == Self.portion
                 if hasMore || !leave(file, &lines) { return lines }
             case .unsettled:

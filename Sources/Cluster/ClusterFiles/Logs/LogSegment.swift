@@ -179,7 +179,7 @@ struct LogTail {
 }
 
 /// An open file of a log.
-final class OpenLog {
+package final class OpenLog {
     /// Nil for the live file.
     let segment: LogSegment?
     private let path: String
@@ -187,7 +187,7 @@ final class OpenLog {
     private let identity: FileInfo.Identity
 
     /// Opens the live file; fails if it is missing or unreadable.
-    convenience init?(_ path: String) {
+    package convenience init?(_ path: String) {
         self.init(path, nil)
     }
 
@@ -215,6 +215,15 @@ final class OpenLog {
         guard let size = try? FileInfo(of: descriptor, path: path).sizeInBytes else { return nil }
         let first = (try? descriptor.firstData()) ?? size
         return min(first, size)..<size
+    }
+
+    /// The position behind the live file's last byte; nil while a rotation makes it uncertain.
+    package var end: Int64? {
+        let before = start
+        guard before?.cut ?? 0 == 0, let info = try? FileInfo(of: descriptor, path: path), start == before else {
+            return nil
+        }
+        return (before?.position ?? 0) + info.sizeInBytes
     }
 
     /// Whether the file was replaced by another one with the same name.

@@ -62,6 +62,24 @@ import Testing
         }
     }
 
+    @Test(arguments: places) func anEarlierEndStillFindsItsLines(place: String) throws {
+        try withLog(in: place) { path in
+            let writer = try File.open(path, .appending)
+            let open = try #require(OpenLog(path))
+            var ends: [Int64] = [0]
+            for part in 0..<6 {
+                try writer.writeAll(numbered(part * 5_000..<(part + 1) * 5_000))
+                ends.append(try #require(open.end))
+                try rotate(path, keep: 20)
+            }
+            let log = LogFile(of: "node-1", at: path, timeout: .zero)
+            for part in 0..<6 {
+                let lines = log.lines(from: ends[part], to: ends[part + 1], atMostBytes: 1 << 20)
+                expect(lines.map(\.text), are: part * 5_000..<(part + 1) * 5_000)
+            }
+        }
+    }
+
     @Test(arguments: places) func aCopyHasAllPartsInOneFile(place: String) throws {
         try withLog(in: place) { path in
             #expect(try LogCopy.make(of: path, at: "\(path)-copy", deadline: MonotonicClock.now()))

@@ -39,6 +39,8 @@ package struct Call: Equatable, Sendable {
     package var step: ClientRequest?
     /// The number of the test client that made this call. Each client makes one call at a time.
     package var client: Int?
+    /// How many bytes the node had logged when this call of a test ended; nil if that is not known.
+    package var logEnd: Int64?
 
     package init(
         _ operation: ClientOperation,

@@ -59,7 +59,7 @@ final class MaelstromTest {
         line.clear()
         watch.finish()
         if let clients { result.record = clients.record }
-        let (folder, logs) = (TestFolder(setup, cluster), TestLogs(cluster, setup, origin: result.start))
+        let (folder, logs) = (TestFolder(setup, cluster), TestLogs(cluster, setup))
         if case .failure(let failure) = played {
             if let path = folder.save(nil, logs).logs { note("the logs so far are in \(path)") }
             throw failure
@@ -91,8 +91,9 @@ final class MaelstromTest {
 
     private func makeClients() -> TestClients {
         let mesh = cluster.mesh
-        let nodes = cluster.nodes.map {
-            (setup.plan.id(of: $0), SocketAddress.loopbackIPv4(port: UInt16(mesh.node($0).port)))
+        let nodes = cluster.nodes.map { number -> TestClients.Target in
+            let log = OpenLog(mesh.layout.logPath(of: NodeName.name(of: number)))
+            return (setup.plan.id(of: number), .loopbackIPv4(port: UInt16(mesh.node(number).port)), log)
         }
         let made = TestClients(
             result.record,

@@ -56,8 +56,7 @@ struct TestPage {
         }
         try addMessages(of: cluster, to: &run)
         for call in witnesses {
-            for line in logs.lines(of: call.node, until: call.ended, count: Self.logLines)
-            where !hasShown(line, before: call) { run.add(line) }
+            for line in logs.lines(until: call, among: witnesses, count: Self.logLines) { run.add(line) }
         }
         for (time, text) in history.sentences(witnesses: witnesses, writes: checker.needs.writes) {
             run.add(step: setup.renamed(text), atMicroseconds: microseconds(at: time))
@@ -77,14 +76,6 @@ struct TestPage {
         var status = try ControlClient(cluster.mesh.layout, cluster.waiter).status()
         for index in status.nodes.indices { status.nodes[index].name = setup.plan.id(of: status.nodes[index].number) }
         return run.document(status, configuration: nil, savedAt: .now())
-    }
-
-    /// Whether the excerpt for an earlier witness at the same node has the line already.
-    private func hasShown(_ line: LogLine, before call: Call) -> Bool {
-        witnesses.contains {
-            $0.node == call.node && $0.ended < call.ended
-                && line.milliseconds * 1_000 <= microseconds(at: $0.ended + TestLogs.slack)
-        }
     }
 
     private func addMessages(of cluster: HuntedCluster, to run: inout SavedRun) throws(Failure) {

@@ -10,7 +10,6 @@ import MaelstromModel
 struct TestReport {
     private static let logLines = 5
     private static let logLinesOfMishap = 15
-    private static let maxLoggingNodes = 2
     private static let maxFaults = 4
     private static let maxLineLength = 120
     private static let quantiles: [(name: String, share: Double)] = [
@@ -109,38 +108,38 @@ struct TestReport {
             witnesses.contains { $0.time.overlaps(fault.time) }
                 || fault.active.fault.kind.kills && witnesses.contains { fault.time.lowerBound < $0.began }
         }
-        let rows =
+        let groups =
             faults.suffix(Self.maxFaults).map {
-                ($0.time.lowerBound, [style(.caution, setup.renamed($0.active.beginning))])
-            } + witnesses.map { ($0.began, lines(of: $0)) }
+                ($0.time.lowerBound, [row(style(.caution, setup.renamed($0.active.beginning)), at: $0.time.lowerBound)])
+            } + witnesses.map { ($0.began, rows(of: $0)) }
         let omitted = (result.breach?.witnesses.count ?? 0) - witnesses.count
-        return rows.sorted { $0.0 < $1.0 }.flatMap { time, lines in
-            let label = ReadableText.decimal(time.seconds, places: 3) + " s"
-            return lines.enumerated().map { style(.faint, Self.padded($0 == 0 ? label : "", to: 11)) + "  " + $1 }
-        }
-            + (omitted > 0
-                ? [
-                    style(
-                        .faint,
-                        Self.padded("", to: 13)
-                            + "and \(ReadableText.count(omitted, "more request")), marked in \(TestFolder.history)"
-                    )
-                ] : [])
+        let rest = "and \(ReadableText.count(omitted, "more request")), marked in \(TestFolder.history)"
+        return groups.sorted { $0.0 < $1.0 }.flatMap(\.1) + (omitted > 0 ? [row(style(.faint, rest), at: nil)] : [])
     }
 
-    private func lines(of call: Call) -> [String] {
+    /// Returns a request and its reply. Each has its time, so that calls which overlap do not seem to follow each other.
+    private func rows(of call: Call) -> [String] {
+        let (trips, answer) = (call.answer.roundTrips, call.answer)
         // A final read polls a log several times. The last poll proves that the message is missing.
-        let isPaged = result.breach?.property == .convergence && call.answer.gist == nil
-        guard let trip = isPaged ? call.answer.roundTrips.last : call.answer.roundTrips.first else {
-            return ["client → \(call.node)  \(call.answer.gist?.asked ?? call.operation.name): \(call.answer.text)"]
+        let isPaged = result.breach?.property == .convergence && answer.gist == nil
+        guard let last = trips.last else {
+            let asked = answer.gist?.asked ?? call.operation.name
+            return [row("client → \(call.node)  \(asked): \(answer.text)", at: call.began)]
         }
-        let reply = trip.reply.map { text(of: $0, in: call) } ?? (result.mishap == nil ? "(\(call.answer.text))" : nil)
-        let more = call.answer.roundTrips.count - 1
-        let rest =
-            more > 0 && !call.isAcknowledged
-            ? ["then \(call.answer.roundTrips[more].request.text()): \(call.answer.text)"] : []
-        return ["client → \(call.node)  \(Self.clipped(trip.request.text()))"]
-            + (reply.map { ["client ← \(call.node)  \($0)"] } ?? []) + rest
+        let trip = isPaged ? last : trips[0]
+        var rows = [row("client → \(call.node)  \(Self.clipped(trip.request.text()))", at: call.began)]
+        if let reply = trip.reply.map({ text(of: $0, in: call) }) ?? (result.mishap == nil ? "(\(answer.text))" : nil) {
+            // A call has no times for the replies before its last one.
+            rows.append(row("client ← \(call.node)  \(reply)", at: isPaged || trips.count == 1 ? call.ended : nil))
+        }
+        if trips.count > 1, !call.isAcknowledged {
+            rows.append(row("then \(last.request.text()): \(answer.text)", at: call.ended))
+        }
+        return rows
+    }
+
+    private func row(_ text: String, at time: Duration?) -> String {
+        style(.faint, Self.padded(time.map(Self.label) ?? "", to: 11)) + "  " + text
     }
 
     /// A long set is cut off, so the text says what it has of the value that the breach is about.
@@ -154,16 +153,15 @@ struct TestReport {
             + " (\(ReadableText.count(values.count, "value")), \(copies == 0 ? "without" : copies == 1 ? "with" : "\(copies) times") \(Self.clipped(value)))"
     }
 
-    /// The logs of the nodes that the failure is about, as far as they had got at that moment.
+    /// The logs at the first and the last witness, which usually are the cause and the wrong reply.
     private var excerpts: [String] {
         if let mishap = result.mishap {
             return excerpt("the end of \(mishap.node)'s log", logs.tail(of: mishap.node, lines: Self.logLinesOfMishap))
         }
-        var seen: Set<String> = []
-        return result.shownWitnesses.filter { seen.insert($0.node).inserted }.prefix(Self.maxLoggingNodes).flatMap {
-            call in
-            let title = "\(call.node)'s log at \(ReadableText.decimal(call.ended.seconds, places: 3)) s"
-            return excerpt(title, logs.lines(of: call.node, until: call.ended, count: Self.logLines))
+        let shown = Array(result.shownWitnesses.prefix(1) + result.shownWitnesses.dropFirst().suffix(1))
+        return shown.flatMap { call in
+            let title = "\(call.node)'s log at \(Self.label(call.ended))"
+            return excerpt(title, logs.lines(until: call, among: shown, count: Self.logLines))
         }
     }
 
@@ -287,6 +285,8 @@ struct TestReport {
         let start = text.prefix(length)
         return ReadableText.onOneLine(String(start)) + (start.endIndex < text.endIndex ? "…" : "")
     }
+
+    private static func label(_ time: Duration) -> String { ReadableText.decimal(time.seconds, places: 3) + " s" }
 
     private static func padded(_ text: String, to width: Int) -> String {
         String(repeating: " ", count: max(0, width - text.count)) + text

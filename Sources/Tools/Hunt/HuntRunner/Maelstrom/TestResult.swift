@@ -47,20 +47,16 @@ struct TestResult {
 
 /// The logs of a test's nodes.
 struct TestLogs {
-    /// Log times are estimates, so a line written this long after a call still belongs to it.
-    static let slack: Duration = .milliseconds(20)
+    private static let maxExcerptBytes: Int64 = 1 << 20
 
     private let paths: [String: String]
-    private let origin: Int64
 
-    /// - Parameter origin: the time from which those of calls count, in microseconds since 1970.
-    init(_ cluster: HuntedCluster, _ setup: TestSetup, origin: Int64) {
+    init(_ cluster: HuntedCluster, _ setup: TestSetup) {
         paths = Dictionary(
             uniqueKeysWithValues: cluster.nodes.map {
                 (setup.plan.id(of: $0), cluster.mesh.layout.logPath(of: NodeName.name(of: $0)))
             }
         )
-        self.origin = origin
     }
 
     func tail(of node: String, lines count: Int) -> [LogLine] {
@@ -68,15 +64,14 @@ struct TestLogs {
     }
 
     /// Returns the last lines that a node had written when a call ended.
-    func lines(of node: String, until time: Duration, count: Int) -> [LogLine] {
-        guard let path = paths[node] else { return [] }
-        let (log, end) = (LogFile(of: node, at: path), (origin + (time + Self.slack).nanoseconds / 1_000) / 1_000)
-        log.begin(last: .max)
-        var lines: [LogLine] = []
-        while let more = log.nextOfHistory() {
-            lines = (lines + more.prefix { $0.milliseconds <= end }).suffix(count)
-            if more.last?.milliseconds ?? end > end { break }
-        }
-        return lines
+    ///
+    /// It goes by position, because the times of lines are estimates: a busy node serves dozens of requests within their error.
+    ///
+    /// - Parameter shown: the calls that get an excerpt. Each begins behind the previous one of its node.
+    func lines(until call: Call, among shown: [Call], count: Int) -> [LogLine] {
+        guard let path = paths[call.node], let end = call.logEnd else { return [] }
+        let start = shown.filter { $0.node == call.node && $0.ended < call.ended }.compactMap(\.logEnd).max() ?? 0
+        let log = LogFile(of: call.node, at: path)
+        return log.lines(from: start, to: end, atMostBytes: Self.maxExcerptBytes).suffix(count)
     }
 }

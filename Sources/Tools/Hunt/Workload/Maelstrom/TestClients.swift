@@ -1,4 +1,5 @@
 import Basics
+import ClusterFiles
 import EventLoop
 import HuntModel
 import MaelstromLines
@@ -8,7 +9,7 @@ import Posix
 /// The clients of `maelstrom test`. Each belongs to one node, and has at most one request open.
 package final class TestClients {
     /// A node as its clients know it.
-    package typealias Target = (name: String, address: SocketAddress)
+    package typealias Target = (name: String, address: SocketAddress, log: OpenLog?)
 
     /// In seconds: longer than any test, and short enough for a `Duration`.
     private static let longestGap = 1e8
@@ -23,7 +24,7 @@ package final class TestClients {
     private let origin: Instant
     private let timeout: Duration
     private let nodeCount: Int
-    private let clients: [(node: String, link: MaelstromClient)]
+    private let clients: [(node: String, link: MaelstromClient, log: OpenLog?)]
     private let concurrency: Int
     private var idle: [Int]
     private var random: SeededGenerator
@@ -48,7 +49,7 @@ package final class TestClients {
         )
         // The final reads need a client for each node.
         clients = (0..<max(concurrency, nodes.count)).map { nodes[$0 % nodes.count] }.map {
-            ($0.name, MaelstromClient(of: $0.address, loop))
+            ($0.name, MaelstromClient(of: $0.address, loop), $0.log)
         }
         (nodeCount, idle, random) = (nodes.count, Array(0..<concurrency), SeededGenerator(seed: ~seed))
     }
@@ -110,7 +111,7 @@ package final class TestClients {
                 time: began...MonotonicClock.now() - origin,
                 answer
             )
-            call.client = client
+            (call.client, call.logEnd) = (client, clients[client].log?.end)
             if let mistake, self.mistake == nil { self.mistake = (call, mistake) }
             done(call)
         }

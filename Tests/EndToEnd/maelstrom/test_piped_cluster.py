@@ -156,6 +156,16 @@ def test_a_hunt_does_not_accuse_a_right_node(piped, workload):
     assert report.get("broken") is False and report["writes"] and "kill" not in report["faults"], result
 
 
+@pytest.mark.parametrize("workload", WORKLOADS)
+def test_a_write_that_the_hunt_repeats_does_not_count_against_the_node(piped, workload):
+    """The first attempt times out at the paused node, which carries it out after the second."""
+    cluster = piped(workload)
+    (cluster.directory / "hunt").mkdir()
+    (cluster.directory / "hunt/1.story").write_text("nodes 3\n0ms pause node-3 for 20ms\n1ms write v6 at node-3 and wait 30s for a leader")
+    result = cluster.run("hunt", "again", "--times", 1)
+    assert result.returncode == 0, result
+
+
 def test_a_hunt_shrinks_a_lost_broadcast(piped):
     cluster = piped("broadcast", "sends-once")
     (cluster.directory / "hunt.yaml").write_text("settle: 1s\nfaults: [cut]\n")

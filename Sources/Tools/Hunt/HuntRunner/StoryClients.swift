@@ -63,8 +63,7 @@ final class StoryClients {
             if isLast || call.outcome != .refused { calls.append(call) }
             if isLast { return finish(step) }
             retryCount += 1
-            // A node has redirected to the old leader. The program may ignore a value that it has acknowledged before.
-            if call.isAcknowledged { write.value = OwnWrite.leaderSearch.value(retryCount) }
+            if isValueSpent(by: call) { write.value = OwnWrite.leaderSearch.value(retryCount) }
             // Each attempt starts at the next node. Otherwise a node that always times out would keep the client from
             // trying the others.
             let timer = DeadlineTimer(cluster.loop) { [unowned self, write, number = retryCount] in
@@ -74,6 +73,14 @@ final class StoryClients {
             timer.set(after: Waits.pause(afterWaiting: waited))
             retries[retryCount] = timer
         }
+    }
+
+    /// Returns whether the attempt after this one needs a new value.
+    ///
+    /// After a redirection to the old leader, the program may ignore the value that it has acknowledged. After a timeout
+    /// both attempts may take effect, and a correct log would then hold the value twice.
+    private func isValueSpent(by attempt: Call) -> Bool {
+        attempt.isAcknowledged || attempt.outcome == .unknown && cluster.plan.keep.needs.distinctValues
     }
 
     private func send(_ request: ClientRequest, trying order: [Int], done: @escaping (Call) -> Void) {

@@ -36,6 +36,8 @@ package struct CheckerNeeds: Equatable, Sendable {
     package var writes = Writes.add
     /// Whether a write is only checked if no later one takes its place.
     package var lastingWrites = false
+    /// Whether the checker recognises a write by its value, so that no two which may take effect can share one.
+    package var distinctValues: Bool = false
     /// Whether at least two nodes have to answer reads from their own data.
     package var severalReaders = false
     /// Whether clients also read while the faults last.

@@ -180,7 +180,7 @@ private struct Log {
 struct LogChecker: Checker {
     let name = "kafka"
     let promise = "no message of a log is lost, doubled, skipped or out of order"
-    let needs = CheckerNeeds(readsDuringFaults: true)
+    let needs = CheckerNeeds(distinctValues: true, readsDuringFaults: true)
 
     func verdict(on observation: Observation) -> Verdict {
         let history = observation.history

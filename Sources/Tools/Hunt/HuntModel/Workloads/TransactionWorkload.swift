@@ -116,7 +116,7 @@ private struct Transaction {
 /// where a transaction reads a key and then writes it, and where a value is the one that stays.
 struct IsolationChecker: Checker {
     private let isolation: MaelstromPlan.Isolation
-    let needs = CheckerNeeds(readsDuringFaults: true)
+    let needs = CheckerNeeds(distinctValues: true, readsDuringFaults: true)
 
     init(_ isolation: MaelstromPlan.Isolation) {
         self.isolation = isolation

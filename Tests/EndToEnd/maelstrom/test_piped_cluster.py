@@ -166,6 +166,21 @@ def test_a_write_that_the_hunt_repeats_does_not_count_against_the_node(piped, wo
     assert result.returncode == 0, result
 
 
+def test_a_hunt_reaches_a_counter_that_talks_only_when_it_is_read(new_cluster, tmp_path):
+    binary = program(tmp_path, GREETED + """\
+os.makedirs("../data", exist_ok=True)
+if body["type"] == "add": open("../data/sum", "a").write("x" * body["delta"]); reply()
+if body["type"] == "read": [send(node, {"type": "hello"}) for node in ("n0", "n1", "n2")]; reply(value=os.path.getsize("../data/sum"))""")
+    cluster = new_cluster(f"template: none\nworker: {{command: [{binary}]}}\nmaelstrom: g-counter\n")
+    result = cluster.run("hunt", "--json", "--faults", "cut", "--seconds", 3, "--clusters", 1, "--seed", 1, timeout=120)
+    assert json.loads(result.stdout or "{}").get("faults", {}).get("cut"), result
+
+
+def test_a_hunt_advises_no_fault_that_maelstrom_never_makes(piped):
+    result = piped("kafka").run("hunt", "--faults", "cut", "--seconds", 2, "--clusters", 1, "--seed", 1, timeout=120)
+    assert result.returncode == 7 and "add `faults: [pause]` to hunt.yaml" in result.stderr, result
+
+
 def test_a_hunt_shrinks_a_lost_broadcast(piped):
     cluster = piped("broadcast", "sends-once")
     (cluster.directory / "hunt.yaml").write_text("settle: 1s\nfaults: [cut]\n")

@@ -30,6 +30,8 @@ package struct Coverage: Sendable {
     private var electionTime: Duration?
     /// The types of message that a fault can wait for.
     package var types: [String] = []
+    /// The faults that a correct program has to survive; nil for the usual ones. Advice names no others.
+    package var fairFaults: [Fault.Kind]?
 
     package private(set) var lives = 0
     private var writes: [Outcome: Int] = [:]
@@ -107,10 +109,11 @@ package struct Coverage: Sendable {
         guard idle > 0 else {
             return Doubt("no fault has met a message or a process", advice: "Hunt for longer, or with other --faults")
         }
+        let kinds = (fairFaults?.filter(\.isOfNode) ?? [.kill, .pause, .disk, .clock]).map(\.rawValue)
         return Doubt(
             "no fault has touched any traffic between the nodes",
             advice: "See what the nodes send each other with: supervisor up && supervisor messages\n"
-                + "If they are meant to send nothing, add `faults: [kill, pause, disk, clock]` to hunt.yaml"
+                + "If they are meant to send nothing, add `faults: [\(kinds.joined(separator: ", "))]` to hunt.yaml"
         )
     }
 

@@ -4,7 +4,7 @@ import Basics
 struct CounterChecker: Checker {
     let name = "counter"
     let promise = "every node counts each acknowledged increment, and none twice"
-    let needs = CheckerNeeds(writes: .count)
+    var needs = CheckerNeeds(writes: .count)
 
     func verdict(on observation: Observation) -> Verdict {
         let (history, reads) = (observation.history, FinalReads(observation.history))

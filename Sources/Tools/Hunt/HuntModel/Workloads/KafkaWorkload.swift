@@ -121,6 +121,8 @@ private struct Log {
 
     /// Every send, by its key and its message.
     private(set) var attempts: [[String]: Call] = [:]
+    /// A send with the same key and message as an earlier one, as a story can ask for.
+    private(set) var repeatedSend: Entry?
     private(set) var sends: [Entry] = []
     private(set) var polls: [Poll] = []
     private(set) var commits: [String: [(offset: Int, began: Duration)]] = [:]
@@ -145,6 +147,7 @@ private struct Log {
                 message: trip.request["msg"] ?? .null,
                 call: call
             )
+            if attempts[entry.name] != nil { repeatedSend = entry }
             attempts[entry.name] = call
             if offset != nil { sends.append(entry) }
         case "poll":
@@ -185,6 +188,7 @@ struct LogChecker: Checker {
     func verdict(on observation: Observation) -> Verdict {
         let history = observation.history
         let log = Log(history.calls + history.after.filter(\.isRead))
+        if let send = log.repeatedSend { return .ambiguous(value: send.message.text(), key: send.key) }
         let entries = (log.sends + log.polls.flatMap(\.entries)).sorted { $0.call.ended < $1.call.ended }
         var byOffset: [String: [Int: Entry]] = [:]
         for entry in entries.reversed() { byOffset[entry.key, default: [:]][entry.offset] = entry }

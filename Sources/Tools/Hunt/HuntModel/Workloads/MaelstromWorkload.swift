@@ -57,6 +57,13 @@ extension MaelstromWorkload {
     package func leniency(toward breach: Breach, in history: History) -> String? { breach.leniency }
 }
 
+extension Verdict {
+    /// Returns the verdict of a checker that needs ``CheckerNeeds/distinctValues`` on a history that repeats one.
+    static func ambiguous(value: String, key: String) -> Verdict {
+        .unknown("clients have written \(value) to key \(key) twice; give each write a value of its own")
+    }
+}
+
 /// What a client is about to ask.
 package struct Request: Sendable {
     package let operation: ClientOperation

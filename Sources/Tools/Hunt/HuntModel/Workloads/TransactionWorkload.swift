@@ -134,7 +134,11 @@ struct IsolationChecker: Checker {
         let all = history.calls.map(Transaction.init)
         var writers: [[String]: Int] = [:]
         for (index, transaction) in all.enumerated() {
-            for step in transaction.asked where step.isWrite { writers[[step.key, step.value ?? ""]] = index }
+            for step in transaction.asked where step.isWrite {
+                let value = step.value ?? ""
+                let earlier = writers.updateValue(index, forKey: [step.key, value])
+                if earlier != nil { return .ambiguous(value: value, key: step.key) }
+            }
         }
         var (overwrites, sightings) = (DependencyGraph(count: all.count), DependencyGraph(count: all.count))
         for (index, transaction) in all.enumerated() where transaction.call.isAcknowledged {

@@ -132,6 +132,13 @@ private struct Script {
         #expect(script.breach?.text.contains("before the same client's earlier message") == true)
     }
 
+    @Test func aMessageThatWasSentTwiceIsNotCalledDoubled() throws {
+        var script = Script(.kafka)
+        try script.send(7, offset: 0)
+        try script.send(7, offset: 1)
+        #expect(script.workload.checker.verdict(on: Observation(script.history)) == .ambiguous(value: "7", key: "1"))
+    }
+
     @Test func aMessageWithoutAFinalReadIsNotCalledKept() throws {
         var script = Script(.kafka)
         try script.send(1, offset: 0)
@@ -143,6 +150,14 @@ private struct Script {
 }
 
 @Suite struct IsolationTests {
+    @Test func aValueThatWasWrittenTwiceNamesNoWriter() throws {
+        var script = Script(.transactions)
+        try script.transaction([["w", 1, 7]])
+        try script.transaction([["r", 1, 7], ["w", 1, 8]])
+        try script.transaction([["r", 1, 8], ["w", 1, 7]])
+        #expect(script.workload.checker.verdict(on: Observation(script.history)) == .ambiguous(value: "7", key: "1"))
+    }
+
     private func anomaly(_ transactions: [JSONValue], final: JSONValue? = nil, _ isolation: MaelstromPlan.Isolation)
         throws -> String?
     {

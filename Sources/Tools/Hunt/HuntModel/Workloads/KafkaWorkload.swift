@@ -103,13 +103,19 @@ struct KafkaWorkload: MaelstromWorkload {
 
 /// What the sends, polls and commits of a history say about the logs.
 private struct Log {
-    struct Entry {
+    /// A message at an offset. It is a class because the checker sorts and groups entries, and a call is costly to copy.
+    final class Entry {
         let key: String
         let offset: Int
         let message: JSONValue
         let call: Call
+        let name: [String]
 
-        var name: [String] { [key, Notation.plain.text(of: message)] }
+        init(key: String, offset: Int, message: JSONValue, call: Call) {
+            (self.key, self.offset, self.message, self.call) = (key, offset, message, call)
+            name = [key, Notation.plain.text(of: message)]
+        }
+
         var place: String { "offset \(offset) of key \(key)" }
     }
 
@@ -120,7 +126,7 @@ private struct Log {
     }
 
     /// Every send, by its key and its message.
-    private(set) var attempts: [[String]: Call] = [:]
+    private(set) var attempts: [[String]: Entry] = [:]
     /// A send with the same key and message as an earlier one, as a story can ask for.
     private(set) var repeatedSend: Entry?
     private(set) var sends: [Entry] = []
@@ -148,7 +154,7 @@ private struct Log {
                 call: call
             )
             if attempts[entry.name] != nil { repeatedSend = entry }
-            attempts[entry.name] = call
+            attempts[entry.name] = entry
             if offset != nil { sends.append(entry) }
         case "poll":
             for (key, entries) in Self.entries(in: trip.success ?? .null) {
@@ -218,8 +224,8 @@ struct LogChecker: Checker {
     private func stray(in log: Log, _ history: History) -> Breach? {
         for entry in log.polls.flatMap(\.entries)
         where !history.earlier.contains(Notation.story.text(of: entry.message)) {
-            let found = "\(entry.call.node) returns \(entry.message.text()) at \(entry.place)"
-            guard let send = log.attempts[entry.name] else {
+            var found: String { "\(entry.call.node) returns \(entry.message.text()) at \(entry.place)" }
+            guard let send = log.attempts[entry.name]?.call else {
                 return breach(
                     "\(found), which no client has sent there",
                     [entry.call],
@@ -237,7 +243,7 @@ struct LogChecker: Checker {
     private func conflict(among entries: [Entry], _ byOffset: [String: [Int: Entry]]) -> Breach? {
         var byMessage: [[String]: Entry] = [:]
         for entry in entries {
-            let claim = "\(entry.call.node) has \(entry.message.text()) at \(entry.place)"
+            var claim: String { "\(entry.call.node) has \(entry.message.text()) at \(entry.place)" }
             if let first = byOffset[entry.key]?[entry.offset], first.name != entry.name {
                 return breach(
                     "\(claim), where \(first.call.node) had \(first.message.text())",

@@ -170,6 +170,19 @@ else: reply()""")
     assert ("lower --rate" in (document["advice"] or "")) == (valid is None)
 
 
+def test_a_slow_daemon_does_not_use_up_the_time_of_a_final_read(tmp_path):
+    """The node stops the daemon for longer than a client waits. It answers each read late, but in time."""
+    binary = program(tmp_path, GREETED + """\
+import signal, threading
+if body["msg_id"] == 1:
+    time.sleep(0.5); os.kill(os.getppid(), signal.SIGSTOP); threading.Timer(7, os.kill, [os.getppid(), signal.SIGCONT]).start()
+if body["type"] == "add": total = body["delta"]; reply()
+else: time.sleep(0.3); reply(value=globals().get("total", 0))""")
+    result = run(tmp_path, command("g-counter", binary, "--node-count", 1, "--rate", 1e-30))
+    [read] = json.loads((tmp_path / "store/latest/history.json").read_text())["after"]
+    assert result.returncode == 0 and '"in_reply_to": 2' in json.dumps(read), read
+
+
 def test_a_log_that_is_being_rotated_is_saved_without_a_gap(tmp_path):
     binary = program(tmp_path, """\
 def chatter():

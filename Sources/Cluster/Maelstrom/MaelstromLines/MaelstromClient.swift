@@ -55,7 +55,9 @@ package final class MaelstromClient {
         } catch {
             failure = .unreachable(error.code == ECONNREFUSED ? "the node is not running" : "\(error)")
         }
-        let timer = loop.schedule(after: failure == nil ? timeout : .zero) { [weak self, id, failure] in
+        // The loop's clock stands still between turns, and the caller may have waited seconds for the daemon since the last.
+        let deadline = MonotonicClock.now() + (failure == nil ? timeout : .zero)
+        let timer = loop.schedule(at: deadline) { [weak self, id, failure] in
             if let self { finish(id, failure ?? silence(after: id, for: timeout)) }
         }
         open[id] = Open(type: body["type"]?.string ?? "", timer: timer, done: done)

@@ -117,7 +117,7 @@ struct TestReport {
         return groups.sorted { $0.0 < $1.0 }.flatMap(\.1) + (omitted > 0 ? [row(style(.faint, rest), at: nil)] : [])
     }
 
-    /// Returns a request and its reply. Each has its time, so that calls which overlap do not seem to follow each other.
+    /// Returns the rows of a request and its reply. Both show their time, so the reader can see which calls overlap.
     private func rows(of call: Call) -> [String] {
         let (trips, answer) = (call.answer.roundTrips, call.answer)
         // A final read polls a log several times. The last poll proves that the message is missing.

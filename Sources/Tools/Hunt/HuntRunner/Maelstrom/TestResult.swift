@@ -65,7 +65,7 @@ struct TestLogs {
 
     /// Returns the last lines that a node had written when a call ended.
     ///
-    /// It goes by position, because the times of lines are estimates: a busy node serves dozens of requests within their error.
+    /// Selects lines by byte position. Their times are only estimates, and can be off by dozens of requests.
     ///
     /// - Parameter shown: the calls that get an excerpt. Each begins behind the previous one of its node.
     func lines(until call: Call, among shown: [Call], count: Int) -> [LogLine] {

@@ -1,6 +1,7 @@
 import HuntModel
 import Basics
 import EventLoop
+import Posix
 
 /// One request from its start to its only answer. It owns the deadline, and releases whatever the request has used.
 final class Exchange {
@@ -27,7 +28,8 @@ final class Exchange {
 
     /// Runs an action later, unless the exchange is over by then.
     func after(_ delay: Duration, _ action: @escaping () -> Void) {
-        let timer = loop.schedule(after: delay, action)
+        // The loop's time may be old, because another life may have been judged in this turn.
+        let timer = loop.schedule(at: MonotonicClock.now() + delay, action)
         atEnd { [loop] in loop.cancel(timer) }
     }
 

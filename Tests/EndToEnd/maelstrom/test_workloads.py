@@ -12,6 +12,7 @@ from processes import processes_of
 
 PARTITIONS = ["--nemesis", "partition", "--nemesis-interval", 0.2, "--seed", 1]
 BUSY = ["--rate", 1000, "--concurrency", "3n", "--time-limit", 3]
+ONE_PROCESSOR = ["taskset", "-c", str(min(os.sched_getaffinity(0)))]
 #: The lines of a kafka node that is right if it is alone, except that it does not answer `commit_offsets`.
 ONE_LOG = """\
 logs = globals().setdefault("logs", {})
@@ -163,11 +164,33 @@ if body["type"] == "topology": [send(me, {{"type": "ping"}}) for _ in range(3)]
 if body["type"] == "ping": {pause}sum(range(100_000)); send(me, body)
 elif body["type"] == "read": reply(messages=[])
 else: reply()""")
-    one_processor = ["taskset", "-c", str(min(os.sched_getaffinity(0)))]
-    result = run(tmp_path, one_processor + command("broadcast", binary, "--json", "--node-count", 1, "--time-limit", 2, "--seed", 1))
+    result = run(tmp_path, ONE_PROCESSOR + command("broadcast", binary, "--json", "--node-count", 1, "--time-limit", 2, "--seed", 1))
     document = json.loads(result.stdout)
     assert (document["valid"], result.returncode) == (valid, 7 if valid is None else 1) and "no node has 0," in document["reason"]
     assert ("lower --rate" in (document["advice"] or "")) == (valid is None)
+
+
+def test_a_node_that_computes_in_silence_is_not_accused(tmp_path):
+    """From outside, this loop looks like a node that works through old messages before it gets to the final read."""
+    binary = program(tmp_path, GREETED + 'while body["msg_id"] > 1: pass\nreply(**{"value": 0} if body["type"] == "read" else {})')
+    result = run(tmp_path, ONE_PROCESSOR + command("g-counter", binary, "--node-count", 1, "--rate", 1e-30))
+    assert result.returncode == 7 and "still at work" in result.stdout and "endless loop" in result.stdout, result
+
+
+def test_the_count_of_messages_waits_for_a_slow_wire_process(tmp_path):
+    """The node sends a message during the final read. The daemon, and then the wire process, stop before they can report it."""
+    binary = program(tmp_path, GREETED + """\
+from pathlib import Path
+from signal import SIGCONT, SIGSTOP
+if body["type"] == "ping": continue
+if body["msg_id"] == 1: total = body.get("delta", 0); reply(**{"value": 0} if body["type"] == "read" else {}); continue
+daemon = os.getppid()
+children = Path(f"/proc/{daemon}/task/{daemon}/children").read_text().split()
+[wire] = [int(pid) for pid in children if Path(f"/proc/{pid}/cmdline").read_text().endswith("wire\\0")]
+os.kill(daemon, SIGSTOP); send(me, {"type": "ping"}); reply(value=total); next(sys.stdin); time.sleep(0.5)
+os.kill(wire, SIGSTOP); os.kill(daemon, SIGCONT); time.sleep(6); os.kill(wire, SIGCONT)""")
+    result = run(tmp_path, command("g-counter", binary, "--json", "--node-count", 1, "--rate", 1e-30))
+    assert (result.returncode, json.loads(result.stdout)["messages"]) == (0, 1), result
 
 
 def test_a_slow_daemon_does_not_use_up_the_time_of_a_final_read(tmp_path):

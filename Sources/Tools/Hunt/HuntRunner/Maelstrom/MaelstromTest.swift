@@ -13,6 +13,8 @@ import Workload
 final class MaelstromTest {
     /// How long the nodes may take to agree after the faults. Maelstrom always waits so long.
     static let settle: Duration = .seconds(10)
+    /// The most that the daemon allows. After a timeout it reports old counts, which would pass for silent nodes.
+    private static let syncTimeout: Duration = .seconds(86_400)
     private static let looksAtWork = 10
     private static let pauseBetweenLooks: Duration = .milliseconds(30)
     private static let progressInterval: Duration = .milliseconds(250)
@@ -126,8 +128,14 @@ final class MaelstromTest {
         let healed = MonotonicClock.now()
         let machine = Machine.current
         let ticksBefore = machine?.ticks()
-        var (before, isStillSending) = (try traffic(), false)
+        var (before, wereAtWork) = (try traffic(), false)
         while true {
+            let isLastRound = MonotonicClock.now() - healed >= Self.settle
+            // Under a CPU quota or an affinity mask, the machine's idle time says nothing.
+            if isLastRound, ticksBefore.flatMap({ machine?.wasBusy(since: $0) }) ?? true {
+                // This look precedes the reads, because the nodes may finish their work just after these have failed.
+                wereAtWork = try nodesKeepWorking()
+            }
             let began = MonotonicClock.now()
             var hasLooked = false
             clients.look(until: began + Self.settle) { hasLooked = true }
@@ -138,7 +146,7 @@ final class MaelstromTest {
             )
             guard let breach = result.verdict.breach, breach.property != .safety else { break }
             result.hasReadStaleState = after.staleAnswers > before.staleAnswers
-            if began - healed >= Self.settle || clients.record.successCount == 0 { break }
+            if isLastRound || clients.record.successCount == 0 { break }
             // Each read moves a node on in seq-kv, so reading again and again would mend a program that Maelstrom's one
             // read accuses.
             let next =
@@ -148,18 +156,14 @@ final class MaelstromTest {
             let now = try traffic()
             // The store was final before that read began, and the nodes have been silent since, so it stands for Maelstrom's.
             if result.hasReadStaleState, now.changes == before.changes, now.messages == after.messages { break }
-            (before, isStillSending) = (now, now.messages > after.messages)
+            before = now
         }
-        // Under a CPU quota or an affinity mask, the machine's idle time says nothing.
-        let wasBusy = ticksBefore.flatMap { machine?.wasBusy(since: $0) } ?? true
         let unavailability = clients.record.unavailability(below: setup.availability)
         if let unavailability, result.verdict.breach == nil || clients.record.successCount == 0 {
             result.verdict = .broken(unavailability)
         } else if clients.record.requestCount == 0, result.verdict == .kept {
             result.verdict = .unknown("no request was made")
-        } else if let breach = result.verdict.breach, breach.property != .safety, isStillSending, wasBusy,
-            try nodesKeepWorking()
-        {
+        } else if let breach = result.verdict.breach, breach.property != .safety, wereAtWork {
             result.wasOverloaded = true
             result.verdict = .unknown(
                 "the nodes were still at work \(Int(result.settling.seconds)) s after the last request; by then, \(breach.text)"
@@ -181,9 +185,7 @@ final class MaelstromTest {
     }
 
     private func traffic() throws(Failure) -> PipeTraffic {
-        let status = try ControlClient(cluster.mesh.layout, cluster.waiter).status(
-            syncingFor: MaelstromLimits.replyTime
-        )
+        let status = try ControlClient(cluster.mesh.layout, cluster.waiter).status(syncingFor: Self.syncTimeout)
         guard let traffic = status.pipeTraffic else { preconditionFailure("the cluster has the key `maelstrom`") }
         return traffic
     }

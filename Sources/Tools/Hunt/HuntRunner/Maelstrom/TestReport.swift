@@ -71,7 +71,8 @@ struct TestReport {
 
     private var advice: String? {
         guard result.wasOverloaded else { return result.mishap?.advice }
-        return "Either the nodes pass messages on without end, or this machine is too slow for them. Try a lower --rate"
+        return "This machine may be too slow for them: try a lower --rate. "
+            + "If that does not help, look for an endless loop, or for messages that are passed on without end"
     }
 
     /// What Maelstrom would let pass.

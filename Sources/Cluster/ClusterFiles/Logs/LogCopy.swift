@@ -9,7 +9,7 @@ package enum LogCopy {
     /// Makes no file if there is no log.
     ///
     /// - Parameter deadline: ends the wait for a running rotation, because the program may hold the log's lock itself.
-    /// - Returns: false if the log was still locked then. The copy is made anyway, but may have a gap.
+    /// - Returns: false if the copy may have a gap: the log was still locked then, or a part could not be read.
     /// - Throws: EEXIST if the target's name is taken.
     package static func make(of path: String, at target: String, deadline: Instant) throws(SystemCallError) -> Bool {
         guard try FileInfo.ifExists(at: path) != nil else { return true }
@@ -21,14 +21,25 @@ package enum LogCopy {
             hasLock = try live.tryLocking()
         }
         let copy = try File.open(target, .creating, mode: 0o644)
+        var isWhole = hasLock
         for segment in LogSegment.all(of: path) {
-            let file = try File.open(segment.path, .reading)
-            let (start, end) = (segment.range.lowerBound - segment.start, segment.range.upperBound - segment.start)
-            for offset in stride(from: start, to: end, by: Int64.Stride(portionBytes)) {
-                try copy.writeAll(file.read(offset..<min(offset + portionBytes, end)))
-            }
+            if try !append(segment, to: copy) { isWhole = false }
         }
         _ = consume live
-        return hasLock
+        return isWhole
+    }
+
+    /// Returns false if the segment's file has been removed or shortened since it was listed.
+    static func append(_ segment: LogSegment, to copy: borrowing FileDescriptor) throws(SystemCallError) -> Bool {
+        guard let file = OpenLog(segment) else { return false }
+        var position = segment.range.lowerBound
+        while position < segment.range.upperBound {
+            let count = min(portionBytes, segment.range.upperBound - position)
+            let bytes = file.read(at: position - segment.start, atMost: Int(count))
+            if bytes.isEmpty { return false }
+            try copy.writeAll(bytes)
+            position += Int64(bytes.count)
+        }
+        return true
     }
 }

@@ -103,6 +103,20 @@ import Testing
         }
     }
 
+    @Test(arguments: places) func aLogThatShrinksOrVanishesIsCopiedAsFarAsItExists(place: String) throws {
+        try withLog(in: place) { path in
+            try File.create(path, with: numbered(0..<10))
+            let segment = try #require(LogSegment.all(of: path).first)
+            let copy = try File.open("\(path)-copy", .appending)
+            try File.open(path, .updating).truncate(toBytes: Int64(numbered(0..<4).count))
+            let wasShortenedWhole = try LogCopy.append(segment, to: copy)
+            try File.remove(path)
+            let wasRemovedWhole = try LogCopy.append(segment, to: copy)
+            #expect(!wasShortenedWhole && !wasRemovedWhole)
+            #expect(try File.read("\(path)-copy", limitInBytes: 1 << 10) == numbered(0..<4))
+        }
+    }
+
     @Test(arguments: places) func onlyAsMuchAsWantedIsKept(place: String) throws {
         try withLog(in: place) { path in
             try writeAndRotate(path, lines: 100_000, by: 20_000, keep: 2)

@@ -76,12 +76,14 @@ struct TestFolder {
     }
 
     private func copyLogs(to folder: String) throws(SystemCallError) {
-        let deadline = MonotonicClock.now() + Self.rotationTimeout
+        var timeout = Self.rotationTimeout
         for node in cluster.nodes {
             let (log, id) = (cluster.mesh.layout.logPath(of: NodeName.name(of: node)), setup.plan.id(of: node))
-            if try !LogCopy.make(of: log, at: "\(folder)/\(id).log", deadline: deadline) {
+            if try !LogCopy.make(of: log, at: "\(folder)/\(id).log", deadline: MonotonicClock.now() + timeout) {
+                // A program that locks its own log does so in every node.
+                timeout = .zero
                 setup.invocation.console.note(
-                    "the saved log of \(id) may have a gap, because another process kept it locked"
+                    "the saved log of \(id) may have a gap: it was locked, or a part could not be read"
                 )
             }
         }

@@ -21,9 +21,8 @@ package final class EventLoop {
     package static let eventsPerTurn = 256
     private static let quickTurnsBeforePolling = 2
 
-    /// The time at which the current turn began to handle events. Between turns it is the clock's time, because a command
-    /// may block there for longer than the timeout that it sets next.
-    package var now: Instant { isInTurn ? turnStart : MonotonicClock.now() }
+    /// The time at which the current turn began to handle events. The clock is read once a turn.
+    package private(set) var now: Instant
 
     /// Called at the end of each turn, after events and timers: the place to write queued output.
     package var endOfTurn: (() -> Void)?
@@ -47,8 +46,6 @@ package final class EventLoop {
     private var sources = SourceTable()
     private var timers = TimerQueue<() -> Void>()
     private var isStopped = false
-    private var isInTurn = false
-    private var turnStart = MonotonicClock.now()
     /// How many turns in a row have followed the previous one within twice the ``busyPollTime``. The factor allows for
     /// the time that a sleeping loop needs to wake up.
     private var quickTurns = 0
@@ -59,6 +56,7 @@ package final class EventLoop {
         self.precision = precision
         epoll = FileDescriptor(owning: try checked("epoll_create1", "event loop", epoll_create1(O_CLOEXEC)))
         events = .allocate(capacity: Self.eventsPerTurn)
+        now = MonotonicClock.now()
     }
 
     deinit {
@@ -84,9 +82,7 @@ package final class EventLoop {
     /// Waits for the first event or timer, at most until `deadline`, and handles what is ready.
     package func turn(until deadline: Instant = .distantFuture) throws(SystemCallError) {
         let count = try wait(until: min(deadline, timers.nextDeadline ?? .distantFuture))
-        let last = exchange(&turnStart, with: MonotonicClock.now())
-        isInTurn = true
-        defer { isInTurn = false }
+        let last = exchange(&now, with: MonotonicClock.now())
         quickTurns = busyPollTime > .zero && now < last + busyPollTime + busyPollTime ? quickTurns + 1 : 0
         for index in 0..<count {
             let event = events[index]
@@ -100,9 +96,7 @@ package final class EventLoop {
 
     /// Waits for events and returns how many there are.
     private func wait(until deadline: Instant) throws(SystemCallError) -> Int {
-        if quickTurns >= Self.quickTurnsBeforePolling,
-            let count = busyPoll(until: min(deadline, turnStart + busyPollTime))
-        {
+        if quickTurns >= Self.quickTurnsBeforePolling, let count = busyPoll(until: min(deadline, now + busyPollTime)) {
             return count
         }
         var count = precision == .nanoseconds ? waitExactly(until: deadline) : waitRoughly(until: deadline)

@@ -1,6 +1,5 @@
 import Basics
 import EventLoop
-import Posix
 import Testing
 
 @Suite struct LoopTimerTests {
@@ -22,16 +21,6 @@ import Testing
         }
         try loop.run()
         #expect(order == [1, 2, 3])
-    }
-
-    @Test func aDelayCountsFromTheCallBetweenTurnsAndFromTheTurnWithinOne() throws {
-        let timers = (0..<3).map { _ in DeadlineTimer(loop) {} }
-        loop.schedule(after: .zero) { for timer in timers[..<2] { timer.set(after: .seconds(60)) } }
-        try loop.turn()
-        #expect(timers[0].isSet && timers[0].deadline == timers[1].deadline)
-        let afterTurn = MonotonicClock.now()
-        timers[2].set(after: .seconds(60))
-        #expect(timers[2].deadline >= afterTurn + .seconds(60))
     }
 
     /// A wait that ended early, or was rounded down, would take turns in which nothing is due.

@@ -2,8 +2,9 @@ import Basics
 import HTTP1
 import Posix
 import Testing
-import Transport
 import WebSocket
+
+@testable import Transport
 
 @Suite(.serialized, .timeLimit(.minutes(1))) struct DialTests {
     @Test func tellsOfARefusedDialOnlyAfterDialHasReturned() throws {
@@ -108,6 +109,14 @@ import WebSocket
         _ = bench.transport.dial(try silent.localAddress().url)
         try bench.turn(until: bench.observer.ends.count == 1)
         #expect(bench.observer.ends.values.first?.first?.hasPrefix("no answer within") == true)
+    }
+
+    @Test func theTimeoutCountsFromTheDialAndNotFromTheLastTurn() throws {
+        let bench = try Bench()
+        let url = try bench.listen().url
+        let beforeDial = MonotonicClock.now()
+        let began = try #require(bench.transport.dial(url).dial?.began)
+        #expect(began >= beforeDial)
     }
 
     @Test func mayBeDroppedBeforeItConnects() throws {

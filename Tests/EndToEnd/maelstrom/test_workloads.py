@@ -177,6 +177,16 @@ def test_a_node_that_computes_in_silence_is_not_accused(tmp_path):
     assert result.returncode == 7 and "still at work" in result.stdout and "endless loop" in result.stdout, result
 
 
+def test_a_spinning_thread_does_not_excuse_a_lost_value(tmp_path):
+    binary = program(tmp_path, """\
+def spin():
+    while True: pass
+if body["type"] == "init": import threading; threading.Thread(target=spin, daemon=True).start()
+reply(**{"messages": []} if body["type"] == "read" else {})""")
+    result = run(tmp_path, ONE_PROCESSOR + command("broadcast", binary, "--node-count", 1, "--time-limit", 2, "--seed", 1))
+    assert result.returncode == 1 and "no node has 0," in result.stdout, result
+
+
 def test_the_count_of_messages_waits_for_a_slow_wire_process(tmp_path):
     """The node sends a message during the final read. The daemon, and then the wire process, stop before they can report it."""
     binary = program(tmp_path, GREETED + """\
@@ -191,6 +201,7 @@ os.kill(daemon, SIGSTOP); send(me, {"type": "ping"}); reply(value=total); next(s
 os.kill(wire, SIGSTOP); os.kill(daemon, SIGCONT); time.sleep(6); os.kill(wire, SIGCONT)""")
     result = run(tmp_path, command("g-counter", binary, "--json", "--node-count", 1, "--rate", 1e-30))
     assert (result.returncode, json.loads(result.stdout)["messages"]) == (0, 1), result
+    assert "has not answered yet" in result.stderr
 
 
 def test_a_slow_daemon_does_not_use_up_the_time_of_a_final_read(tmp_path):

@@ -121,53 +121,69 @@ final class MaelstromTest {
 
     // MARK: The verdict
 
-    /// Reads from all nodes again and again, until they agree or their time is up.
     private func judge(with clients: TestClients) throws(Failure) {
         // A node that the last fault has killed has to start first.
         guard try turn(until: { [watch, cluster] in watch.readyCount == cluster.nodes.count }) else { return }
-        let healed = MonotonicClock.now()
-        let machine = Machine.current
-        let ticksBefore = machine?.ticks()
-        var (before, wereAtWork) = (try traffic(), false)
-        while true {
-            let isLastRound = MonotonicClock.now() - healed >= Self.settle
-            // Under a CPU quota or an affinity mask, the machine's idle time says nothing.
-            if isLastRound, ticksBefore.flatMap({ machine?.wasBusy(since: $0) }) ?? true {
-                // This look precedes the reads, because the nodes may finish their work just after these have failed.
-                wereAtWork = try nodesKeepWorking()
-            }
-            let began = MonotonicClock.now()
-            var hasLooked = false
-            clients.look(until: began + Self.settle) { hasLooked = true }
-            guard try turn(until: { hasLooked }) else { return }
-            let after = try traffic()
-            (result.verdict, result.messages, result.settling) = (
-                clients.record.verdictOfChecker(), after.messages, began - healed
-            )
-            guard let breach = result.verdict.breach, breach.property != .safety else { break }
-            result.hasReadStaleState = after.staleAnswers > before.staleAnswers
-            if isLastRound || clients.record.successCount == 0 { break }
-            // Each read moves a node on in seq-kv, so reading again and again would mend a program that Maelstrom's one
-            // read accuses.
-            let next =
-                result.hasReadStaleState
-                ? healed + Self.settle : MonotonicClock.now() + Waits.pause(afterWaiting: began - healed)
-            guard try wait(until: min(next, healed + Self.settle)) else { return }
-            let now = try traffic()
-            // The store was final before that read began, and the nodes have been silent since, so it stands for Maelstrom's.
-            if result.hasReadStaleState, now.changes == before.changes, now.messages == after.messages { break }
-            before = now
-        }
+        let wereAtWork = try readUntilAgreed(with: clients)
+        guard result.mishap == nil else { return }
         let unavailability = clients.record.unavailability(below: setup.availability)
         if let unavailability, result.verdict.breach == nil || clients.record.successCount == 0 {
             result.verdict = .broken(unavailability)
         } else if clients.record.requestCount == 0, result.verdict == .kept {
             result.verdict = .unknown("no request was made")
-        } else if let breach = result.verdict.breach, breach.property != .safety, wereAtWork {
+        } else if let breach = result.verdict.breach, wereAtWork {
             result.wasOverloaded = true
             result.verdict = .unknown(
                 "the nodes were still at work \(Int(result.settling.seconds)) s after the last request; by then, \(breach.text)"
             )
+        }
+    }
+
+    /// Reads from all nodes again and again, until they agree or their time is up.
+    ///
+    /// - Returns: whether the time ran out while the nodes were still at work.
+    private func readUntilAgreed(with clients: TestClients) throws(Failure) -> Bool {
+        let healed = MonotonicClock.now()
+        let load = Machine.current.map { (machine: $0, ticks: $0.ticks()) }
+        func isOverloaded() throws(Failure) -> Bool {
+            // Under a CPU quota or an affinity mask, the machine's idle time says nothing.
+            if let load, !load.machine.wasBusy(since: load.ticks) { return false }
+            return try nodesKeepWorking()
+        }
+        var before = try traffic()
+        while true {
+            let isLastRound = MonotonicClock.now() - healed >= Self.settle
+            // The last round has a look on both sides, because the work may end during the reads, or begin with them.
+            let wasOverloaded = isLastRound ? try isOverloaded() : false
+            let began = MonotonicClock.now()
+            var hasLooked = false
+            clients.look(until: began + Self.settle) { hasLooked = true }
+            guard try turn(until: { hasLooked }) else { return false }
+            let after = try traffic()
+            let hasSent = after.messages > result.messages
+            let haveAllAnswered = clients.record.history.after.allSatisfy(\.answer.isFromNode)
+            (result.verdict, result.messages, result.settling) = (
+                clients.record.verdictOfChecker(), after.messages, began - healed
+            )
+            guard let breach = result.verdict.breach, breach.property != .safety else { return false }
+            result.hasReadStaleState = after.staleAnswers > before.staleAnswers
+            if clients.record.successCount == 0 { return false }
+            if isLastRound {
+                // Nodes that answer and send nothing have caught up, even if a thread of theirs spins.
+                if haveAllAnswered, !hasSent { return false }
+                return wasOverloaded ? true : try isOverloaded()
+            }
+            // Each read moves a node on in seq-kv, so reading again and again would mend a program that Maelstrom's one
+            // read accuses.
+            let next =
+                result.hasReadStaleState
+                ? healed + Self.settle : MonotonicClock.now() + Waits.pause(afterWaiting: began - healed)
+            guard try wait(until: min(next, healed + Self.settle)) else { return false }
+            let now = try traffic()
+            // The store was final before that read began, and the nodes have been silent since, so it stands for Maelstrom's.
+            let isUnchanged = now.changes == before.changes && now.messages == after.messages
+            if result.hasReadStaleState, haveAllAnswered, isUnchanged { return false }
+            before = now
         }
     }
 
@@ -185,7 +201,10 @@ final class MaelstromTest {
     }
 
     private func traffic() throws(Failure) -> PipeTraffic {
-        let status = try ControlClient(cluster.mesh.layout, cluster.waiter).status(syncingFor: Self.syncTimeout)
+        // A plain request tells the user about a long wait, which `status(syncingFor:)` does not.
+        let call = APICall(.status, ["sync": Self.syncTimeout.seconds])
+        let bytes = try ControlClient(cluster.mesh.layout, cluster.waiter).request(call)
+        let status = try ControlClient.read(ClusterStatus(parsing: bytes))
         guard let traffic = status.pipeTraffic else { preconditionFailure("the cluster has the key `maelstrom`") }
         return traffic
     }

@@ -221,7 +221,7 @@ package final class Transport {
 
     /// Creates a connection that does not connect yet.
     private func makeDialler(to candidates: [SocketAddress], _ handshake: ClientHandshake?) -> Connection {
-        // The loop's time stands still while a command waits for the daemon, which must not use up the dial's timeout.
+        // The dial's timeout uses the clock, because `loop.now` does not advance while the caller blocks.
         let state = DialState(candidates, handshake, limits: limits.http, at: MonotonicClock.now())
         let connection = Connection(id: takeID(), socket: nil, transport: self, phase: .connecting, dial: state)
         connections[connection.id] = connection

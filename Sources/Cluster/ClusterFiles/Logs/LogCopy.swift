@@ -29,7 +29,7 @@ package enum LogCopy {
         return isWhole
     }
 
-    /// Returns false if the segment's file has been removed or shortened since it was listed.
+    /// Appends a segment to the copy. Returns false if its file is missing, unreadable or shorter than expected.
     static func append(_ segment: LogSegment, to copy: borrowing FileDescriptor) throws(SystemCallError) -> Bool {
         guard let file = OpenLog(segment) else { return false }
         var position = segment.range.lowerBound

@@ -153,7 +153,7 @@ final class MaelstromTest {
         var before = try traffic()
         while true {
             let isLastRound = MonotonicClock.now() - healed >= Self.settle
-            // The last round has a look on both sides, because the work may end during the reads, or begin with them.
+            // The test checks the load before and after the last reads, because work may end or begin during them.
             let wasOverloaded = isLastRound ? try isOverloaded() : false
             let began = MonotonicClock.now()
             var hasLooked = false
@@ -169,7 +169,7 @@ final class MaelstromTest {
             result.hasReadStaleState = after.staleAnswers > before.staleAnswers
             if clients.record.successCount == 0 { return false }
             if isLastRound {
-                // Nodes that answer and send nothing have caught up, even if a thread of theirs spins.
+                // Nodes have caught up if they answer reads and send no other messages, even if a thread still spins.
                 if haveAllAnswered, !hasSent { return false }
                 return wasOverloaded ? true : try isOverloaded()
             }

@@ -71,8 +71,8 @@ struct TestReport {
 
     private var advice: String? {
         guard result.wasOverloaded else { return result.mishap?.advice }
-        return "This machine may be too slow for them: try a lower --rate. "
-            + "If that does not help, look for an endless loop, or for messages that are passed on without end"
+        return "The nodes may overload this machine. Try a lower --rate. "
+            + "If that does not help, look for an endless loop, or for nodes that forward messages forever"
     }
 
     /// What Maelstrom would let pass.

@@ -28,7 +28,7 @@ final class Exchange {
 
     /// Runs an action later, unless the exchange is over by then.
     func after(_ delay: Duration, _ action: @escaping () -> Void) {
-        // The loop's time may be old, because the hunt may have waited for a daemon or judged another life since.
+        // The delay uses the clock, because `loop.now` does not advance while the hunt blocks or judges a life.
         let timer = loop.schedule(at: MonotonicClock.now() + delay, action)
         atEnd { [loop] in loop.cancel(timer) }
     }

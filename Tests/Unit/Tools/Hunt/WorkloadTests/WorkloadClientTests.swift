@@ -13,16 +13,17 @@ import Transport
 private final class ScriptedNode {
     let layout = Layout(directory: "/tmp/workload-\(UInt64.random(in: 0 ... .max))")
     let client: WorkloadClient
-    var listener: FileDescriptor?
+    private let listener: FileDescriptor
     private let loop: EventLoop
     private var replies: [String]
 
-    init(_ plan: HuntPlan, replies: [String] = []) throws {
+    /// - Parameter port: where the client asks, if not at this node.
+    init(_ plan: HuntPlan, replies: [String] = [], port: Int? = nil) throws {
         self.replies = replies
         loop = try EventLoop()
         let socket = try StreamSocket.listen(on: .loopbackIPv4(port: 0))
         var node = ClusterPlan().node(1)
-        node.port = Int(try socket.localAddress().port ?? 0)
+        node.port = try port ?? Int(socket.localAddress().port ?? 0)
         node.usesWebSocket = false
         node.program.command = ["own"]
         listener = consume socket
@@ -31,8 +32,8 @@ private final class ScriptedNode {
         for folder in [layout.directory, layout.stateFolder, layout.nodePath("node-1")] { try Directory.create(folder) }
     }
 
-    convenience init(read: String, replies: [String] = []) throws {
-        try self.init(try huntPlan("write: {http: PUT /{value}}\nread: \(read)"), replies: replies)
+    convenience init(read: String, replies: [String] = [], port: Int? = nil) throws {
+        try self.init(try huntPlan("write: {http: PUT /{value}}\nread: \(read)"), replies: replies, port: port)
     }
 
     deinit { _ = try? Tree.delete(layout.directory) }
@@ -54,7 +55,7 @@ private final class ScriptedNode {
         var buffer = [UInt8](repeating: 0, count: 4096)
         while answers.isEmpty {
             try loop.turn(until: loop.now + .milliseconds(1))
-            if !replies.isEmpty, let next = try listener?.accept() { link = consume next }
+            if !replies.isEmpty, let next = try listener.accept() { link = consume next }
             guard case .bytes = try buffer.withUnsafeMutableBytes({ try link?.receive(into: $0) }) else { continue }
             _ = try Array(replies.removeFirst().utf8).withUnsafeBytes { try link?.send($0) }
             link = nil
@@ -83,8 +84,8 @@ struct WorkloadClientTests {
     }
 
     @Test func refusedConnectionHasNoEffect() throws {
-        let node = try ScriptedNode(read: "{http: GET /}")
-        node.listener = nil
+        // Port 1 has no listener. A closed one would live on in a child that a parallel test is spawning.
+        let node = try ScriptedNode(read: "{http: GET /}", port: 1)
         #expect(try node.write().outcome == .refused)
     }
 

@@ -206,6 +206,12 @@ extension EventLoop {
         schedule(at: now + delay, action)
     }
 
+    /// Runs an action once, when the timeout has passed since this call. It reads the clock, because ``now`` stands
+    /// still while the caller blocks, which would use up the timeout.
+    package func schedule(timeout: Duration, _ action: @escaping () -> Void) -> TimerID {
+        schedule(at: MonotonicClock.now() + timeout, action)
+    }
+
     /// Cancels a timer. Does nothing if it has run or was cancelled.
     package func cancel(_ timer: TimerID) {
         timers.cancel(timer)

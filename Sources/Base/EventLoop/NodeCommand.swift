@@ -64,8 +64,7 @@ package final class NodeCommand: EventSource {
             let handle = try request.spawn(with: spawn) { reader in output = consume reader }
             process = try ChildExitSource(handle, loop: loop) { [weak self] status in self?.ended(status) }
             if let number = output?.rawValue { try loop.register(number, source: self, interest: .readable) }
-            // The timeout counts from the spawn, because the loop's time may be seconds old.
-            timer = loop.schedule(at: MonotonicClock.now() + timeout) { [weak self] in
+            timer = loop.schedule(timeout: timeout) { [weak self] in
                 self?.finish(problem: "timed out after \(timeout.brief)")
             }
         } catch {

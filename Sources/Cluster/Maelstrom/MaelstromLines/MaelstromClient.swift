@@ -55,9 +55,7 @@ package final class MaelstromClient {
         } catch {
             failure = .unreachable(error.code == ECONNREFUSED ? "the node is not running" : "\(error)")
         }
-        // The timeout uses the clock, because `loop.now` does not advance while the caller waits for the daemon.
-        let deadline = MonotonicClock.now() + (failure == nil ? timeout : .zero)
-        let timer = loop.schedule(at: deadline) { [weak self, id, failure] in
+        let timer = loop.schedule(timeout: failure == nil ? timeout : .zero) { [weak self, id, failure] in
             if let self { finish(id, failure ?? silence(after: id, for: timeout)) }
         }
         open[id] = Open(type: body["type"]?.string ?? "", timer: timer, done: done)

@@ -1,5 +1,6 @@
 import Basics
 import EventLoop
+import Posix
 import Testing
 
 @Suite struct LoopTimerTests {
@@ -21,6 +22,15 @@ import Testing
         }
         try loop.run()
         #expect(order == [1, 2, 3])
+    }
+
+    @Test func aTimeoutCountsFromTheCallAndADelayFromTheTurn() throws {
+        var order: [String] = []
+        while MonotonicClock.now() == loop.now {}
+        _ = loop.schedule(timeout: .zero) { order.append("timeout") }
+        loop.schedule(after: .zero) { order.append("delay") }
+        while order.count < 2 { try loop.turn() }
+        #expect(order == ["delay", "timeout"])
     }
 
     /// A wait that ended early, or was rounded down, would take turns in which nothing is due.

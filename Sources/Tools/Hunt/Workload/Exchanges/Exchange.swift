@@ -1,7 +1,6 @@
 import HuntModel
 import Basics
 import EventLoop
-import Posix
 
 /// One request from its start to its only answer. It owns the deadline, and releases whatever the request has used.
 final class Exchange {
@@ -28,8 +27,7 @@ final class Exchange {
 
     /// Runs an action later, unless the exchange is over by then.
     func after(_ delay: Duration, _ action: @escaping () -> Void) {
-        // The delay uses the clock, because `loop.now` does not advance while the hunt blocks or judges a life.
-        let timer = loop.schedule(at: MonotonicClock.now() + delay, action)
+        let timer = loop.schedule(timeout: delay, action)
         atEnd { [loop] in loop.cancel(timer) }
     }
 

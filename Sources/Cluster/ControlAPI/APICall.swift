@@ -5,6 +5,9 @@ package struct APICall: Sendable {
     /// The parameters of a query. Those whose value is nil are left out.
     package typealias Parameters = KeyValuePairs<String, (any CustomStringConvertible & Sendable)?>
 
+    /// The longest time that a parameter may state: a day.
+    package static let maxSeconds: Int = 86_400
+
     package let method: String
     /// The path with its query.
     package let target: String

@@ -7,7 +7,7 @@ enum Kill {
     static let time = CommandOption("for", value: "TIME", "keep the nodes dead for this time, such as 10s; up to 24h")
     static let power = CommandOption("power", "cut the power: files lose what was not synchronised")
     static let torn = CommandOption("torn", value: "SHARE", "with --power: so much of an append stays, such as 50%")
-    private static let maxDuration: Duration = .seconds(86_400)
+    private static let maxDuration: Duration = .seconds(APICall.maxSeconds)
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let (arguments, verb) = (invocation.arguments, invocation.verb)

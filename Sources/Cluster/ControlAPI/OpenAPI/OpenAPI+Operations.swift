@@ -33,7 +33,7 @@ extension Route.Operation {
     /// The parameters in the query and header.
     var parameters: [JSONValue] {
         let flag: JSONValue = ["type": "boolean", "default": false]
-        let seconds: JSONValue = ["type": "number", "minimum": 0, "maximum": 86_400]
+        let seconds: JSONValue = ["type": "number", "minimum": 0, "maximum": .integer(APICall.maxSeconds)]
         let node = OpenAPI.parameter("node", in: "query", "A node by its name or number.", ["type": "string"])
         switch self {
         case .status:

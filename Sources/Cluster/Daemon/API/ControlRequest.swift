@@ -114,8 +114,8 @@ struct ControlRequest {
     /// Returns seconds from the query, at most a day, or nil if they are missing.
     func seconds(_ name: String) throws(APIError) -> Duration? {
         guard let text = head.query(name) else { return nil }
-        guard let seconds = Double(text), (0...86_400).contains(seconds) else {
-            throw APIError(.badRequest, "\(name) is \"\(text)\"; expected seconds, from 0 to 86400")
+        guard let seconds = Double(text), (0...Double(APICall.maxSeconds)).contains(seconds) else {
+            throw APIError(.badRequest, "\(name) is \"\(text)\"; expected seconds, from 0 to \(APICall.maxSeconds)")
         }
         return .seconds(seconds)
     }

@@ -13,8 +13,6 @@ import Workload
 final class MaelstromTest {
     /// How long the nodes may take to agree after the faults. Maelstrom always waits so long.
     static let settle: Duration = .seconds(10)
-    /// The most that the daemon allows. After a timeout it reports old counts, which would pass for silent nodes.
-    private static let syncTimeout: Duration = .seconds(86_400)
     private static let looksAtWork = 10
     private static let pauseBetweenLooks: Duration = .milliseconds(30)
     private static let progressInterval: Duration = .milliseconds(250)
@@ -124,15 +122,14 @@ final class MaelstromTest {
     private func judge(with clients: TestClients) throws(Failure) {
         // A node that the last fault has killed has to start first.
         guard try turn(until: { [watch, cluster] in watch.readyCount == cluster.nodes.count }) else { return }
-        let wereAtWork = try readUntilAgreed(with: clients)
+        try readUntilAgreed(with: clients)
         guard result.mishap == nil else { return }
         let unavailability = clients.record.unavailability(below: setup.availability)
         if let unavailability, result.verdict.breach == nil || clients.record.successCount == 0 {
             result.verdict = .broken(unavailability)
         } else if clients.record.requestCount == 0, result.verdict == .kept {
             result.verdict = .unknown("no request was made")
-        } else if let breach = result.verdict.breach, wereAtWork {
-            result.wasOverloaded = true
+        } else if let breach = result.verdict.breach, result.wasOverloaded {
             result.verdict = .unknown(
                 "the nodes were still at work \(Int(result.settling.seconds)) s after the last request; by then, \(breach.text)"
             )
@@ -140,9 +137,7 @@ final class MaelstromTest {
     }
 
     /// Reads from all nodes again and again, until they agree or their time is up.
-    ///
-    /// - Returns: whether the time ran out while the nodes were still at work.
-    private func readUntilAgreed(with clients: TestClients) throws(Failure) -> Bool {
+    private func readUntilAgreed(with clients: TestClients) throws(Failure) {
         let healed = MonotonicClock.now()
         let load = Machine.current.map { (machine: $0, ticks: $0.ticks()) }
         func isOverloaded() throws(Failure) -> Bool {
@@ -155,36 +150,42 @@ final class MaelstromTest {
             let isLastRound = MonotonicClock.now() - healed >= Self.settle
             // The test checks the load before and after the last reads, because work may end or begin during them.
             let wasOverloaded = isLastRound ? try isOverloaded() : false
-            let began = MonotonicClock.now()
-            var hasLooked = false
-            clients.look(until: began + Self.settle) { hasLooked = true }
-            guard try turn(until: { hasLooked }) else { return false }
-            let after = try traffic()
-            let hasSent = after.messages > result.messages
-            let haveAllAnswered = clients.record.history.after.allSatisfy(\.answer.isFromNode)
-            (result.verdict, result.messages, result.settling) = (
-                clients.record.verdictOfChecker(), after.messages, began - healed
-            )
-            guard let breach = result.verdict.breach, breach.property != .safety else { return false }
+            let earlierMessages = result.messages
+            guard let after = try readOnce(with: clients, healed: healed) else { return }
+            guard let breach = result.verdict.breach, breach.property != .safety else { return }
             result.hasReadStaleState = after.staleAnswers > before.staleAnswers
-            if clients.record.successCount == 0 { return false }
+            if clients.record.successCount == 0 { return }
+            let haveAllAnswered = clients.record.history.after.allSatisfy(\.answer.isFromNode)
             if isLastRound {
                 // Nodes have caught up if they answer reads and send no other messages, even if a thread still spins.
-                if haveAllAnswered, !hasSent { return false }
-                return wasOverloaded ? true : try isOverloaded()
+                if haveAllAnswered, after.messages <= earlierMessages { return }
+                result.wasOverloaded = wasOverloaded ? true : try isOverloaded()
+                return
             }
             // Each read moves a node on in seq-kv, so reading again and again would mend a program that Maelstrom's one
             // read accuses.
             let next =
                 result.hasReadStaleState
-                ? healed + Self.settle : MonotonicClock.now() + Waits.pause(afterWaiting: began - healed)
-            guard try wait(until: min(next, healed + Self.settle)) else { return false }
+                ? healed + Self.settle : MonotonicClock.now() + Waits.pause(afterWaiting: result.settling)
+            guard try wait(until: min(next, healed + Self.settle)) else { return }
             let now = try traffic()
             // The store was final before that read began, and the nodes have been silent since, so it stands for Maelstrom's.
             let isUnchanged = now.changes == before.changes && now.messages == after.messages
-            if result.hasReadStaleState, haveAllAnswered, isUnchanged { return false }
+            if result.hasReadStaleState, haveAllAnswered, isUnchanged { return }
             before = now
         }
+    }
+
+    /// Reads from all nodes and judges the history. Returns the traffic so far, or nil after a node's mistake.
+    private func readOnce(with clients: TestClients, healed: Instant) throws(Failure) -> PipeTraffic? {
+        let began = MonotonicClock.now()
+        var hasLooked = false
+        clients.look(until: began + Self.settle) { hasLooked = true }
+        guard try turn(until: { hasLooked }) else { return nil }
+        let traffic = try traffic()
+        result.verdict = clients.record.verdictOfChecker()
+        (result.messages, result.settling) = (traffic.messages, began - healed)
+        return traffic
     }
 
     /// Returns whether some node runs, or waits for a processor, at each of several looks. Other programs may keep the
@@ -201,8 +202,9 @@ final class MaelstromTest {
     }
 
     private func traffic() throws(Failure) -> PipeTraffic {
+        // The sync may take any time, because the old counts after a timeout would pass for silent nodes.
         // A plain request tells the user about a long wait, which `status(syncingFor:)` does not.
-        let call = APICall(.status, ["sync": Self.syncTimeout.seconds])
+        let call = APICall(.status, ["sync": APICall.maxSeconds])
         let bytes = try ControlClient(cluster.mesh.layout, cluster.waiter).request(call)
         let status = try ControlClient.read(ClusterStatus(parsing: bytes))
         guard let traffic = status.pipeTraffic else { preconditionFailure("the cluster has the key `maelstrom`") }

@@ -31,7 +31,7 @@ extension Hunt {
     }
 
     private func trial(of story: Story, in file: StoryFile, lives: Int) throws(Failure) -> Trial {
-        if !setup.plan.canCompare, story.requests.contains(where: { $0.expectation != nil }) {
+        if !setup.plan.traits.canCompare, story.requests.contains(where: { $0.expectation != nil }) {
             throw Failure(.configuration, "\(file.path) has a step cas, but hunt.yaml has no request cas")
         }
         var setup = setup

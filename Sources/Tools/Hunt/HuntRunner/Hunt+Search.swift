@@ -18,7 +18,7 @@ extension Hunt {
             try noteObstacles(hunter)
             hunter.loop.everySecond(line.refresh)
             report.coverage.hasLeader = hunter.generator.hasLeader
-            report.coverage.fairFaults = hunter.setup.plan.workload?.usualFaults
+            report.coverage.fairFaults = hunter.setup.plan.fairFaults?.kinds
             report.suggestsPower = setup.kinds == Fault.Kind.usual && hunter.obstacles[.disk] == nil
             while let (life, evidence) = try firstBreach(hunter, until: .seconds(seconds)) {
                 if try follow(life.story, evidence, hunter) { break }

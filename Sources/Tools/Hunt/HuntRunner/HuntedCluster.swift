@@ -170,20 +170,7 @@ final class HuntedCluster {
             "\(place)even without faults, \(problem)", "request: \(client.text(of: call))",
             "\(call.node): \(call.answer.text)", error,
         ]
-        var usual =
-            plan.isGossip
-            ? "If the program speaks HANDSHAKE and TRANSACTION, begin with: supervisor check\n"
-                + "Otherwise say in hunt.yaml how to write and read; see: supervisor hunt --help"
-            : "Try the request by hand, after: supervisor up"
-        if !plan.isGossip, call.isRead, call.answer.text.hasPrefix("HTTP 404"),
-            let line = HuntPlan.line("no", matching: call.answer)
-        {
-            usual += "\nA 404 counts as no value. If this one is a refusal, add `\(line)` to read in hunt.yaml"
-        }
-        if let wait, !plan.isGossip {
-            let time = ReadableText.duration(seconds: wait.seconds)
-            usual += "\nThe hunt has waited \(time); if the nodes need longer, raise `settle` in hunt.yaml"
-        }
+        let usual = plan.dialect.advice(on: call, afterWaiting: wait)
         return Failure(.configuration, lines.compactMap(\.self).joined(separator: "\n"), advice: advice ?? usual)
     }
 

@@ -52,7 +52,7 @@ final class Hunter {
         self.setup = setup
         generator = StoryGenerator(seed: setup.seed, nodes: setup.cluster.nodes)
         (generator.keys, generator.reads) = (setup.plan.keys, setup.plan.keep.needs.readsDuringFaults)
-        (settle, generator.compares, generator.canTrigger) = (setup.plan.settle, setup.plan.canCompare, false)
+        (settle, generator.compares, generator.canTrigger) = (setup.plan.settle, setup.plan.traits.canCompare, false)
         generator.maxClockLead = setup.plan.settle / 2
         loop = try HuntLoop(until: setup.invocation.deadline)
         pool = ClusterPool(setup, loop)
@@ -68,7 +68,7 @@ final class Hunter {
         if !survey.wasFormed { formation = .zero }
         for kind in Set(setup.kinds + [.hold]) { obstacles[kind] = try cluster.obstacle(to: kind) }
         (generator.canTrigger, generator.hasLeader) = (obstacles[.hold] == nil, survey.hasLeader)
-        generator.hasKeyForEachWrite = survey.habits.contains(.replacesValues) && plan.writesKeys
+        generator.hasKeyForEachWrite = survey.habits.contains(.replacesValues) && plan.traits.writesKeys
         // This life notices if the survey's writes have survived the reset.
         let story = Story(nodes: generator.nodes, requests: [ClientRequest(at: 0, value: "v1", node: .node(1))])
         let waits = plan.keep.needs.command == nil ? shortWaits : fullWaits

@@ -40,10 +40,11 @@ struct Survey {
             .get()
         withExtendedLifetime(warmUp) {}
         if plan.keep.needs.finalReads { try surveyReads() }
-        if plan.canCompare, let value = first.history.initial { try surveyComparison(from: value, at: first.leader) }
+        if plan.traits.canCompare, let value = first.history.initial {
+            try surveyComparison(from: value, at: first.leader)
+        }
         let written = try surveyWrites()
-        // A workload says exactly what a read returns.
-        if plan.keep.needs.finalReads, plan.keep.needs.writes.storesValues, plan.workload == nil {
+        if plan.keep.needs.finalReads, plan.keep.needs.writes.storesValues, !plan.traits.hasExactReads {
             try surveyValues(written, after: first.history)
         }
     }
@@ -51,7 +52,7 @@ struct Survey {
     /// Finds out which nodes serve reads, and what they say about a missing key.
     private mutating func surveyReads() throws(Failure) {
         let reads = try readEverywhere(for: Waits.refusalTime) { $0.allSatisfy(\.isAcknowledged) }
-        if plan.readsKeys, let server = reads.firstIndex(where: \.isAcknowledged) {
+        if plan.traits.readsKeys, let server = reads.firstIndex(where: \.isAcknowledged) {
             let read = try call(.read, key: Self.unwrittenKey, at: server + 1)
             if !read.isAcknowledged {
                 missingKeyAnswer = read.answer
@@ -89,10 +90,8 @@ struct Survey {
             cluster.client.callEverywhere({ [(.write("v\($0)"), key)] }, since: start, done: $0)
         }
         hasLeader = writes.count > 1 && Set(writes.filter(\.isAcknowledged).map(\.node)).count == 1
-        if plan.workload == nil, let id = writes.lazy.flatMap(\.answer.values).first { surveyID(id) }
-        if hasLeader, !plan.isGossip,
-            let write = writes.first(where: { $0.outcome == .unknown && $0.answer.isFromNode })
-        {
+        if plan.traits.isAdjustable, let id = writes.lazy.flatMap(\.answer.values).first { surveyID(id) }
+        if hasLeader, let write = writes.first(where: { $0.outcome == .unknown && $0.answer.isFromNode }) {
             let finding =
                 "a write at a follower fails (\(write.answer.text)), and the hunt assumes that it may take effect"
             note(finding, "if it never does", "no", write)
@@ -129,24 +128,20 @@ struct Survey {
             if needs.lastingWrites { notes.append("\(finding); to check that, let it find only the values") }
         }
         let current = reads.filter(showsNew).map(\.answer.values)
-        guard needs.lastingWrites, !plan.isGossip, !current.isEmpty,
+        guard needs.lastingWrites, plan.traits.isAdjustable, !current.isEmpty,
             current.allSatisfy(first.earlier.isDisjoint)
         else { return }
         habits.insert(.replacesValues)
         notes.append(
             "a write replaces the value before it, so "
-                + (plan.writesKeys ? "each write gets a key of its own" : "only the latest has to last")
+                + (plan.traits.writesKeys ? "each write gets a key of its own" : "only the latest has to last")
                 + "; to check that reads return the latest write, say `keep: register` in hunt.yaml"
         )
     }
 
     private mutating func note(_ finding: String, _ condition: String, _ key: String, _ call: Call) {
-        let remedy =
-            plan.workload != nil
-            ? nil
-            : HuntPlan.line(key, matching: call.answer).map {
-                "; \(condition), add `\($0)` to \(call.operation.name) in hunt.yaml"
-            }
+        let line = plan.traits.isAdjustable ? HuntPlan.line(key, matching: call.answer) : nil
+        let remedy = line.map { "; \(condition), add `\($0)` to \(call.operation.name) in hunt.yaml" }
         notes.append(finding + (remedy ?? ""))
     }
 

@@ -40,7 +40,7 @@ final class WarmUp {
         self.waits = waits
         self.done = done
         start = cluster.loop.now
-        history.habits = habits.union(plan.writesKeys && !plan.readsKeys ? [.readsAllKeys] : [])
+        history.habits = habits.union(plan.traits.writesKeys && !plan.traits.readsKeys ? [.readsAllKeys] : [])
         guard plan.keep.needs.writes == .replace || habits.contains(.replacesValues) else {
             write()
             return
@@ -77,7 +77,7 @@ final class WarmUp {
     }
 
     private func read(after write: Call) {
-        guard plan.canRead else { return judge(write, []) }
+        guard plan.traits.canRead else { return judge(write, []) }
         cluster.client.readEverywhere([key], since: start) { [unowned self] reads in
             if let failure = oldData(in: reads) { done(.failure(failure)) } else { judge(write, reads) }
         }
@@ -146,8 +146,8 @@ final class WarmUp {
             let advice = [
                 "Store all data in the node's folder or in ../data. Delete old data from ../data and from the template",
                 "If the program writes elsewhere, the hunt has added values such as v0 and v1 there",
-                plan.isGossip
-                    ? nil : "If \(old) is no value here, tell read in hunt.yaml with `each` how to find the values",
+                plan.traits.isAdjustable
+                    ? "If \(old) is no value here, tell read in hunt.yaml with `each` how to find the values" : nil,
             ]
             let problem = "a new cluster already holds \(old), so its data does not seem to start empty"
             return cluster.failure(problem, shownBy: read, advice: advice.compactMap(\.self).joined(separator: "\n"))

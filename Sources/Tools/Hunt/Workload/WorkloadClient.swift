@@ -3,7 +3,6 @@ import ClusterConfig
 import ClusterFiles
 import EventLoop
 import HuntModel
-import MaelstromLines
 import Posix
 import Transport
 import WireCalls
@@ -11,23 +10,22 @@ import WireCalls
 // The workload is what clients do during a hunt.
 //
 //     HuntPlan         hunt.yaml: the requests, and the checkers of its promises
-//     WorkloadClient   sends a request as HTTP, as a line, over WebSocket, or through a command
-//     GossipClient     stands in for hunt.yaml where the nodes speak HANDSHAKE and TRANSACTION
+//     WorkloadClient   asks one node or all, and runs commands
+//     Dialects/        how a request is sent: as hunt.yaml describes it, as a TRANSACTION, or in Maelstrom's protocol
 //     Maelstrom/       holds the conversations of Maelstrom's workloads, for a hunt and for the TestClients of a test
 //     Exchange         one request, with its deadline
 //     AnswerRules      decides whether an answer is an acknowledgement, a refusal, or neither
 
-/// Writes to the nodes of one cluster and reads from them, as hunt.yaml describes.
+/// Writes to the nodes of one cluster and reads from them, in the plan's dialect.
 ///
 /// Each `done` is called once, in a later turn of the loop, and within the request's timeout.
 package final class WorkloadClient {
-    private let plan: HuntPlan
-    private let nodes: [NodeSettings]
-    private let layout: Layout
+    let plan: HuntPlan
+    let nodes: [NodeSettings]
+    let layout: Layout
     private let enclosure: Enclosure?
-    private let transport: Transport
+    let transport: Transport
     private let book: AddressBook
-    private let gossip: GossipClient
     /// Whether a value that occurs twice in an answer counts twice, unless `each` finds it.
     package var countsRepeats = true
     /// How the program answers a read of a key that nobody has written, if it does so with an error.
@@ -52,8 +50,9 @@ package final class WorkloadClient {
         self.nodes = nodes
         self.layout = layout
         self.transport = transport
-        gossip = GossipClient(layout, transport, loopback)
     }
+
+    var loopback: Loopback { book.loopback }
 
     /// What the commands have met outside the copy.
     package var remarks: [String] { book.remarks.map(\.text) }
@@ -68,15 +67,11 @@ package final class WorkloadClient {
             done(answer)
         }
         begin(marking) { [self] exchange in
-            if let request = plan.request(for: operation) {
-                send(request, operation, key: key, to: settings(node), exchange)
-            } else if let workload = plan.workload {
-                hold(Conversation(workload.request(for: operation, key: key), workload), with: settings(node), exchange)
-            } else if let value = operation.value {
-                gossip.write(value, at: settings(node), for: exchange)
-            } else {
-                exchange.finish(gossip.read(at: settings(node)))
-            }
+            plan.dialect.send(
+                NodeRequest(operation: operation, key: key, node: settings(node)),
+                from: self,
+                for: exchange
+            )
         }
     }
 
@@ -91,8 +86,7 @@ package final class WorkloadClient {
         done: @escaping (Call) -> Void
     ) {
         let began = MonotonicClock.now() - origin
-        // A workload may replace the story's value. A counter, for example, sends an amount.
-        let sent = plan.workload?.request(for: operation, key: key).operation ?? operation
+        let sent = plan.dialect.operation(sentFor: operation, key: key)
         func attempt(_ order: [Int], refusal: (node: Int, answer: NodeAnswer)?) {
             let (node, rest) = (order[0], order.filter { $0 != order[0] })
             ask(operation, key: key, at: node) { answer in
@@ -134,28 +128,13 @@ package final class WorkloadClient {
 
     /// Reads keys at every node, and returns the calls by node, then by key.
     package func readEverywhere(_ keys: [String], since origin: Instant, done: @escaping ([Call]) -> Void) {
-        let keys = plan.readsKeys ? keys : [ClientRequest.key(1)]
+        let keys = plan.traits.readsKeys ? keys : [ClientRequest.key(1)]
         callEverywhere({ _ in keys.map { (.read, $0) } }, since: origin, done: done)
     }
 
     /// Returns the request of a call in one line, so that a user can try it by hand.
     package func text(of call: Call) -> String {
-        let node = nodes.first { $0.name == call.node } ?? nodes[0]
-        if let body = call.answer.roundTrips.last?.request { return "\(body.text()) to \(node.name)" }
-        guard let request = plan.request(for: call.operation) else {
-            if plan.workload != nil { return "a \(call.operation.name) at \(node.name)" }
-            return call.isRead ? "a look into \(node.name)/transactions.json" : "a TRANSACTION to \(node.name)"
-        }
-        let port = node.port(named: request.port)
-        let values = RequestText.values(of: call.operation, key: call.key, node: node, port: port)
-        let words =
-            switch request.form {
-            case .http(let method, let target, let body):
-                [method, "http://\(node.host):\(port)\(target.filled(with: values))", body.filled(with: values)]
-            case .line(let text), .webSocket(let text, _): [text.filled(with: values), "to \(node.host):\(port)"]
-            case .command(let words): words.map { ReadableText.forShell($0.filled(with: values)) }
-            }
-        return ReadableText.onOneLine(words.filter { !$0.isEmpty }.joined(separator: " "))
+        plan.dialect.text(of: call, at: nodes.first { $0.name == call.node } ?? nodes[0])
     }
 
     /// Runs the command of `keep`. The outcome is acknowledged for exit code 0, refused for any other, and unknown without one.
@@ -167,7 +146,7 @@ package final class WorkloadClient {
             } catch {
                 return exchange.finish(NodeAnswer(.unknown, "\(error)"))
             }
-            let ports = nodes.map { String($0.port(named: plan.read?.port)) }.joined(separator: " ")
+            let ports = nodes.map { String($0.port(named: plan.traits.portOfReads)) }.joined(separator: " ")
             let variables = [
                 "HUNT_HISTORY": path, "HUNT_PORTS": ports, "HUNT_HOSTS": nodes.map(\.host).joined(separator: " "),
             ]
@@ -199,55 +178,9 @@ package final class WorkloadClient {
         exchange.after(.zero) { start(exchange) }
     }
 
-    private func send(
-        _ request: RequestPlan,
-        _ operation: ClientOperation,
-        key: String,
-        to node: NodeSettings,
-        _ exchange: Exchange
-    ) {
-        let port = NodePort(node.port(named: request.port), of: node, book.loopback)
-        let values = RequestText.values(of: operation, key: key, node: node, port: port.number)
-        var request = request
-        // A register holds one value, however often an answer shows it.
-        if countsRepeats, plan.keep.needs.writes == .add, operation == .read { request.rules.content = .values }
-        let rules = request.rules
-        exchange.limit(to: request.timeout)
-        switch request.form {
-        case .command(let words):
-            run(words.map { $0.filled(with: values) }, as: request, at: node, exchange)
-        case _ where !node.listeningPorts.contains(port.number):
-            exchange.fail("\(node.name) is private and takes no connections")
-        case .http(let method, let target, let body):
-            let call = HTTPCall(
-                method: method,
-                target: target.filled(with: values),
-                body: body.filled(with: values),
-                port: port
-            )
-            exchange.send(call, rules: rules, among: RedirectionTargets(nodes: nodes, loopback: book.loopback))
-        case .line(let text):
-            exchange.send(line: text.filled(with: values), port: port, rules: rules)
-        case .webSocket(let text, let path):
-            let (message, path) = (text.filled(with: values), path.filled(with: values))
-            WebSocketCall(message, port: port, path: path, over: transport, for: exchange) { reply in
-                if let answer = rules.answer(toMessage: reply) { return exchange.finish(answer) }
-                exchange.remark = "neither yes nor no matches: \(reply.plain)"
-            }
-        }
-    }
-
-    private func hold(_ conversation: Conversation, with node: NodeSettings, _ exchange: Exchange) {
-        let client = MaelstromClient(of: NodePort(node.port, of: node, book.loopback).addresses[0], transport.loop)
-        exchange.atEnd { withExtendedLifetime(client) {} }
-        // A round trip between two nodes may take ten times the mean latency, as in Maelstrom.
-        let timeout = max(WorkloadLimits.requestTime, (plan.cluster.maelstrom?.latency ?? .zero) * 10)
-        client.hold(conversation, timeout: timeout) { [weak exchange] answer, _ in exchange?.finish(answer) }
-    }
-
     // MARK: Commands
 
-    private func run(_ command: [String], as request: RequestPlan, at node: NodeSettings, _ exchange: Exchange) {
+    func run(_ command: [String], as request: RequestPlan, at node: NodeSettings, _ exchange: Exchange) {
         var variables: [String: String]
         do {
             variables = try plan.cluster.filled(node, among: nodes).environment
@@ -305,5 +238,5 @@ package final class WorkloadClient {
 
 extension NodeSettings {
     /// Returns the first port if the name is nil.
-    fileprivate func port(named name: String?) -> Int { namedPorts.first { $0.name == name }?.port ?? port }
+    func port(named name: String?) -> Int { namedPorts.first { $0.name == name }?.port ?? port }
 }

@@ -17,6 +17,8 @@ package protocol MaelstromWorkload: Sendable {
     var replies: [String: KeyValuePairs<String, ReplyShape>] { get }
     /// The faults that a hunt tries unless the user names others.
     var usualFaults: [Fault.Kind] { get }
+    /// How a value of a story appears in messages; nil if it is unchanged, or is not sent.
+    var legend: String? { get }
 
     /// Returns the next request of a client in a test.
     mutating func draw(for client: Int, using random: inout SeededGenerator) -> Request
@@ -43,6 +45,8 @@ extension MaelstromWorkload {
     /// Maelstrom loses, delays and reorders messages. It neither kills nodes nor duplicates messages, so a right program
     /// need not survive that.
     package var usualFaults: [Fault.Kind] { [.pause, .cut, .oneway, .hold, .delay, .drop, .reorder, .race] }
+
+    package var legend: String? { checker.needs.writes.storesValues ? "the value v5 is 5" : nil }
 
     package mutating func saw(_ call: Call) {}
 

@@ -51,6 +51,11 @@ struct TransactionWorkload: MaelstromWorkload {
         return request(steps, as: operation)
     }
 
+    var legend: String? {
+        let first = 5 * Self.valuesPerStoryWrite
+        return "the transaction v5 writes values from \(first) to \(first + maxLength - 1)"
+    }
+
     private func request(_ steps: [Step], as operation: ClientOperation) -> Request {
         Request(
             operation: operation,

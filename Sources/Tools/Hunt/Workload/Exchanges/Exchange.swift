@@ -3,7 +3,7 @@ import Basics
 import EventLoop
 
 /// One request from its start to its only answer. It owns the deadline, and releases whatever the request has used.
-final class Exchange {
+package final class Exchange {
     let loop: EventLoop
     /// Whether the node may have received any of the request.
     var isSent = false

@@ -31,16 +31,17 @@ extension HuntPlan {
         throws(ConfigErrors) -> HuntPlan
     {
         let problems = ConfigProblems(file: file)
-        var plan = HuntPlan(cluster: cluster)
+        var plan = usual(for: cluster)
         do {
             let root = try YAMLNode.parse(bytes.span, allowingPlaceholders: true)
             let section = ConfigSection(root, keys: fileKeys, problems: problems)
-            if !section.has("write"), !section.has("read") { plan = usual(for: cluster) }
-            plan.faults = usual(for: cluster).faults
+            let describesRequests = section.has("write") || section.has("read")
+            if describesRequests { (plan.keep, plan.keys) = (Checkers.named[0], 1) }
             plan.readPromises(section)
-            if plan.workload == nil {
-                plan.readRequests(section)
-                plan.checkRequests(section)
+            if describesRequests || !plan.traits.fixesPromise {
+                let described = plan.readRequests(section)
+                plan.check(described, in: section)
+                if describesRequests { plan.dialect = described }
             } else {
                 for key in ["cas", "keep", "keys"] where section.has(key) {
                     section.report(key, "needs write and read; without them, `maelstrom` in cluster.yaml decides")
@@ -55,24 +56,27 @@ extension HuntPlan {
         return plan
     }
 
-    private mutating func readRequests(_ file: ConfigSection) {
+    private mutating func readRequests(_ file: ConfigSection) -> DescribedDialect {
         let (node, writes) = (cluster.node(1), keep.needs.writes)
-        write = RequestSection(.write, holding: writes == .identify ? .id : .nothing, in: file, node: node)?.request()
-        read = RequestSection(.read, holding: writes == .count ? .numbers : .distinctValues, in: file, node: node)?
+        let write = RequestSection(.write, holding: writes == .identify ? .id : .nothing, in: file, node: node)?
             .request()
-        cas = RequestSection(.cas, holding: .nothing, in: file, node: node)?.request()
-        if writesKeys {
+        let read = RequestSection(.read, holding: writes == .count ? .numbers : .distinctValues, in: file, node: node)?
+            .request()
+        let cas = RequestSection(.cas, holding: .nothing, in: file, node: node)?.request()
+        let described = DescribedDialect(write: write, read: read, cas: cas)
+        if described.traits.writesKeys {
             keys = file.value("keys", as: .integer(WorkloadLimits.keys), default: Self.defaultKeys)
-        } else if write != nil, readsKeys {
+        } else if write != nil, described.traits.readsKeys {
             file.report("write", "lacks {key}, which read contains")
         } else if file.value("keys", as: .integer(WorkloadLimits.keys), default: 1) > 1 {
             file.report("keys", "needs {key} in write and read")
         }
+        return described
     }
 
     /// Checks that the requests fit each other, and the promise.
-    private func checkRequests(_ file: ConfigSection) {
-        let writes = keep.needs.writes
+    private func check(_ described: DescribedDialect, in file: ConfigSection) {
+        let (write, read, writes) = (described.write, described.read, keep.needs.writes)
         for (key, other) in [("write", "read"), ("read", "write")] where file.has(key) && !file.has(other) {
             if other == "read", writes == .identify { continue }
             file.report(key, "needs '\(other)' too; omit both for nodes that take TRANSACTION messages")
@@ -91,9 +95,9 @@ extension HuntPlan {
         if writes == .replace || writes == .count, keys > 1, read?.uses("key") == false {
             file.report("read", "lacks {key}, which write contains")
         }
-        guard let cas else { return }
+        guard let cas = described.cas else { return }
         if writes != .replace { file.report("cas", "is only checked with `keep: register`") }
-        for name in ["from", "value"] + (writesKeys ? ["key"] : []) where !cas.uses(name) {
+        for name in ["from", "value"] + (described.traits.writesKeys ? ["key"] : []) where !cas.uses(name) {
             file.report("cas", "lacks {\(name)}; it changes a key from the value {from} to {value}")
         }
     }

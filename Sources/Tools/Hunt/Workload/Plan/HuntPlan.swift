@@ -10,9 +10,12 @@ package struct HuntPlan {
     /// Returns the plan for a cluster whose requests hunt.yaml does not describe.
     package static func usual(for cluster: ClusterPlan) -> HuntPlan {
         var plan = HuntPlan(cluster: cluster)
-        guard let workload = cluster.maelstrom?.makeWorkload(.story) else { return plan }
-        (plan.workload, plan.keep, plan.faults) = (workload, workload.checker, workload.usualFaults)
-        if plan.writesKeys { plan.keys = defaultKeys }
+        guard let maelstrom = cluster.maelstrom else { return plan }
+        let workload = maelstrom.makeWorkload(.story)
+        plan.dialect = MaelstromDialect(workload, latency: maelstrom.latency)
+        (plan.keep, plan.faults, plan.nameInMessages) = (workload.checker, workload.usualFaults, maelstrom.id(of: 1))
+        plan.fairFaults = (workload.usualFaults, "kills, duplicates and other faults that Maelstrom never makes")
+        if plan.traits.writesKeys { plan.keys = defaultKeys }
         return plan
     }
 
@@ -33,50 +36,30 @@ package struct HuntPlan {
     /// The place of each key in the file, such as `hunt.yaml:3`.
     package var places: [String: String] = [:]
 
-    /// Makes the requests of nodes that speak Maelstrom's protocol, unless hunt.yaml has its own.
-    package private(set) var workload: (any MaelstromWorkload)?
-    /// All are nil for ``gossip`` and for a ``workload``.
-    var write: RequestPlan?
-    var read: RequestPlan?
-    var cas: RequestPlan?
+    package internal(set) var dialect: any Dialect = GossipDialect()
+    /// The faults that a right program has to survive, and the others in words; nil for the usual ones.
+    package private(set) var fairFaults: (kinds: [Fault.Kind], others: String)?
+    /// What the nodes call node-1; nil if they use that name.
+    private(set) var nameInMessages: String?
     /// Has the lists to which the variables of a command may refer.
     var cluster = ClusterPlan()
 
     package var checkers: [any Checker] { [keep] + furtherCheckers }
     package var needsMessages: Bool { checkers.contains(where: \.needs.messages) }
-    package var isGossip: Bool { write == nil && workload == nil }
-    package var canRead: Bool { isGossip || read != nil || workload != nil && keep.needs.finalReads }
-    package var canCompare: Bool { cas != nil || workload != nil && keep.needs.writes == .replace }
-    /// Whether the requests name a key. A read without one shows the values of all keys.
-    package var writesKeys: Bool { write?.uses("key") ?? hasKeyedWorkload }
-    package var readsKeys: Bool { read?.uses("key") ?? hasKeyedWorkload }
+    package var traits: DialectTraits { dialect.traits }
 
     /// Tells how the names and values of a story appear in messages; nil if they are the same there.
     package var legend: String? {
-        cluster.maelstrom.map {
-            "in messages, node-1 is \($0.id(of: 1))" + (workload == nil ? "" : ", and the value v5 is 5")
-        }
+        let parts = [nameInMessages.map { "node-1 is \($0)" }, traits.legend].compactMap(\.self)
+        return parts.isEmpty ? nil : "in messages, " + parts.joined(separator: ", and ")
     }
 
     /// Returns a note on the usual faults that this plan skips, and on how to add them.
     ///
     /// - Returns: nil if the hunt leaves out no usual fault, or if the user has chosen the faults in `kinds`.
     package func omission(from kinds: [Fault.Kind]) -> String? {
-        guard kinds == Self.usual(for: cluster).faults else { return nil }
-        return "kills, duplicates and other faults that Maelstrom never makes; add them with --faults usual,drop"
-    }
-
-    private var hasKeyedWorkload: Bool {
-        let other = ClientRequest.key(2)
-        return workload?.request(for: .read, key: other).key == other
-    }
-
-    func request(for operation: ClientOperation) -> RequestPlan? {
-        switch operation {
-        case .read: read
-        case .write: write
-        case .cas: cas
-        }
+        guard let fairFaults, kinds == fairFaults.kinds else { return nil }
+        return "\(fairFaults.others); add them with --faults usual,drop"
     }
 
     /// Returns a line for hunt.yaml that matches this answer, such as `no: [503]`; nil if the answer has neither fixed
@@ -96,33 +79,5 @@ package struct HuntPlan {
         let phrases = plain.split { !$0.isLetter && $0 != " " }.map { $0.split(separator: " ").prefix(4) }
         let phrase = phrases.max { $0.count < $1.count }?.joined(separator: " ") ?? ""
         return phrase.isEmpty ? code.map { "\(key): [\($0)]" } : "\(key): '\(phrase)'"
-    }
-}
-
-/// The section `write`, `read` or `cas`.
-struct RequestPlan {
-    enum Form {
-        case http(method: String, target: RequestText, body: RequestText)
-        case line(RequestText)
-        case webSocket(RequestText, path: RequestText)
-        case command([RequestText])
-    }
-
-    var form: Form
-    /// The name of a port in `worker.ports`; nil for the node's first port.
-    var port: String?
-    var timeout: Duration
-    var rules: AnswerRules
-
-    /// Whether any text of the request contains this placeholder.
-    func uses(_ name: String) -> Bool {
-        let texts =
-            switch form {
-            case .http(_, let target, let body): [target, body]
-            case .line(let text): [text]
-            case .webSocket(let text, let path): [text, path]
-            case .command(let words): words
-            }
-        return texts.contains { $0.uses(name) }
     }
 }

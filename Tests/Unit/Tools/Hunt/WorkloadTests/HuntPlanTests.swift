@@ -29,16 +29,41 @@ struct HuntPlanTests {
         #expect(plan.furtherCheckers.map(\.promise) == ["only one node sends APPEND for each term"])
         #expect(plan.places["read"] == "hunt.yaml:2")
         #expect(
-            plan.read?.rules.answer(toStatus: 200, body: AnswerText(#"{"v1":"a","v2":"b"}"#.utf8)).values == [
+            (plan.dialect as? DescribedDialect)?.read?.rules.answer(
+                toStatus: 200,
+                body: AnswerText(#"{"v1":"a","v2":"b"}"#.utf8)
+            ).values == [
                 "v1", "v2",
             ]
         )
     }
 
+    @Test(arguments: [
+        (MaelstromPlan.Workload.broadcast, ", and the value v5 is 5"), (.gCounter, ""), (.echo, ""), (.uniqueIDs, ""),
+        (.transactions, ", and the transaction v5 writes values from 50 to 53"),
+    ])
+    func legendFitsTheWorkload(workload: MaelstromPlan.Workload, ending: String) {
+        var cluster = ClusterPlan()
+        cluster.maelstrom = MaelstromPlan(workload)
+        #expect(HuntPlan.usual(for: cluster).legend == "in messages, node-1 is n0" + ending)
+    }
+
+    @Test func ownRequestsReplaceAWorkloadButKeepItsFaults() throws {
+        var cluster = ClusterPlan()
+        cluster.maelstrom = MaelstromPlan(.linKV)
+        let text = "write: {line: 'add {value}', yes: ok}\nread: {line: all, yes: ok}"
+        let plan = try HuntPlan.parse(Array(text.utf8), file: "hunt.yaml", for: cluster)
+        #expect(plan.keep.name == "acknowledged" && plan.keys == 1 && !plan.traits.canCompare)
+        #expect(plan.faults?.contains(.kill) == false && plan.fairFaults?.kinds == plan.faults)
+        #expect(plan.legend == "in messages, node-1 is n0")
+    }
+
     @Test func yesAndNoMayBeSpeltAsBooleans() throws {
         let plan = try huntPlan("write: {line: 'SET {value}', true: ^OK, false: ^ERR}\nread: {http: GET /}")
         #expect(
-            ["OK", "ERR"].map { plan.write?.rules.answer(toMessage: AnswerText($0.utf8))?.outcome } == [
+            ["OK", "ERR"].map {
+                (plan.dialect as? DescribedDialect)?.write?.rules.answer(toMessage: AnswerText($0.utf8))?.outcome
+            } == [
                 .acknowledged, .refused,
             ]
         )
@@ -114,7 +139,10 @@ struct HuntPlanTests {
             keep: register
             """
         )
-        let answer = plan.request(for: operation)?.rules.answer(toStatus: status, body: AnswerText(body.utf8))
+        let answer = (plan.dialect as? DescribedDialect)?.request(for: operation)?.rules.answer(
+            toStatus: status,
+            body: AnswerText(body.utf8)
+        )
         #expect(answer?.outcome == outcome && answer?.values == [])
     }
 

@@ -113,6 +113,13 @@ struct WorkloadClientTests {
         #expect(try ScriptedNode(read: read, replies: replies).read().values == ["v1", "v2"])
     }
 
+    @Test func readThatThePlanLacksIsNotTakenFromThePool() throws {
+        let node = try ScriptedNode(try huntPlan("write: {http: POST /id}\nkeep: unique"))
+        try File.create(node.layout.path(of: "node-1/transactions.json"), with: Array("[]".utf8))
+        let answer = try node.read()
+        #expect(answer.outcome == .refused && answer.text == "hunt.yaml has no read")
+    }
+
     @Test func poolAcknowledgesForASilentProgram() throws {
         let node = try ScriptedNode(.gossip)
         let path = node.layout.path(of: "node-1/transactions.json")

@@ -5,11 +5,9 @@ import Hashing
 import HuntModel
 import JSON
 import Posix
-import Transport
-import WireCalls
 
 /// Writes values as TRANSACTION messages, and reads them from transactions.json.
-final class GossipClient {
+final class GossipDialect: Dialect {
     /// Tells the values from the transactions that a template contains.
     private static let mark = "hunt-"
     private static let firstPause: Duration = .milliseconds(4)
@@ -18,27 +16,35 @@ final class GossipClient {
     /// How long a program gets to send SUCCESS, before its file counts for the first time.
     private static let firstAnswerTime: Duration = .milliseconds(500)
 
-    private let layout: Layout
-    private let transport: Transport
-    private let loopback: Loopback
+    let traits: DialectTraits = DialectTraits()
     private let timeStamp = Timestamp.now().milliseconds
     /// The programs that have answered SUCCESS. Their files are no acknowledgement.
     private var answering: Set<[String]> = [[NodeProgram.builtInName]]
     /// The programs that have stored a transaction without answering.
     private var silent: Set<[String]> = []
 
-    init(_ layout: Layout, _ transport: Transport, _ loopback: Loopback) {
-        self.loopback = loopback
-        self.layout = layout
-        self.transport = transport
+    func send(_ request: NodeRequest, from client: WorkloadClient, for exchange: Exchange) {
+        guard let value = request.operation.value else {
+            return exchange.finish(read(at: request.node, in: client.layout))
+        }
+        write(value, at: request.node, from: client, for: exchange)
     }
 
-    func write(_ value: String, at node: NodeSettings, for exchange: Exchange) {
+    func text(of call: Call, at node: NodeSettings) -> String {
+        call.isRead ? "a look into \(node.name)/transactions.json" : "a TRANSACTION to \(node.name)"
+    }
+
+    func advice(on call: Call, afterWaiting wait: Duration?) -> String {
+        "If the program speaks HANDSHAKE and TRANSACTION, begin with: supervisor check\n"
+            + "Otherwise say in hunt.yaml how to write and read; see: supervisor hunt --help"
+    }
+
+    private func write(_ value: String, at node: NodeSettings, from client: WorkloadClient, for exchange: Exchange) {
         guard node.isPublic else { return exchange.fail("\(node.name) is private and takes no connections") }
         exchange.limit(to: WorkloadLimits.requestTime)
-        let port = NodePort(node.port, of: node, loopback)
+        let port = NodePort(node.port, of: node, client.loopback)
         if node.usesWebSocket {
-            WebSocketCall(message(value), port: port, path: "/", over: transport, for: exchange) {
+            WebSocketCall(message(value), port: port, path: "/", over: client.transport, for: exchange) {
                 self.received($0.plain, from: node, for: exchange)
             }
         } else {
@@ -52,6 +58,7 @@ final class GossipClient {
         look(
             for: value,
             at: node,
+            in: client.layout,
             after: silent.contains(node.program.command) ? Self.firstPause : Self.firstAnswerTime,
             exchange
         )
@@ -77,22 +84,28 @@ final class GossipClient {
         }
     }
 
-    private func look(for value: String, at node: NodeSettings, after pause: Duration, _ exchange: Exchange) {
+    private func look(
+        for value: String,
+        at node: NodeSettings,
+        in layout: Layout,
+        after pause: Duration,
+        _ exchange: Exchange
+    ) {
         exchange.after(pause) { [self] in
             if answering.contains(node.program.command) { return }
             if exchange.isSent {
-                let pool = read(at: node)
+                let pool = read(at: node, in: layout)
                 if pool.values.contains(value) {
                     silent.insert(node.program.command)
                     return exchange.finish(NodeAnswer(.acknowledged, "stored in transactions.json"))
                 }
                 exchange.remark = pool.outcome == .acknowledged ? "transactions.json lacks the transaction" : pool.text
             }
-            look(for: value, at: node, after: min(pause * 3 / 2, Self.maxPause), exchange)
+            look(for: value, at: node, in: layout, after: min(pause * 3 / 2, Self.maxPause), exchange)
         }
     }
 
-    func read(at node: NodeSettings) -> NodeAnswer {
+    private func read(at node: NodeSettings, in layout: Layout) -> NodeAnswer {
         let file = "\(node.name)/transactions.json"
         let text: [UInt8]
         do {

@@ -1,0 +1,113 @@
+import Basics
+import ClusterConfig
+import HuntModel
+
+/// Sends the requests that hunt.yaml describes: as HTTP, as a line, over WebSocket, or through a command.
+struct DescribedDialect: Dialect {
+    let write: RequestPlan?
+    let read: RequestPlan?
+    let cas: RequestPlan?
+
+    var traits: DialectTraits {
+        DialectTraits(
+            canRead: read != nil,
+            canCompare: cas != nil,
+            writesKeys: write?.uses("key") == true,
+            readsKeys: read?.uses("key") == true,
+            isAdjustable: true,
+            portOfReads: read?.port
+        )
+    }
+
+    func send(_ asked: NodeRequest, from client: WorkloadClient, for exchange: Exchange) {
+        let (operation, key, node) = (asked.operation, asked.key, asked.node)
+        guard var request = request(for: operation) else { return exchange.fail("hunt.yaml has no \(operation.name)") }
+        let port = NodePort(node.port(named: request.port), of: node, client.loopback)
+        let values = RequestText.values(of: operation, key: key, node: node, port: port.number)
+        // A register holds one value, however often an answer shows it.
+        if client.countsRepeats, client.plan.keep.needs.writes == .add, operation == .read {
+            request.rules.content = .values
+        }
+        let rules = request.rules
+        exchange.limit(to: request.timeout)
+        switch request.form {
+        case .command(let words):
+            client.run(words.map { $0.filled(with: values) }, as: request, at: node, exchange)
+        case _ where !node.listeningPorts.contains(port.number):
+            exchange.fail("\(node.name) is private and takes no connections")
+        case .http(let method, let target, let body):
+            let call = HTTPCall(
+                method: method,
+                target: target.filled(with: values),
+                body: body.filled(with: values),
+                port: port
+            )
+            exchange.send(call, rules: rules, among: RedirectionTargets(nodes: client.nodes, loopback: client.loopback))
+        case .line(let text):
+            exchange.send(line: text.filled(with: values), port: port, rules: rules)
+        case .webSocket(let text, let path):
+            let (message, path) = (text.filled(with: values), path.filled(with: values))
+            WebSocketCall(message, port: port, path: path, over: client.transport, for: exchange) { reply in
+                if let answer = rules.answer(toMessage: reply) { return exchange.finish(answer) }
+                exchange.remark = "neither yes nor no matches: \(reply.plain)"
+            }
+        }
+    }
+
+    func text(of call: Call, at node: NodeSettings) -> String {
+        guard let request = request(for: call.operation) else { return "a \(call.operation.name) at \(node.name)" }
+        let port = node.port(named: request.port)
+        let values = RequestText.values(of: call.operation, key: call.key, node: node, port: port)
+        let words =
+            switch request.form {
+            case .http(let method, let target, let body):
+                [method, "http://\(node.host):\(port)\(target.filled(with: values))", body.filled(with: values)]
+            case .line(let text), .webSocket(let text, _): [text.filled(with: values), "to \(node.host):\(port)"]
+            case .command(let words): words.map { ReadableText.forShell($0.filled(with: values)) }
+            }
+        return ReadableText.onOneLine(words.filter { !$0.isEmpty }.joined(separator: " "))
+    }
+
+    func advice(on call: Call, afterWaiting wait: Duration?) -> String {
+        let line =
+            call.isRead && call.answer.text.hasPrefix("HTTP 404") ? HuntPlan.line("no", matching: call.answer) : nil
+        let hint = line.map { "A 404 counts as no value. If this one is a refusal, add `\($0)` to read in hunt.yaml" }
+        return adviceToTryByHand(hint: hint, afterWaiting: wait)
+    }
+
+    func request(for operation: ClientOperation) -> RequestPlan? {
+        switch operation {
+        case .read: read
+        case .write: write
+        case .cas: cas
+        }
+    }
+}
+
+/// The section `write`, `read` or `cas`.
+struct RequestPlan {
+    enum Form {
+        case http(method: String, target: RequestText, body: RequestText)
+        case line(RequestText)
+        case webSocket(RequestText, path: RequestText)
+        case command([RequestText])
+    }
+
+    var form: Form
+    /// The name of a port in `worker.ports`; nil for the node's first port.
+    var port: String?
+    var timeout: Duration
+    var rules: AnswerRules
+
+    /// Whether any text of the request contains this placeholder.
+    func uses(_ name: String) -> Bool {
+        let texts =
+            switch form {
+            case .http(_, let target, let body): [target, body]
+            case .line(let text): [text]
+            case .webSocket(let text, let path): [text, path]
+            case .command(let words): words
+            }
+        return texts.contains { $0.uses(name) }
+    }
+}

@@ -1,0 +1,58 @@
+import Basics
+import ClusterConfig
+import HuntModel
+
+/// The way in which the clients of a hunt talk to nodes. ``HuntPlan`` chooses one, and no other code asks which it is.
+package protocol Dialect {
+    var traits: DialectTraits { get }
+
+    /// Sends a request to a node, and finishes the exchange with its answer.
+    func send(_ request: NodeRequest, from client: WorkloadClient, for exchange: Exchange)
+    /// Returns the operation that a node gets for one of a story. A counter, for example, gets an amount instead of the value.
+    func operation(sentFor operation: ClientOperation, key: String) -> ClientOperation
+    /// Returns the request of a call in one line, so that a user can try it by hand.
+    func text(of call: Call, at node: NodeSettings) -> String
+    /// Returns what to do about a call that has failed without any fault.
+    ///
+    /// - Parameter wait: how long the hunt has tried; nil if more time cannot help.
+    func advice(on call: Call, afterWaiting wait: Duration?) -> String
+}
+
+extension Dialect {
+    func operation(sentFor operation: ClientOperation, key: String) -> ClientOperation { operation }
+
+    func adviceToTryByHand(hint: String? = nil, afterWaiting wait: Duration?) -> String {
+        let patience = wait.map {
+            let time = ReadableText.duration(seconds: $0.seconds)
+            return "The hunt has waited \(time); if the nodes need longer, raise `settle` in hunt.yaml"
+        }
+        return ["Try the request by hand, after: supervisor up", hint, patience].compactMap(\.self)
+            .joined(separator: "\n")
+    }
+}
+
+/// What the requests of a dialect can do, and how far its answers can be taken at their word.
+package struct DialectTraits {
+    package var canRead: Bool = true
+    package var canCompare: Bool = false
+    /// Whether the requests name a key. A read without one shows the values of all keys.
+    package var writesKeys: Bool = false
+    package var readsKeys: Bool = false
+    /// Whether the protocol says exactly what a read returns, so that no habit excuses anything else.
+    package var hasExactReads: Bool = false
+    /// Whether hunt.yaml says what the answers mean, so that a line there can settle a doubt.
+    package var isAdjustable: Bool = false
+    /// Whether the requests fit only one promise, so that hunt.yaml cannot choose it.
+    var fixesPromise: Bool = false
+    /// The name of the port that serves reads; nil for a node's first port.
+    var portOfReads: String?
+    /// How a value of a story appears in messages; nil if that needs no explanation.
+    var legend: String?
+}
+
+/// An operation on a key, addressed to one node.
+package struct NodeRequest {
+    let operation: ClientOperation
+    let key: String
+    let node: NodeSettings
+}

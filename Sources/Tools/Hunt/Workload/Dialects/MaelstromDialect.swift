@@ -1,0 +1,46 @@
+import ClusterConfig
+import HuntModel
+import MaelstromLines
+
+/// Sends the requests of one of Maelstrom's workloads.
+struct MaelstromDialect: Dialect {
+    let traits: DialectTraits
+    private let workload: any MaelstromWorkload
+    private let timeout: Duration
+
+    init(_ workload: any MaelstromWorkload, latency: Duration) {
+        self.workload = workload
+        // A round trip between two nodes may take ten times the mean latency, as in Maelstrom.
+        timeout = max(WorkloadLimits.requestTime, latency * 10)
+        let (needs, otherKey) = (workload.checker.needs, ClientRequest.key(2))
+        let hasKeys = workload.request(for: .read, key: otherKey).key == otherKey
+        traits = DialectTraits(
+            canRead: needs.finalReads,
+            canCompare: needs.writes == .replace,
+            writesKeys: hasKeys,
+            readsKeys: hasKeys,
+            hasExactReads: true,
+            fixesPromise: true,
+            legend: workload.legend
+        )
+    }
+
+    func send(_ request: NodeRequest, from client: WorkloadClient, for exchange: Exchange) {
+        let port = NodePort(request.node.port, of: request.node, client.loopback)
+        let connection = MaelstromClient(of: port.addresses[0], exchange.loop)
+        exchange.atEnd { withExtendedLifetime(connection) {} }
+        let conversation = Conversation(workload.request(for: request.operation, key: request.key), workload)
+        connection.hold(conversation, timeout: timeout) { [weak exchange] answer, _ in exchange?.finish(answer) }
+    }
+
+    func operation(sentFor operation: ClientOperation, key: String) -> ClientOperation {
+        workload.request(for: operation, key: key).operation
+    }
+
+    func text(of call: Call, at node: NodeSettings) -> String {
+        call.answer.roundTrips.last.map { "\($0.request.text()) to \(node.name)" }
+            ?? "a \(call.operation.name) at \(node.name)"
+    }
+
+    func advice(on call: Call, afterWaiting wait: Duration?) -> String { adviceToTryByHand(afterWaiting: wait) }
+}

@@ -72,10 +72,10 @@ enum Export {
         }
         let layout = try invocation.layout()
         let plan = try layout.loadPlan()
-        guard plan.usesSockets else {
+        if plan.carrier.needsWireProcess {
             throw Failure(
                 .configuration,
-                "nodes that speak Maelstrom's protocol cannot be exported: nothing would carry their messages"
+                "these nodes cannot be exported: without the supervisor, nothing would carry their messages"
             )
         }
         let template: NodeTemplate

@@ -78,13 +78,11 @@ enum Check {
         }
         let layout = try invocation.announcedLayout()
         let plan = try layout.loadPlan()
-        if let workload = plan.maelstrom?.workload {
-            let advice =
-                "Test them with: supervisor hunt, or: supervisor maelstrom test -w \(workload.rawValue) --bin PROGRAM"
+        if let spoken = plan.carrier.onlyProtocol {
             throw Failure(
                 .configuration,
-                "`check` is for nodes that speak HANDSHAKE and TRANSACTION, and these speak Maelstrom's protocol",
-                advice: advice
+                "`check` is for nodes that speak HANDSHAKE and TRANSACTION, and these speak \(spoken.name)",
+                advice: "Test them with: supervisor hunt, or: \(spoken.test)"
             )
         }
         invocation.noteUnused(by: plan, in: layout)

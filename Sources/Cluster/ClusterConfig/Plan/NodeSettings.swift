@@ -140,19 +140,19 @@ extension ClusterPlan {
         worker.command != NodeProgram.builtIn || overrides.keys.contains { !program(of: $0).isBuiltIn }
     }
 
-    /// Whether the nodes reach each other through sockets. If not, the wire process carries their messages over pipes.
-    package var usesSockets: Bool { maelstrom == nil }
-
     /// The links that the mesh should have; those of built-in nodes follow from the topology.
-    package var expectedLinks: MeshPolicy.Links { !usesSockets ? .none : runsOwnPrograms ? mesh.links : .full }
+    package var expectedLinks: MeshPolicy.Links {
+        !carrier.hasConnections ? .none : runsOwnPrograms ? mesh.links : .full
+    }
 
     /// Whether connections between nodes are to pass through the wire: a program of the user's own applies no faults.
     package var observesConnections: Bool {
-        wire == .all || (runsOwnPrograms && usesSockets || hosts == .separate || allowsPowerCuts) && wire == .on
+        wire == .all
+            || (runsOwnPrograms && carrier.hasConnections || hosts == .separate || allowsPowerCuts) && wire == .on
     }
 
-    /// Whether a wire process runs. Nodes without sockets need one even with `wire: off`, and no interception.
-    package var needsWireProcess: Bool { observesConnections || !usesSockets }
+    /// Whether a wire process runs. A carrier may need one even with `wire: off`, and no interception.
+    package var needsWireProcess: Bool { observesConnections || carrier.needsWireProcess }
 
     /// Returns the addresses that a node knows when it starts.
     ///

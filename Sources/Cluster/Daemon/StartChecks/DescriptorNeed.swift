@@ -10,20 +10,21 @@ struct DescriptorNeed {
     let nodes: Int
     /// Whether the wire process carries the connections between nodes.
     let isObserved: Bool
-    private let usesSockets: Bool
+    private let carrier: Carrier
 
     init(_ nodes: Int, of plan: ClusterPlan) {
         self.nodes = nodes
-        (isObserved, usesSockets) = (plan.observesConnections, plan.usesSockets)
+        (isObserved, carrier) = (plan.observesConnections, plan.carrier)
     }
 
     /// The need of the process that needs the most.
     ///
     /// The daemon needs four descriptors per node: a pidfd, a connection, one to intercept its calls, and one to redirect
     /// connections to it. In a full mesh a node has one link to each other node, or two while both have dialled. The
-    /// wire process has two sockets for each link, and each node's calls. For a node without sockets it has two pipes, a
-    /// port, the calls, and two descriptors for a client.
-    var count: Int { Self.reserve + nodes * (!usesSockets ? 6 : isObserved ? max(4, nodes) : 2) }
+    /// wire process has two sockets for each link, and each node's calls.
+    var count: Int {
+        Self.reserve + nodes * (isObserved && carrier.hasConnections ? max(4, nodes) : carrier.descriptorsPerNode)
+    }
 
     /// Whether the cluster is small enough for the hard limit (`ulimit -Hn`).
     func fits(_ limit: Int = CurrentProcess.maxDescriptors) -> Bool { count <= limit }

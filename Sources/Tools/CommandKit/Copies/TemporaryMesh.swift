@@ -78,8 +78,8 @@ package struct TemporaryMesh {
         like first: TemporaryMesh? = nil
     ) throws(Failure) {
         var own = plan
-        // Nodes without sockets need a wire process even where it cannot intercept their calls.
-        if own.wire != .off { own.wire = plan.usesSockets || Self.obstacleOfMachine == nil ? .all : .on }
+        // Nodes without connections need a wire process even where it cannot intercept their calls.
+        if own.wire != .off { own.wire = plan.carrier.hasConnections || Self.obstacleOfMachine == nil ? .all : .on }
         own.allowsPowerCuts = false
         let room = try Self.room(forCopies: count)
         let contents = first?.contents ?? CopyContents(of: layout, plan, copyingWhole: wholes, into: room)

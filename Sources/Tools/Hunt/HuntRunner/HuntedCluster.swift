@@ -55,7 +55,7 @@ final class HuntedCluster {
 
     init(_ mesh: TemporaryMesh, _ plan: HuntPlan, _ invocation: Invocation, _ huntLoop: HuntLoop) {
         let (transport, signals) = (huntLoop.transport, huntLoop.signals)
-        (self.mesh, self.plan, traffic) = (mesh, plan, mesh.plan.usesSockets ? .connections : .messages)
+        (self.mesh, self.plan, traffic) = (mesh, plan, mesh.plan.carrier.hasConnections ? .connections : .messages)
         loop = transport.loop
         let console = invocation.console
         waiter = DaemonWaiter(invocation, mesh.layout, signals)

@@ -1,0 +1,27 @@
+/// What follows from the way in which messages travel between nodes. Code that runs before any driver exists, or in another
+/// process, reads these facts instead of asking what the nodes speak.
+package struct Carrier: Sendable {
+    /// Whether the nodes connect to each other. They then have links, and faults need their calls to be intercepted.
+    package var hasConnections: Bool = true
+    /// Whether no message arrives without the wire process.
+    package var needsWireProcess: Bool = false
+    /// How many open files each node costs at least, in the process that needs the most.
+    package var descriptorsPerNode: Int = 2
+    /// The only protocol that can be carried, and the command that tests its nodes; nil if any can.
+    package var onlyProtocol: (name: String, test: String)?
+}
+
+extension ClusterPlan {
+    package var carrier: Carrier {
+        guard let maelstrom else { return Carrier() }
+        return Carrier(
+            hasConnections: false,
+            needsWireProcess: true,
+            // The wire process has two pipes, a port, the node's calls, and two descriptors for a client.
+            descriptorsPerNode: 6,
+            onlyProtocol: (
+                "Maelstrom's protocol", "supervisor maelstrom test -w \(maelstrom.workload.rawValue) --bin PROGRAM"
+            )
+        )
+    }
+}

@@ -184,8 +184,10 @@ def test_a_hunt_advises_no_fault_that_maelstrom_never_makes(piped):
 def test_a_hunt_shrinks_a_lost_broadcast(piped):
     cluster = piped("broadcast", "sends-once")
     (cluster.directory / "hunt.yaml").write_text("settle: 1s\nfaults: [cut]\n")
-    [story] = json.loads(cluster.run("hunt", "--json", "--clusters", 2, "--seed", 1, timeout=240).stdout)["stories"]
+    report = json.loads(cluster.run("hunt", "--json", "--clusters", 2, "--seed", 1, timeout=240).stdout)
+    [story] = report["stories"]
     assert (story["promise"], story["faults"], story["writes"]) == ("acknowledged", 1, 1)
+    assert f"{story['file']} breaks a rule of ours. Maelstrom may overlook a value that only some nodes lack" in report["notes"]
 
 
 @pytest.mark.parametrize(("workload", "bug", "steps", "sentence"), [
@@ -201,3 +203,4 @@ def test_a_story_is_judged_by_the_workloads_checker(piped, workload, bug, steps,
     (cluster.directory / "hunt/1.story").write_text("\n".join(["nodes 3", *(steps or ["0ms read at node-1"])]))
     result = cluster.run("hunt", "again", "--times", 1)
     assert result.returncode != 0 and sentence in result.stdout + result.stderr, result
+    assert "a rule of ours" not in result.stderr

@@ -25,7 +25,7 @@ struct Evidence {
     /// Call this before the life's cluster is reset.
     init(of breach: Breach, in life: Life, _ setup: HuntSetup) throws(Failure) {
         let (plan, layout) = (setup.plan, life.cluster.mesh.layout)
-        (self.breach, longestLull) = (breach, life.judge.longestLull)
+        (self.breach, longestLull) = (plan.dialect.qualified(breach, in: life.history), life.judge.longestLull)
         mayBeOverload = breach.restsOnTimeout && life.wasMachineBusy
         history = life.history.json(keep: plan.keep.name, breach: breach)
         let steps = life.history.sentences(witnesses: breach.witnesses, writes: plan.keep.needs.writes)
@@ -43,7 +43,7 @@ struct Evidence {
         let promise = (plan.checkers + [Checkers.afterHealing]).first { $0.name == breach.promise }?.promise
         run.tell(finding: [
             "start": .string(Timestamp.text(microseconds: life.storyStart)),
-            "promise": .string(promise ?? "every node answers reads again after healing"),
+            "promise": .string(self.breach.marking(promise ?? "every node answers reads again after healing")),
             "story": .string(life.story.text(comments: [])), "history": history,
         ])
         self.run = run.document(status, configuration: PublicConfiguration.text(in: setup.layout), savedAt: .now())

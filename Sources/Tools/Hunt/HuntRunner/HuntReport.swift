@@ -70,7 +70,10 @@ struct HuntReport {
                 + "Repeat the story on an idle machine, with --clusters 1"
         }
         let doubts = (isUnconfirmed ? [unconfirmed] : []) + (isHastilyJudged ? [hasty] : []) + overloaded
-        return notes + coverage.notesOnCrashes + doubts
+        let ownRules = stories.compactMap { file, trial in
+            trial.evidence?.breach.leniency.map { "\(file.path) breaks a rule of ours. \($0)" }
+        }
+        return notes + coverage.notesOnCrashes + doubts + ownRules
             + partly.map { "\($0.name) was not checked in \($0.lives) of \(Self.lives(judgedLives)): \($0.reason)" }
     }
 

@@ -41,6 +41,9 @@ package struct Breach: Equatable, Sendable {
     /// What Maelstrom would let pass, if the breach is of a rule that goes beyond Maelstrom's.
     package var leniency: String?
 
+    /// Returns the words for the broken promise, marked if the rule is ours.
+    package func marking(_ promise: String) -> String { promise + (leniency.map { " (a rule of ours: \($0))" } ?? "") }
+
     /// True if the evidence includes a request that timed out. On a busy machine, a correct program can time out too.
     package var restsOnTimeout: Bool {
         guard case .availability = property else { return false }

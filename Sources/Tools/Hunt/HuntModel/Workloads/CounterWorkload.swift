@@ -33,7 +33,7 @@ struct CounterWorkload: MaelstromWorkload {
     func values(in reply: JSONValue) -> [String] { reply["value"].map { [Notation.plain.text(of: $0)] } ?? [] }
 
     func leniency(toward breach: Breach, in history: History) -> String? {
-        history.calls.contains { !$0.isRead && $0.outcome == .refused && $0.answer.isFromNode }
-            ? "Maelstrom lets an addition count although its error says that it has had no effect" : nil
+        if isBroken(history, countingErrorsAs: .unknown) { return nil }
+        return "Maelstrom lets an addition count although its error says that it has had no effect"
     }
 }

@@ -37,7 +37,7 @@ package protocol MaelstromWorkload: Sendable {
     func outcome(ofError code: Int, to request: Request) -> Outcome?
     /// Returns the gist of a reply, for a request that has a ``Request/gist``.
     func gist(of reply: JSONValue) -> String
-    /// Returns what Maelstrom would let pass about a breach; nil if its rules are broken too.
+    /// Returns what Maelstrom would let pass about a breach of the checker's promise; nil if its rules are broken too.
     func leniency(toward breach: Breach, in history: History) -> String?
 }
 
@@ -59,6 +59,39 @@ extension MaelstromWorkload {
     package func outcome(ofError code: Int, to request: Request) -> Outcome? { nil }
     package func gist(of reply: JSONValue) -> String { "acknowledged" }
     package func leniency(toward breach: Breach, in history: History) -> String? { breach.leniency }
+
+    /// Returns a breach of any promise with its ``Breach/leniency``.
+    package func comparedWithMaelstrom(_ breach: Breach, in history: History) -> Breach {
+        var compared = breach
+        switch breach.promise {
+        case checker.name: compared.leniency = leniency(toward: breach, in: history)
+        case FinalReads.promiseOfAnswers: compared.leniency = "Maelstrom overlooks a final read that fails"
+        case Checkers.afterHealing.name: compared.leniency = "Maelstrom tries no write after the last healing"
+        default: break
+        }
+        return compared
+    }
+
+    /// Returns whether the checker's promise is still broken if the errors that nodes have answered with prove nothing.
+    ///
+    /// - Parameter outcome: what such a request then counts as.
+    func isBroken(_ history: History, countingErrorsAs outcome: Outcome) -> Bool {
+        func doubted(_ call: Call) -> Call {
+            guard call.outcome != .unknown, call.answer.isFromNode, call.answer.roundTrips.first?.success == nil else {
+                return call
+            }
+            return Call(
+                call.operation,
+                key: call.key,
+                node: call.node,
+                time: call.time,
+                NodeAnswer(outcome, call.answer.text)
+            )
+        }
+        var lenient = history
+        (lenient.calls, lenient.after) = (history.calls.map(doubted), history.after.map(doubted))
+        return checker.verdict(on: Observation(lenient)).breach?.promise == checker.name
+    }
 }
 
 extension Verdict {

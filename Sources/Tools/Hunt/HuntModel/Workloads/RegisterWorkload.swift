@@ -56,9 +56,7 @@ struct RegisterWorkload: MaelstromWorkload {
     }
 
     func leniency(toward breach: Breach, in history: History) -> String? {
-        var lenient = history
-        lenient.calls.removeAll { $0.outcome != .unknown && $0.answer.roundTrips.first?.success == nil }
-        guard checker.verdict(on: Observation(lenient)).breach == nil else { return nil }
+        if isBroken(history, countingErrorsAs: .refused) { return nil }
         return "Maelstrom does not check whether the errors 20 (no such key) and 22 (another value) are true"
     }
 }

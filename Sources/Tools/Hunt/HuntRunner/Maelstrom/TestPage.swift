@@ -69,7 +69,7 @@ struct TestPage {
         let promise = promises[breach.promise] ?? "every node answers reads again after healing"
         run.tell(finding: [
             "start": .string(Timestamp.text(microseconds: result.start)),
-            "promise": .string(promise + (breach.leniency.map { " (a rule of ours: \($0))" } ?? "")),
+            "promise": .string(breach.marking(promise)),
             "command": .string(setup.again),
             "history": history.json(keep: checker.name, breach: breach, renaming: setup.renamed),
         ])

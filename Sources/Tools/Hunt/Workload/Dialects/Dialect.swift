@@ -16,10 +16,13 @@ package protocol Dialect {
     ///
     /// - Parameter wait: how long the hunt has tried; nil if more time cannot help.
     func advice(on call: Call, afterWaiting wait: Duration?) -> String
+    /// Returns a breach with its ``Breach/leniency``, if the protocol has rules of its own that would let it pass.
+    func qualified(_ breach: Breach, in history: History) -> Breach
 }
 
 extension Dialect {
     func operation(sentFor operation: ClientOperation, key: String) -> ClientOperation { operation }
+    func qualified(_ breach: Breach, in history: History) -> Breach { breach }
 
     func adviceToTryByHand(hint: String? = nil, afterWaiting wait: Duration?) -> String {
         let patience = wait.map {

@@ -43,4 +43,8 @@ struct MaelstromDialect: Dialect {
     }
 
     func advice(on call: Call, afterWaiting wait: Duration?) -> String { adviceToTryByHand(afterWaiting: wait) }
+
+    func qualified(_ breach: Breach, in history: History) -> Breach {
+        workload.comparedWithMaelstrom(breach, in: history)
+    }
 }

@@ -83,12 +83,38 @@ private struct Script {
         }
     }
 
-    @Test func aFalseErrorOfARegisterBreaksOnlyOurRule() throws {
+    @Test(arguments: [false, true])
+    func aFalseErrorOfARegisterBreaksOnlyOurRule(isFinal: Bool) throws {
         var script = Script(.linKV)
         try script.call(script.workload.request(for: .write("1"), key: "0"), [["type": "write_ok"]])
-        try script.call(script.workload.request(for: .read, key: "0"), [["type": "error", "code": 20]])
+        try script.call(
+            script.workload.request(for: .read, key: "0"),
+            [["type": "error", "code": 20]],
+            isFinal: isFinal
+        )
         let breach = try #require(script.breach)
         #expect(script.workload.leniency(toward: breach, in: script.history) != nil)
+    }
+
+    @Test(arguments: [(0, false), (2, true), (3, false)])
+    func aRefusedAdditionExcusesOnlyWhatItExplains(count: Int, isOurs: Bool) throws {
+        var script = Script(.gCounter)
+        let add = script.workload.request(for: .write("v1"), key: "k1")
+        try script.call(add, [["type": "add_ok"]])
+        try script.call(add, [["type": "error", "code": 11]])
+        try script.call(
+            script.workload.request(for: .read, key: "k1"),
+            [["type": "read_ok", "value": .integer(count)]],
+            isFinal: true
+        )
+        let breach = script.workload.comparedWithMaelstrom(try #require(script.breach), in: script.history)
+        #expect((breach.leniency != nil) == isOurs)
+    }
+
+    @Test(arguments: [("answers", true), ("writes", true), ("one_sender", false)])
+    func otherPromisesOfAHuntAreOursOrTheUsers(promise: String, isOurs: Bool) {
+        let breach = Script(.linKV).workload.comparedWithMaelstrom(Breach(of: promise, .safety, ""), in: History())
+        #expect((breach.leniency != nil) == isOurs)
     }
 
     @Test(arguments: -1...10)

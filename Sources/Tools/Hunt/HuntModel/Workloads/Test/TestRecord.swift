@@ -60,11 +60,7 @@ package struct TestRecord: Sendable {
     /// Returns the verdict of the workload's checker, with Maelstrom's leniency if it is a breach.
     package func verdictOfChecker() -> Verdict {
         let verdict = workload.checker.verdict(on: Observation(history))
-        guard var breach = verdict.breach else { return verdict }
-        breach.leniency =
-            breach.promise == FinalReads.promiseOfAnswers
-            ? "Maelstrom overlooks a final read that fails" : workload.leniency(toward: breach, in: history)
-        return .broken(breach)
+        return verdict.breach.map { .broken(workload.comparedWithMaelstrom($0, in: history)) } ?? verdict
     }
 
     /// Returns the breach if a type of request has never succeeded, or if too few requests have.

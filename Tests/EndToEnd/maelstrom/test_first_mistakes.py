@@ -1,6 +1,7 @@
 """What `supervisor maelstrom test` says to a program that breaks the protocol, and to a wrong command line."""
 
 import json
+import os
 import re
 import signal
 import subprocess
@@ -68,11 +69,31 @@ def test_a_flood_of_delayed_messages_is_bounded(tmp_path):
     'if body["type"] == "init": time.sleep(3)\n' + ECHO,
     'if body["type"] == "init": send("seq-kv", {"type": "write", "msg_id": 1}); sys.stdin.readline()\n' + ECHO,
     GREETED + 'import select; print(" ", end="", flush=True); select.select([], [], [], 0.6); reply(echo=body["echo"])',
+    'if body["type"] == "init": os.popen("sleep 1 &").read()\n' + ECHO,
 ], ids=["blank lines", "messages that answer nothing", "a key twice, and CRLF", "a slow start", "a service before init_ok",
-        "a line in two parts"])
+        "a line in two parts", "a wait for another pipe"])
 def test_what_maelstrom_accepts_is_no_mistake(tmp_path, lines):
     result = run(tmp_path, command("echo", program(tmp_path, lines)))
     assert result.returncode == 0 and result.stdout.startswith("✓ valid"), result.stdout + result.stderr
+
+
+def wrapped(folder, lines, preparation=""):
+    path = folder / "wrapper"
+    path.write_text(f"#!/bin/sh\n{preparation}\n{program(folder, lines)}\nexit\n")
+    path.chmod(0o755)
+    return path
+
+
+@pytest.mark.parametrize("preparation", ["version=$(sleep 1 &)", "mkfifo named; (sleep 1 >named &); cat named"])
+def test_a_wrapper_that_waits_for_a_pipe_of_its_own_is_not_accused(tmp_path, preparation):
+    result = run(tmp_path, command("echo", wrapped(tmp_path, ECHO, preparation)))
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+@pytest.mark.skipif([int(part) for part in re.findall(r"\d+", os.uname().release)] < [5, 16], reason="this kernel may hide what a thread waits for")
+def test_a_silent_program_is_recognised_behind_a_wrapper(tmp_path):
+    result = run(tmp_path, command("echo", wrapped(tmp_path, "pass"), *LONG))
+    assert "it has read it, and waits for more input" in result.stdout, result.stdout + result.stderr
 
 
 def test_a_request_that_is_never_answered_is_named(tmp_path):

@@ -184,6 +184,9 @@ package struct FileInfo: Equatable, Sendable {
 
     package let kind: Kind
 
+    /// Whether it is a pipe, with or without a name.
+    let isPipe: Bool
+
     /// The permission bits: 0o644.
     package let mode: UInt32
 
@@ -256,6 +259,7 @@ package struct FileInfo: Equatable, Sendable {
     }
 
     private init(_ status: stat) {
+        isPipe = status.st_mode & S_IFMT == S_IFIFO
         kind =
             switch status.st_mode & S_IFMT {
             case S_IFREG: .regular

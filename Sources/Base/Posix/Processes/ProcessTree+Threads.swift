@@ -10,6 +10,28 @@ extension ProcessTree {
             return threads.sorted().prefix(maxThreads).compactMap(ProcessActivity.of)
         }
     }
+
+    /// Whether a process and its descendants wait for nothing but input on these pipes. False if that is not certain.
+    ///
+    /// Only a debugger may ask which pipe a thread reads, so the processes must hold no other. Shells, such as the shims of
+    /// version managers, wait for a pipe of their own in each `$(…)`.
+    package static func isOnlyReading(_ pipes: Set<FileInfo.Identity>, under pid: Int32) -> Bool {
+        let processes = members(under: pid)
+        let times = processes.map(ProcessorTime.used)
+        guard processes.allSatisfy({ (try? openPipes(of: $0))?.isSubset(of: pipes) == true }) else { return false }
+        let threads = threads(under: pid)
+        return threads.contains(where: \.isReadingPipe)
+            && threads.allSatisfy { $0.isReadingPipe || $0.isWaitingForChild }
+            // The files of /proc are read one after the other, so they show one moment only if nothing has run in between.
+            && members(under: pid).map(ProcessorTime.used) == times
+    }
+
+    private static func openPipes(of pid: Int32) throws -> Set<FileInfo.Identity> {
+        let files = try Directory.list("/proc/\(pid)/fd").map {
+            try FileInfo(at: "/proc/\(pid)/fd/\($0)", followingLinks: true)
+        }
+        return Set(files.filter(\.isPipe).map(\.identity))
+    }
 }
 
 extension ProcessActivity {
@@ -19,7 +41,7 @@ extension ProcessActivity {
     }
 
     /// Whether the thread waits in read(2) for a pipe.
-    package var isReadingPipe: Bool { state == "S" && waitsIn?.contains("pipe_read") == true }
+    fileprivate var isReadingPipe: Bool { state == "S" && waitsIn?.contains("pipe_read") == true }
 
     /// Whether the thread is known not to wait for events: it computes, or waits for a time, a lock or a child.
     package var isOccupied: Bool {

@@ -43,6 +43,10 @@ package final class LineChannel {
     package private(set) var unfinishedLine: [UInt8] = []
     package var handler: (Event) -> Void = { _ in }
     package var waitingBytes: Int { output.count - written }
+    /// The pipes or the socket, as far as they are still open.
+    package var files: Set<FileInfo.Identity> {
+        Set([reader, writer].compactMap(\.self).compactMap { try? FileInfo(of: $0.descriptor, path: "pipe").identity })
+    }
 
     /// Both descriptors have to be nonblocking.
     package init(

@@ -123,13 +123,14 @@ final class NodePipes {
     /// Tells a process that has forgotten to answer, to end its line or to flush from one that is only slow.
     private func lookAtProcess() {
         guard greeting.awaited != nil || !channel.unfinishedLine.isEmpty else { return }
-        let threads = ProcessTree.threads(under: Int32(clamping: order.pid))
+        let pid = Int32(clamping: order.pid)
+        let threads = ProcessTree.threads(under: pid)
+        let isAsleep = threads.allSatisfy { $0.state == "S" }
+        let isOnlyReading =
+            isAsleep && channel.waitingBytes == 0 && ProcessTree.isOnlyReading(channel.files, under: pid)
         timer.set(after: Self.checkInterval)
         // The process may have written its answer just before it went to sleep.
         if channel.read() || threads.isEmpty { return }
-        let isAsleep = threads.allSatisfy { $0.state == "S" }
-        let isOnlyReading =
-            threads.contains(where: \.isReadingPipe) && threads.allSatisfy { $0.isReadingPipe || $0.isWaitingForChild }
         // A full buffer spills in the middle of a line, and a timer may flush the rest.
         let isForgotten =
             greeting.awaited != nil || isOnlyReading || wire.loop.now - lineGrew >= MaelstromLimits.replyTime

@@ -7,8 +7,12 @@ package struct Carrier: Sendable {
     package var needsWireProcess: Bool = false
     /// How many open files each node costs at least, in the process that needs the most.
     package var descriptorsPerNode: Int = 2
-    /// The only protocol that can be carried, and the command that tests its nodes; nil if any can.
-    package var onlyProtocol: (name: String, test: String)?
+    fileprivate var workload: MaelstromPlan.Workload?
+
+    /// The protocol that the nodes must speak, and the command that tests them; nil if they may speak any.
+    package var onlyProtocol: (name: String, test: String)? {
+        workload.map { ("Maelstrom's protocol", "supervisor maelstrom test -w \($0.rawValue) --bin PROGRAM") }
+    }
 }
 
 extension ClusterPlan {
@@ -19,9 +23,7 @@ extension ClusterPlan {
             needsWireProcess: true,
             // The wire process has two pipes, a port, the node's calls, and two descriptors for a client.
             descriptorsPerNode: 6,
-            onlyProtocol: (
-                "Maelstrom's protocol", "supervisor maelstrom test -w \(maelstrom.workload.rawValue) --bin PROGRAM"
-            )
+            workload: maelstrom.workload
         )
     }
 }

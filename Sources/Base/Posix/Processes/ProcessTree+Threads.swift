@@ -11,7 +11,7 @@ extension ProcessTree {
         }
     }
 
-    /// Whether a process and its descendants wait for nothing but input on these pipes. False if that is not certain.
+    /// Returns true if a process and its descendants are only waiting for input on these pipes. Returns false when in doubt.
     ///
     /// Only a debugger may ask which pipe a thread reads, so the processes must hold no other. Shells, such as the shims of
     /// version managers, wait for a pipe of their own in each `$(…)`.

@@ -1,9 +1,9 @@
-/// What follows from the way in which messages travel between nodes. Code that runs before any driver exists, or in another
+/// Describes how messages travel between nodes. Code that runs before any driver exists, or in another
 /// process, reads these facts instead of asking what the nodes speak.
 package struct Carrier: Sendable {
     /// Whether the nodes connect to each other. They then have links, and faults need their calls to be intercepted.
     package var hasConnections: Bool = true
-    /// Whether no message arrives without the wire process.
+    /// True if only the wire process can deliver messages.
     package var needsWireProcess: Bool = false
     /// How many open files each node costs at least, in the process that needs the most.
     package var descriptorsPerNode: Int = 2

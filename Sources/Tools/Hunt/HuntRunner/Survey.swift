@@ -134,7 +134,8 @@ struct Survey {
         habits.insert(.replacesValues)
         notes.append(
             "a write replaces the value before it, so "
-                + (plan.traits.writesKeys ? "each write gets a key of its own" : "only the latest has to last")
+                + (plan.traits.writesKeys
+                    ? "each write gets a key of its own" : "the nodes have to keep only the latest value")
                 + "; to check that reads return the latest write, say `keep: register` in hunt.yaml"
         )
     }

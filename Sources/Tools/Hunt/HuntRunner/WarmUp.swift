@@ -147,7 +147,8 @@ final class WarmUp {
                 "Store all data in the node's folder or in ../data. Delete old data from ../data and from the template",
                 "If the program writes elsewhere, the hunt has added values such as v0 and v1 there",
                 plan.traits.isAdjustable
-                    ? "If \(old) is no value here, tell read in hunt.yaml with `each` how to find the values" : nil,
+                    ? "If \(old) is not a stored value, add an `each` to read in hunt.yaml that matches only the values"
+                    : nil,
             ]
             let problem = "a new cluster already holds \(old), so its data does not seem to start empty"
             return cluster.failure(problem, shownBy: read, advice: advice.compactMap(\.self).joined(separator: "\n"))

@@ -16,7 +16,7 @@ import WireCalls
 //     Exchange         one request, with its deadline
 //     AnswerRules      decides whether an answer is an acknowledgement, a refusal, or neither
 
-/// Writes to the nodes of one cluster and reads from them, in the plan's dialect.
+/// Sends reads and writes to the nodes of one cluster. The plan's ``Dialect`` decides how.
 ///
 /// Each `done` is called once, in a later turn of the loop, and within the request's timeout.
 package final class WorkloadClient {

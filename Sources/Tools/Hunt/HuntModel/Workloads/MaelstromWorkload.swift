@@ -60,7 +60,7 @@ extension MaelstromWorkload {
     package func gist(of reply: JSONValue) -> String { "acknowledged" }
     package func leniency(toward breach: Breach, in history: History) -> String? { breach.leniency }
 
-    /// Returns a breach of any promise with its ``Breach/leniency``.
+    /// Returns the breach, and sets its ``Breach/leniency`` if Maelstrom would let it pass.
     package func comparedWithMaelstrom(_ breach: Breach, in history: History) -> Breach {
         var compared = breach
         switch breach.promise {
@@ -72,9 +72,9 @@ extension MaelstromWorkload {
         return compared
     }
 
-    /// Returns whether the checker's promise is still broken if the errors that nodes have answered with prove nothing.
+    /// Checks the history again without trusting error replies. Returns true if it still breaks the promise.
     ///
-    /// - Parameter outcome: what such a request then counts as.
+    /// - Parameter outcome: replaces the outcome of each request that got an error.
     func isBroken(_ history: History, countingErrorsAs outcome: Outcome) -> Bool {
         func doubted(_ call: Call) -> Call {
             guard call.outcome != .unknown, call.answer.isFromNode, call.answer.roundTrips.first?.success == nil else {

@@ -24,7 +24,7 @@ struct DescribedDialect: Dialect {
         guard var request = request(for: operation) else { return exchange.fail("hunt.yaml has no \(operation.name)") }
         let port = NodePort(node.port(named: request.port), of: node, client.loopback)
         let values = RequestText.values(of: operation, key: key, node: node, port: port.number)
-        // A register holds one value, however often an answer shows it.
+        // Repeated values count only in a set. A register holds one value, even if an answer repeats it.
         if client.countsRepeats, client.plan.keep.needs.writes == .add, operation == .read {
             request.rules.content = .values
         }

@@ -34,18 +34,18 @@ extension Dialect {
     }
 }
 
-/// What the requests of a dialect can do, and how far its answers can be taken at their word.
+/// Describes which requests a dialect supports, and who defines the meaning of its answers.
 package struct DialectTraits {
     package var canRead: Bool = true
     package var canCompare: Bool = false
     /// Whether the requests name a key. A read without one shows the values of all keys.
     package var writesKeys: Bool = false
     package var readsKeys: Bool = false
-    /// Whether the protocol says exactly what a read returns, so that no habit excuses anything else.
+    /// True if the protocol defines what a read returns. The hunt then tolerates no repeated or extra values.
     package var hasExactReads: Bool = false
-    /// Whether hunt.yaml says what the answers mean, so that a line there can settle a doubt.
+    /// True if hunt.yaml defines what the answers mean. Advice may then suggest a line for that file.
     package var isAdjustable: Bool = false
-    /// Whether the requests fit only one promise, so that hunt.yaml cannot choose it.
+    /// True if the dialect comes with its own checker. hunt.yaml then cannot set `keep`.
     var fixesPromise: Bool = false
     /// The name of the port that serves reads; nil for a node's first port.
     var portOfReads: String?

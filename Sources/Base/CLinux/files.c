@@ -1,11 +1,13 @@
-// Reads the suspended calls that concern files.
+// Reads the suspended calls that concern files, and inspects those files.
 #define _GNU_SOURCE
 #include "CLinux.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/syscall.h>
+#include <unistd.h>
 
 // A read of another process's memory fails as a whole if it ends in a page that is not mapped.
 enum { SMALLEST_PAGE_BYTES = 4096 };
@@ -25,6 +27,9 @@ enum linux_file_effect linux_effect_on_files(const struct linux_call *call) {
     case __NR_openat:
     case __NR_openat2: return LINUX_FILE_OPEN;
     case __NR_io_setup: return LINUX_FILE_ASYNCHRONOUS;
+    case __NR_ftruncate: return LINUX_FILE_TRUNCATE;
+    case __NR_truncate: return LINUX_FILE_TRUNCATE_BY_NAME;
+    case __NR_fallocate: return LINUX_FILE_ALLOCATE;
     default: return LINUX_FILE_NEW_NAME;
     }
 }
@@ -57,3 +62,13 @@ int linux_read_opening(const struct linux_call *call, struct linux_opening *open
     opening->is_synchronous = (flags & (O_DSYNC | O_DIRECT)) != 0;
     return read_path(call->thread, arguments[0], opening->path, sizeof opening->path);
 }
+
+int linux_has_writers(int file) {
+    // The kernel grants a lease only without writers. One that arrives meanwhile would end this process with SIGIO.
+    if (fcntl(file, F_SETSIG, SIGURG) != 0) return 0;
+    if (fcntl(file, F_SETLEASE, F_RDLCK) != 0) return errno == EAGAIN;
+    fcntl(file, F_SETLEASE, F_UNLCK);
+    return 0;
+}
+
+off_t linux_next_hole(int file, off_t offset) { return lseek(file, offset, SEEK_HOLE); }

@@ -111,3 +111,9 @@ int linux_spawn(const struct linux_spawn *wanted, struct linux_spawned *spawned,
     if (start.intercepted >= 0) close(start.intercepted);
     return code;
 }
+
+int linux_continue_in_background(int exit_code) {
+    pid_t copy = fork();
+    if (copy > 0) _exit(exit_code);
+    return copy < 0 ? -1 : daemon(1, 0);
+}

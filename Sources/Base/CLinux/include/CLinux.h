@@ -25,6 +25,9 @@ int linux_peer_credentials(int socket, pid_t *pid, uid_t *uid);
 /// -1 and errno. ENOENT if no process holds such a socket, or if the kernel cannot tell.
 int linux_tcp_user(const struct sockaddr *own, const struct sockaddr *other, uid_t *uid);
 
+/// Exits with this code, and returns 0 in a copy of the process that has no terminal and no standard streams; or -1 and errno.
+int linux_continue_in_background(int exit_code);
+
 /// SIOCOUTQ: the bytes of a stream socket that its peer has not acknowledged, or -1 and errno.
 int linux_unacknowledged_bytes(int socket);
 
@@ -181,11 +184,20 @@ enum linux_file_effect {
     LINUX_FILE_OPEN,
     LINUX_FILE_NEW_NAME,
     LINUX_FILE_ASYNCHRONOUS,
+    LINUX_FILE_TRUNCATE,
+    LINUX_FILE_TRUNCATE_BY_NAME,
+    LINUX_FILE_ALLOCATE,
 };
 
 enum linux_file_effect linux_effect_on_files(const struct linux_call *call);
 
-/// The arguments of a call with the effect LINUX_FILE_OPEN.
+/// Whether any process has a file open for writing, given a descriptor that only reads it; 0 if the kernel does not tell.
+int linux_has_writers(int file);
+
+/// lseek(2) with SEEK_HOLE.
+off_t linux_next_hole(int file, off_t offset);
+
+/// The arguments of a call with the effect LINUX_FILE_OPEN, or the path of LINUX_FILE_TRUNCATE_BY_NAME.
 struct linux_opening {
     /// The descriptor of the folder in which a relative path begins, or AT_FDCWD.
     int folder;
@@ -242,6 +254,22 @@ struct linux_tcp_socket {
 /// Finds a TCP socket by its addresses (sock_diag(7)), which are of the same family; a listener if `remote` is NULL. 0, or
 /// -1 and errno; ENOENT if there is none, or if the kernel cannot look for it.
 int linux_find_tcp_socket(const struct sockaddr *local, const struct sockaddr *remote, struct linux_tcp_socket *found);
+
+/// What a process has done with one of its sockets.
+struct linux_socket_use {
+    uint64_t inode;
+    /// IPPROTO_TCP or IPPROTO_UDP; 0 until the socket is found.
+    int protocol;
+    int is_listener;
+    uint16_t port;
+    /// As in `struct linux_tcp_socket`.
+    uint32_t waiting;
+    /// The bytes that the process has written to a TCP connection or read from it.
+    uint64_t moved_bytes;
+};
+
+/// Fills in those of the sockets, given by their inodes, that are of this family and protocol. 0, or -1 and errno.
+int linux_survey_sockets(int family, int protocol, struct linux_socket_use *sockets, size_t count);
 
 // Datagrams.
 

@@ -1,72 +1,157 @@
+// Asks the kernel about the sockets of any process (sock_diag(7)).
 #define _GNU_SOURCE
 #include "CLinux.h"
 
 #include <errno.h>
+#include <ifaddrs.h>
 #include <linux/inet_diag.h>
-#include <linux/netlink.h>
+#include <linux/rtnetlink.h>
 #include <linux/sock_diag.h>
+#include <linux/tcp.h>
+#include <net/if.h>
 #include <netinet/in.h>
 #include <string.h>
 #include <unistd.h>
 
-/// Copies the port and the address as sock_diag expects them.
-static void take(const struct sockaddr *from, __be16 *port, __be32 *address) {
-    if (from->sa_family == AF_INET) {
-        const struct sockaddr_in *four = (const struct sockaddr_in *)from;
-        *port = four->sin_port;
-        memcpy(address, &four->sin_addr, sizeof four->sin_addr);
-    } else {
-        const struct sockaddr_in6 *six = (const struct sockaddr_in6 *)from;
-        *port = six->sin6_port;
-        memcpy(address, &six->sin6_addr, sizeof six->sin6_addr);
+// The loopback has this index in every network namespace.
+enum { LOOPBACK_DEVICE = 1 };
+// <netinet/tcp.h> names the states, but its `struct tcp_info` lacks the counters of bytes.
+enum { STATE_TIME_WAIT = 6, STATE_LISTEN = 10 };
+
+typedef void take_answer(const struct nlmsghdr *answer, void *context);
+
+static int read_answers(int netlink, take_answer *take, void *context) {
+    union {
+        struct nlmsghdr header;
+        char bytes[8192];
+    } buffer;
+    for (;;) {
+        // The kernel has the next part ready when the previous call returns.
+        ssize_t length = recv(netlink, &buffer, sizeof buffer, MSG_DONTWAIT);
+        if (length < 0) return -1;
+        for (struct nlmsghdr *answer = &buffer.header; NLMSG_OK(answer, length); answer = NLMSG_NEXT(answer, length)) {
+            if (answer->nlmsg_type == NLMSG_ERROR || answer->nlmsg_type == NLMSG_DONE) {
+                errno = -*(const int *)NLMSG_DATA(answer);
+                return errno == 0 ? 0 : -1;
+            }
+            take(answer, context);
+            if (!(answer->nlmsg_flags & NLM_F_MULTI)) return 0;
+        }
     }
 }
 
-static int ask(int channel, const struct sockaddr *own, const struct sockaddr *other, uid_t *uid) {
+static int ask(struct inet_diag_req_v2 wanted, int flags, take_answer *take, void *context) {
     struct {
-        struct nlmsghdr head;
-        struct inet_diag_req_v2 body;
-    } question = {
-        .head = {.nlmsg_len = sizeof question, .nlmsg_type = SOCK_DIAG_BY_FAMILY, .nlmsg_flags = NLM_F_REQUEST},
-        .body = {.sdiag_family = (__u8)own->sa_family, .sdiag_protocol = IPPROTO_TCP, .idiag_states = ~0U},
-    };
-    take(own, &question.body.id.idiag_sport, question.body.id.idiag_src);
-    take(other, &question.body.id.idiag_dport, question.body.id.idiag_dst);
-    question.body.id.idiag_cookie[0] = question.body.id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
-    if (send(channel, &question, sizeof question, 0) < 0) return -1;
+        struct nlmsghdr header;
+        struct inet_diag_req_v2 wanted;
+    } request = {{.nlmsg_len = sizeof request, .nlmsg_type = SOCK_DIAG_BY_FAMILY, .nlmsg_flags = NLM_F_REQUEST | flags}, wanted};
+    int netlink = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    if (netlink < 0) return -1;
+    int result = send(netlink, &request, sizeof request, 0) < 0 ? -1 : read_answers(netlink, take, context);
+    int code = errno;
+    close(netlink);
+    errno = code;
+    return result;
+}
 
-    union {
-        struct nlmsghdr head;
-        char bytes[4096];
-    } answer;
-    // The kernel has answered when `send` returns.
-    ssize_t count = recv(channel, &answer, sizeof answer, MSG_DONTWAIT);
-    if (count < 0) return -1;
-    if (!NLMSG_OK(&answer.head, (size_t)count)) {
-        errno = EBADMSG;
-        return -1;
+// Fills in one end of the pair of addresses that identifies a socket.
+static void set_end(const struct sockaddr *end, __be16 *port, __be32 address[4]) {
+    if (end->sa_family == AF_INET) {
+        const struct sockaddr_in *ipv4 = (const void *)end;
+        *port = ipv4->sin_port;
+        address[0] = ipv4->sin_addr.s_addr;
+    } else {
+        const struct sockaddr_in6 *ipv6 = (const void *)end;
+        *port = ipv6->sin6_port;
+        memcpy(address, &ipv6->sin6_addr, sizeof ipv6->sin6_addr);
     }
-    if (answer.head.nlmsg_type == NLMSG_ERROR) {
-        errno = -((const struct nlmsgerr *)NLMSG_DATA(&answer.head))->error;
-        return -1;
+}
+
+// Returns the device by which this machine reaches one of its own addresses.
+static unsigned device_of(int family, const __be32 address[4]) {
+    unsigned device = LOOPBACK_DEVICE;
+    int is_loopback = address[0] == 0 || (family == AF_INET && ntohl(address[0]) >> 24 == IN_LOOPBACKNET);
+    struct ifaddrs *all;
+    if (is_loopback || getifaddrs(&all) != 0) return device;
+    for (const struct ifaddrs *one = all; one; one = one->ifa_next) {
+        if (!one->ifa_addr || one->ifa_addr->sa_family != family) continue;
+        __be16 port;
+        __be32 own[4] = {0};
+        set_end(one->ifa_addr, &port, own);
+        if (memcmp(own, address, sizeof own) == 0) device = if_nametoindex(one->ifa_name);
     }
-    const struct inet_diag_msg *found = NLMSG_DATA(&answer.head);
-    // A socket that its process has closed has no inode, and would seem to be root's. Instead of a connection that is
-    // gone the kernel finds a listener.
-    if (found->idiag_inode == 0 || found->id.idiag_dport != question.body.id.idiag_dport) {
-        errno = ENOENT;
-        return -1;
-    }
-    *uid = found->idiag_uid;
+    freeifaddrs(all);
+    return device;
+}
+
+static void copy_message(const struct nlmsghdr *answer, void *message) {
+    memcpy(message, NLMSG_DATA(answer), sizeof(struct inet_diag_msg));
+}
+
+// Finds the socket that would get a packet from `remote`. If there is no such connection, that is the listener.
+static int find(const struct sockaddr *local, const struct sockaddr *remote, struct inet_diag_msg *found) {
+    struct inet_diag_req_v2 wanted = {.sdiag_family = local->sa_family, .sdiag_protocol = IPPROTO_TCP, .idiag_states = ~0u};
+    set_end(local, &wanted.id.idiag_sport, wanted.id.idiag_src);
+    if (remote) set_end(remote, &wanted.id.idiag_dport, wanted.id.idiag_dst);
+    // A socket with SO_BINDTODEVICE matches only packets from its device, and all other sockets match any.
+    wanted.id.idiag_if = device_of(local->sa_family, wanted.id.idiag_src);
+    wanted.id.idiag_cookie[0] = wanted.id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
+    return ask(wanted, 0, copy_message, found);
+}
+
+int linux_find_tcp_socket(const struct sockaddr *local, const struct sockaddr *remote, struct linux_tcp_socket *found) {
+    struct inet_diag_msg message = {0};
+    if (find(local, remote, &message) < 0) return -1;
+    *found = (struct linux_tcp_socket){.inode = message.idiag_inode, .waiting = message.idiag_rqueue};
     return 0;
 }
 
 int linux_tcp_user(const struct sockaddr *own, const struct sockaddr *other, uid_t *uid) {
-    int channel = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    if (channel < 0) return -1;
-    int result = ask(channel, own, other, uid);
-    int error = errno;
-    close(channel);
-    errno = error;
-    return result;
+    struct inet_diag_msg message = {0};
+    if (find(own, other, &message) < 0) return -1;
+    __be16 port;
+    __be32 address[4];
+    set_end(other, &port, address);
+    // A socket that its process has closed has no inode, and would seem to be root's.
+    if (message.idiag_inode == 0 || message.id.idiag_dport != port) {
+        errno = ENOENT;
+        return -1;
+    }
+    *uid = message.idiag_uid;
+    return 0;
+}
+
+struct survey {
+    struct linux_socket_use *sockets;
+    size_t count;
+    int protocol;
+};
+
+static void note_use(const struct nlmsghdr *answer, void *context) {
+    const struct survey *survey = context;
+    const struct inet_diag_msg *message = NLMSG_DATA(answer);
+    struct linux_socket_use *use = survey->sockets, *end = use + survey->count;
+    while (use < end && use->inode != message->idiag_inode) use++;
+    if (use == end) return;
+    use->protocol = survey->protocol;
+    use->port = ntohs(message->id.idiag_sport);
+    use->is_listener = message->idiag_state == STATE_LISTEN;
+    use->waiting = message->idiag_rqueue;
+    int length = (int)NLMSG_PAYLOAD(answer, sizeof *message);
+    for (struct rtattr *part = (void *)(message + 1); RTA_OK(part, length); part = RTA_NEXT(part, length)) {
+        if (part->rta_type != INET_DIAG_INFO) continue;
+        struct tcp_info info = {0};
+        memcpy(&info, RTA_DATA(part), RTA_PAYLOAD(part) < sizeof info ? RTA_PAYLOAD(part) : sizeof info);
+        use->moved_bytes = info.tcpi_bytes_acked + message->idiag_wqueue + info.tcpi_bytes_received - message->idiag_rqueue;
+    }
+}
+
+int linux_survey_sockets(int family, int protocol, struct linux_socket_use *sockets, size_t count) {
+    struct inet_diag_req_v2 wanted = {
+        .sdiag_family = family,
+        .sdiag_protocol = protocol,
+        .idiag_ext = 1 << (INET_DIAG_INFO - 1),
+        .idiag_states = ~(1u << STATE_TIME_WAIT),
+    };
+    return ask(wanted, NLM_F_DUMP, note_use, &(struct survey){sockets, count, protocol});
 }

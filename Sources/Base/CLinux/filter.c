@@ -89,6 +89,9 @@ static const struct rule {
     {__NR_renameat, LINUX_CALL_FILE, ALWAYS},
     {__NR_renameat2, LINUX_CALL_FILE, ALWAYS},
     {__NR_linkat, LINUX_CALL_FILE, ALWAYS},
+    {__NR_ftruncate, LINUX_CALL_FILE, ALWAYS},
+    {__NR_truncate, LINUX_CALL_FILE, ALWAYS},
+    {__NR_fallocate, LINUX_CALL_FILE, ALWAYS},
     {__NR_io_setup, LINUX_CALL_FILE, ALWAYS},
     // io_uring could connect and send without any of the calls above, so this call is suspended to be refused.
     {__NR_io_uring_setup, LINUX_CALL_RING_SETUP, ALWAYS},

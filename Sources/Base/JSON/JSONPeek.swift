@@ -5,28 +5,60 @@ package enum JSONPeek {
     /// Returns nil if the text is not an object, if the member is missing or not a string, or if the string has escapes.
     /// If several members have the name, the first one counts.
     package static func string(_ name: StaticString, in text: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
-        guard var scanner = scanner(at: name, in: text), let value = scanner.string(),
-            !value.contains(UInt8(ascii: "\\"))
-        else { return nil }
-        return value
+        member(name, in: text)?.string
     }
 
     /// Returns the text of a top-level member's value; nil if the text is no object, or if the value is missing or cut
     /// off.
     package static func value(_ name: StaticString, in text: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
-        guard var scanner = scanner(at: name, in: text) else { return nil }
-        return scanner.value()
+        member(name, in: text)?.value
     }
 
-    /// Returns a scanner before the value of a top-level member.
-    private static func scanner(at name: StaticString, in text: UnsafeRawBufferPointer) -> PeekScanner? {
-        var scanner = PeekScanner(text)
-        guard scanner.take(UInt8(ascii: "{")) else { return nil }
-        while let key = scanner.string(), scanner.take(UInt8(ascii: ":")) {
-            if key.elementsEqual(UnsafeBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount)) {
-                return scanner
+    /// Walks over the top-level members of an object.
+    package struct Members {
+        private var scanner: PeekScanner
+        private var isFirst = true
+
+        package init(of text: UnsafeRawBufferPointer) {
+            scanner = PeekScanner(text)
+        }
+
+        /// Moves to the next member and returns its name; nil at the end of the object or of the text.
+        package mutating func next() -> UnsafeRawBufferPointer? {
+            guard isFirst || scanner.skipValue(), scanner.take(isFirst ? UInt8(ascii: "{") : UInt8(ascii: ",")) else {
+                return nil
             }
-            guard scanner.skipValue(), scanner.take(UInt8(ascii: ",")) else { return nil }
+            isFirst = false
+            guard let name = scanner.string(), scanner.take(UInt8(ascii: ":")) else { return nil }
+            return name
+        }
+
+        /// The member's value if it is a string without escapes, without its quotes.
+        package var string: UnsafeRawBufferPointer? {
+            var scanner = scanner
+            guard let value = scanner.string(), !value.contains(UInt8(ascii: "\\")) else { return nil }
+            return value
+        }
+
+        /// The text of the member's value; nil if it is cut off.
+        package var value: UnsafeRawBufferPointer? {
+            var scanner = scanner
+            return scanner.value()
+        }
+
+        /// The members of the member's value; none unless it is an object.
+        package var inner: Members {
+            var inner = self
+            inner.isFirst = true
+            return inner
+        }
+    }
+
+    private static func member(_ name: StaticString, in text: UnsafeRawBufferPointer) -> Members? {
+        let name = UnsafeBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount)
+        var members = Members(of: text)
+        while let key = members.next() {
+            if key.elementsEqual(name) { return members }
         }
         return nil
     }

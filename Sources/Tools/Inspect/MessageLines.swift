@@ -74,7 +74,7 @@ struct MessageLines {
         // Only what is shown is worth escaping; one character more shows that the text is cut.
         let limit = min(room, MessageBatch.maxTextBytes) + 1
         let data = ReadableText.onOneLine(Self.data(of: message, limit: limit))
-        let isCut = (message.text?.utf8.count ?? message.hex.map { $0.utf8.count / 2 } ?? .max) < message.bytes
+        let isCut = message.coveredBytes < message.bytes
         let left = remark.isEmpty ? room : room - remark.count - Self.gap.count
         let shown = left > 0 ? Self.cut(isCut ? data + "…" : data, to: left) : ""
         return [style(message.isLost ? .bad : .caution, remark), shown].filter { !$0.isEmpty }.joined(
@@ -85,7 +85,7 @@ struct MessageLines {
     /// Returns the beginning of the message's data, or of its whole text without the type, which has a column of its
     /// own.
     private static func data(of message: NodeMessage, limit: Int) -> String {
-        guard let text = message.text else { return message.firstBytes }
+        guard let text = message.text else { return message.readable ?? message.firstBytes }
         let start = "{\"type\":\"\(message.type ?? "")\","
         guard text.hasPrefix(start) else { return String(text.prefix(limit)) }
         let rest = text.dropFirst(start.count)
@@ -108,6 +108,12 @@ struct MessageLines {
 extension NodeMessage {
     /// What stands in place of a type: `text`, `bytes` or `datagram`.
     var kind: String { marks.contains(.datagram) ? "datagram" : text != nil ? "text" : hex != nil ? "bytes" : "–" }
+
+    /// How many of the first bytes the shown data stands for.
+    fileprivate var coveredBytes: Int {
+        if readable != nil { return MessageBatch.maxBinaryBytes }
+        return text?.utf8.count ?? hex.map { $0.utf8.count / 2 } ?? .max
+    }
 
     /// `0c 8a 01`; empty for text.
     fileprivate var firstBytes: String {

@@ -8,8 +8,8 @@ package struct MessageBatch: Sendable {
     /// The longest name or type in bytes; longer ones are cut.
     package static let maxNameLength = 255
 
-    /// How many of the first bytes are reported of a message that is not text.
-    package static let maxBinaryBytes = 16
+    /// How many of the first bytes are reported of a message that is not text: enough for the words behind a few ids.
+    package static let maxBinaryBytes = 192
 
     /// What else is known of a message. The values share a byte with ``Header/isLost``, which has the lowest bit.
     package struct Marks: OptionSet, Hashable, Sendable {

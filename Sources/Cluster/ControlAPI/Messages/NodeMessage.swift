@@ -2,6 +2,9 @@ import JSON
 
 /// A message between two nodes: a line of `supervisor messages --json`, and an event of `GET /v1/messages`.
 package struct NodeMessage: Equatable, Sendable {
+    /// How many bytes ``hex`` shows.
+    package static let maxHexBytes = 16
+
     /// The number of the message. It grows by one.
     package var cursor: Int
     /// When the message was sent: RFC 3339 in UTC, with microseconds.
@@ -16,6 +19,8 @@ package struct NodeMessage: Equatable, Sendable {
     package var text: String?
     /// The first bytes of a message that is not text, in hexadecimal.
     package var hex: String?
+    /// The pieces of text near the beginning of such a message; nil if it has none.
+    package var readable: String?
     /// Whether it is a UDP datagram, and what a fault did to it as such.
     package var marks: MessageBatch.Marks = []
     /// Whether a fault dropped the message.
@@ -65,6 +70,7 @@ package struct NodeMessage: Equatable, Sendable {
         bytes = try fields.integer("bytes", in: 0...Int.max)
         text = try fields.optional("text", fields.string)
         hex = try fields.optional("hex", fields.string)
+        readable = try fields.optional("readable", fields.string)
         for (mark, name) in Self.markNames where try fields.optional(name, fields.bool) == true { marks.insert(mark) }
         isLost = try fields.optional("lost", fields.bool) ?? false
         delaySeconds = try fields.optional("delay_seconds", fields.double) ?? 0
@@ -94,6 +100,10 @@ package struct NodeMessage: Equatable, Sendable {
         if let hex {
             output.append(literal: #","hex":"#)
             output.appendJSONString(hex)
+        }
+        if let readable {
+            output.append(literal: #","readable":"#)
+            output.appendJSONString(readable)
         }
         if !marks.isEmpty {
             for (mark, name) in Self.markNames where marks.contains(mark) { output += #","\#(name)":true"#.utf8 }

@@ -131,8 +131,11 @@ final class MessageLog: FollowedLog {
             count: header.count
         )
         message.marks = header.marks.subtracting(.binary)
+        guard isBinary else { return message }
+        let first = entry.text.prefix(NodeMessage.maxHexBytes)
         // The leading 1 keeps a zero behind it.
-        if isBinary { message.hex = entry.text.map { String(0x100 + Int($0), radix: 16).dropFirst() }.joined() }
+        message.hex = first.map { String(0x100 + Int($0), radix: 16).dropFirst() }.joined()
+        message.readable = EmbeddedText.find(in: entry.text)
         return message
     }
 

@@ -13,6 +13,7 @@ import WebSocket
 //       LinkDirection     the faults from one node to another; its LinkConditions decide about loss and delay
 //       ArmedTraps        the traps that wait for a message
 //       MessageRecorder   gathers the reports for the daemon
+//     TypeMember        finds the type of a JSON message, and EmbeddedText the words in a binary one
 //     Repetitions       finds and slows an endless loop of transactions
 //     NameQuery         reads a question to a name server, and writes the answer
 //     WireOrder         what the daemon tells the wire process; a WireReport is what comes back
@@ -338,6 +339,7 @@ package struct MessageStream {
     /// Reports a request or response with the type of its body, or else with its method or status.
     private mutating func endHTTP(type: String, _ context: StreamContext) -> Verdict {
         if title.isEmpty { return .passes(nil) }
+        // Other members than `type` do not count here, because filters and saved stories name such messages by method.
         let type = text.bytes.withUnsafeBytes { JSONPeek.string("type", in: $0).map(Array.init) } ?? Array(type.utf8)
         let whole = Array(title.utf8) + (text.bytes.isEmpty ? [] : [UInt8(ascii: " ")]) + text.bytes
         whole.withUnsafeBytes { whole in

@@ -1,6 +1,5 @@
 import Basics
 import ControlAPI
-import JSON
 
 /// The context of bytes that pass a ``MessageStream``: where and when they travel, and who records their messages.
 package struct StreamContext {
@@ -88,8 +87,8 @@ package struct StreamContext {
 extension UnsafeRawBufferPointer {
     static var empty: Self { Self(start: nil, count: 0) }
 
-    /// The member `type` of this JSON text; empty if it has none.
-    var messageType: Self { JSONPeek.string("type", in: self) ?? .empty }
+    /// The type of this JSON text; empty if it has none.
+    var messageType: Self { TypeMember.find(in: self) ?? .empty }
 
     package var hasType: Bool { !messageType.isEmpty }
 

@@ -14,6 +14,8 @@ package enum WorkerMessage: Equatable, Sendable {
     case heartbeat
     /// The answer to ``SupervisorMessage/sync(request:)``.
     case synced(request: Int)
+    /// The answer to ``SupervisorMessage/reportTraffic``. A peer that has not told its name appears by its address.
+    case traffic(PeerTraffic)
     /// The answer to faults that have a ``WorkerFaults/revision``. The first release sends it in place of `synced`.
     case faultsApplied(revision: Int)
     /// The answer to ``SupervisorMessage/submit(request:message:)``.
@@ -28,6 +30,7 @@ package enum WorkerMessage: Equatable, Sendable {
         case "sent":
             let kind = try fields.optional("kind", fields.string)
             self = .sent(to: try fields.string("to"), kind: kind, text: try fields.string("text"))
+        case "traffic": self = .traffic(try PeerTraffic(in: fields))
         case "heartbeat": self = .heartbeat
         case "synced": self = .synced(request: try fields.integer("request"))
         case "faults_applied": self = .faultsApplied(revision: try fields.integer("revision", in: 0...Int.max))
@@ -49,6 +52,8 @@ package enum WorkerMessage: Equatable, Sendable {
             ["type": "pool", "transactions": .integer(pool.transactions), "fingerprint": .string(pool.fingerprint)]
         case .sent(let to, let kind, let text):
             ["type": "sent", "to": .string(to), "kind": .optional(kind, JSONValue.string), "text": .string(text)]
+        case .traffic(let traffic):
+            ["type": "traffic", "traffic": traffic.json]
         case .heartbeat:
             ["type": "heartbeat"]
         case .synced(let request):
@@ -94,13 +99,17 @@ package struct WorkerRegistration: Equatable, Sendable {
     package var version: String
     package var peers: [String]
     package var pool: PoolReport
+    /// Whether the worker answers ``SupervisorMessage/reportTraffic``.
+    package var countsBytes: Bool
 
-    package init(node: String, pid: Int, version: String, peers: [String], pool: PoolReport) {
+    package init(node: String, pid: Int, version: String, peers: [String], pool: PoolReport, countsBytes: Bool = false)
+    {
         self.node = node
         self.pid = pid
         self.version = version
         self.peers = peers
         self.pool = pool
+        self.countsBytes = countsBytes
     }
 
     init(_ fields: FieldReader) throws(DocumentError) {
@@ -109,13 +118,14 @@ package struct WorkerRegistration: Equatable, Sendable {
         version = try fields.string("version")
         peers = try fields.strings("peers")
         pool = try PoolReport(fields)
+        countsBytes = try fields.optional("counts_bytes", fields.bool) ?? false
     }
 
     var json: JSONValue {
         [
             "type": "register", "node": .string(node), "pid": .integer(pid), "version": .string(version),
             "peers": .array(peers.map(JSONValue.string)), "transactions": .integer(pool.transactions),
-            "fingerprint": .string(pool.fingerprint),
+            "fingerprint": .string(pool.fingerprint), "counts_bytes": .bool(countsBytes),
         ]
     }
 }
@@ -131,6 +141,8 @@ package enum SupervisorMessage: Equatable, Sendable {
     /// Report the messages sent to peers, in binary messages that hold a ``MessageBatch``. Beyond the rate the worker
     /// counts them instead. Nil ends the reports.
     case reportMessages(perSecond: Int?)
+    /// Answer with ``WorkerMessage/traffic(_:)``. Only a worker that counts bytes gets this.
+    case reportTraffic
     /// Report all changes. The worker answers with ``WorkerMessage/synced(request:)`` after that, and after carrying
     /// out all earlier messages.
     case sync(request: Int)
@@ -154,6 +166,8 @@ package enum SupervisorMessage: Equatable, Sendable {
             self = .faults(try WorkerFaults(try fields.object("faults")))
         case "report_messages":
             self = .reportMessages(perSecond: try Self.messagesPerSecond(fields))
+        case "report_traffic":
+            self = .reportTraffic
         case "sync":
             self = .sync(request: try fields.integer("request"))
         case "submit":
@@ -161,7 +175,7 @@ package enum SupervisorMessage: Equatable, Sendable {
         case "shutdown":
             self = .shutdown
         default:
-            throw fields.bad("type", "welcome, faults, report_messages, sync, submit or shutdown")
+            throw fields.bad("type", "welcome, faults, report_messages, report_traffic, sync, submit or shutdown")
         }
     }
 
@@ -182,6 +196,8 @@ package enum SupervisorMessage: Equatable, Sendable {
             ["type": "faults", "faults": faults.json]
         case .reportMessages(let rate):
             ["type": "report_messages", "messages_per_second": .optional(rate, JSONValue.integer)]
+        case .reportTraffic:
+            ["type": "report_traffic"]
         case .sync(let request):
             ["type": "sync", "request": .integer(request)]
         case .submit(let request, let message):

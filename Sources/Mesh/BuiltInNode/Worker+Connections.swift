@@ -98,11 +98,13 @@ extension Worker: ConnectionDelegate {
         } else if let attempt = dials.removeValue(forKey: connection.id) {
             dialConnections[attempt.dial] = nil
             log.write(.debug, "dial failed", ["reason": "\(end)"])
+            count(connection.byteCounts, with: attempt.address.key)
             noteFailure(to: attempt.address, end)
             execute(node.failed(attempt.dial, now: loop.now))
         } else {
             let link = LinkID(number: connection.id)
             if node.links[link] != nil { log.write(.debug, "link ended", ["reason": "\(end)"]) }
+            count(connection.byteCounts, on: link)
             faults?.closed(link)
             peerCaughtUp(link)
             execute(node.closed(link, now: loop.now))

@@ -36,7 +36,9 @@ extension Worker {
     private func cancel(_ dial: DialID) {
         faults?.cancelled(dial)
         guard let connection = dialConnections.removeValue(forKey: dial) else { return }
-        dials[connection.id] = nil
+        if let attempt = dials.removeValue(forKey: connection.id) {
+            count(connection.byteCounts, with: attempt.address.key)
+        }
         connection.drop()
     }
 

@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import EventLoop
 import Gossip
 import Posix
@@ -45,6 +46,8 @@ final class Worker {
     /// The pool downloads in progress, by connection.
     var downloads: [UInt64: PoolDownload] = [:]
     var metrics = WorkerMetrics()
+    /// The bytes that no open WebSocket connection counts; see ``traffic``.
+    var pastTraffic = PeerTraffic()
     var isStopping = false
     /// The current faults of this node's links. Without faults the value is nil, so that a message costs only one
     /// check.

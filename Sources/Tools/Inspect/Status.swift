@@ -22,7 +22,7 @@ extension Verb {
         examples: [
             ("status", "a table of the nodes"),
             ("status node-1", "only this node"),
-            ("status --ports", "with the named ports of each node"),
+            ("status --ports", "with everything that each node listens on"),
             ("status --watch", "redrawn whenever something changes"),
             ("status --json", "for programs"),
         ],
@@ -35,7 +35,7 @@ enum Status {
 
     static let ports = CommandOption(
         "ports",
-        "add a column for each port that worker.ports in cluster.yaml names"
+        "show every listener, and each port that worker.ports in cluster.yaml names"
     )
 
     /// The least time between two drawings, so that a busy cluster does not flicker.
@@ -67,7 +67,7 @@ enum Status {
                     try show(client, invocation)
                 } else {
                     try screen.draw(
-                        text(client.status(), client.layout, invocation, lineLimit: screen.lineLimit)
+                        text(client.status(measuring: true), client.layout, invocation, lineLimit: screen.lineLimit)
                     )
                 }
                 if MonotonicClock.now() >= invocation.endOfFollowing { return invocation.noteEndOfFollowing() }
@@ -109,9 +109,9 @@ enum Status {
     private static func show(_ client: ControlClient, _ invocation: Invocation) throws(Failure) {
         let console = invocation.console
         if invocation.wantsJSON, invocation.arguments.operands.isEmpty {
-            return try console.write(client.statusDocument() + [UInt8(ascii: "\n")])
+            return try console.write(client.statusDocument(measuring: true) + [UInt8(ascii: "\n")])
         }
-        let status = try client.status()
+        let status = try client.status(measuring: true)
         if invocation.wantsJSON { return try console.print(document(status, invocation)) }
         try console.print(text(status, client.layout, invocation))
         if let version = status.supervisor?.version, version != Version.current {
@@ -138,6 +138,10 @@ enum Status {
     }
 
     private static func table(_ status: ClusterStatus, _ invocation: Invocation) throws(Failure) -> StatusTable {
+        var status = status
+        for index in status.nodes.indices where invocation.arguments.has(ports) {
+            try reporting(status.nodes[index].addListenersFromKernel())
+        }
         var table = StatusTable(status, invocation.console)
         table.selection = try selection(in: status, invocation)
         table.showsNamedPorts = invocation.arguments.has(ports)
@@ -192,6 +196,15 @@ extension ClusterRecord {
             statuses.append(status)
         }
         let mesh = MeshStatus(isFormed: false, isConverged: false, links: 0, linksExpected: 0)
-        return ClusterStatus(name: name, directory: layout.directory, supervisor: nil, mesh: mesh, nodes: statuses)
+        var status = ClusterStatus(
+            name: name,
+            directory: layout.directory,
+            supervisor: nil,
+            mesh: mesh,
+            nodes: statuses
+        )
+        status.hasPools = statuses.contains { (try? FileInfo(at: "\($0.directory)/transactions.json")) != nil }
+        status.takesSubmissions = false
+        return status
     }
 }

@@ -20,6 +20,9 @@ package struct ProcessStat: Equatable, Sendable {
     /// Clock ticks from boot to its start.
     package let startTicks: UInt64
 
+    /// Clock ticks for which its reaped children have computed.
+    let childTicks: Int
+
     /// Whether the process has exited and its parent has not reaped it yet.
     package var hasEnded: Bool { state == "Z" || state == "X" }
 
@@ -63,6 +66,7 @@ package struct ProcessStat: Equatable, Sendable {
         self.group = group
         self.session = session
         self.startTicks = startTicks
+        childTicks = fields[13...14].compactMap { Int($0) }.reduce(0, +)
     }
 }
 
@@ -169,10 +173,13 @@ package enum ProcessTree {
             && places.allSatisfy { $0 == nil || $0?.isWaitingForEvents == true || $0?.isWaitingForChild == true }
     }
 
-    /// Returns the children that the main thread has started; none if the kernel keeps no list of them.
+    /// Returns the children of a process; none if the kernel keeps no list of them. It keeps one for each thread, and Go
+    /// and Java start children from any thread.
     private static func children(of pid: Int32) -> [Int32] {
-        let bytes = (try? File.read("/proc/\(pid)/task/\(pid)/children", limitInBytes: 64 << 10)) ?? []
-        return String(decoding: bytes, as: UTF8.self).split(separator: " ").compactMap { Int32($0) }
+        ((try? Directory.list("/proc/\(pid)/task")) ?? []).flatMap { thread in
+            let bytes = (try? File.read("/proc/\(pid)/task/\(thread)/children", limitInBytes: 64 << 10)) ?? []
+            return String(decoding: bytes, as: UTF8.self).split(separator: " ").compactMap { Int32($0) }
+        }
     }
 }
 
@@ -184,6 +191,12 @@ package enum ProcessorTime {
         var time = timespec()
         guard clock_getcpuclockid(pid, &clock) == 0, clock_gettime(clock, &time) == 0 else { return nil }
         return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
+    }
+
+    /// Returns the same, plus the time of the children that the process has waited for.
+    package static func usedWithReapedChildren(by pid: Int32) -> Duration? {
+        guard let own = used(by: pid), let stat = try? ProcessStat.read(pid: pid) else { return nil }
+        return own + .seconds(stat.childTicks) / sysconf(Int32(_SC_CLK_TCK))
     }
 }
 

@@ -46,7 +46,7 @@ package enum ProcessMarker {
         marker(of: pid)?.split(separator: "/", omittingEmptySubsequences: false).dropLast(2).joined(separator: "/")
     }
 
-    private static func marker(of pid: Int32) -> String? {
+    package static func marker(of pid: Int32) -> String? {
         guard let bytes = try? File.read("/proc/\(pid)/environ", limitInBytes: limitInBytes) else { return nil }
         return marker(in: bytes)
     }

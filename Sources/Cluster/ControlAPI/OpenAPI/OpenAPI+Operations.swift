@@ -38,7 +38,11 @@ extension Route.Operation {
         switch self {
         case .status:
             let summary = "For how many seconds to wait until every node has reported its present pool."
-            return [OpenAPI.parameter("sync", in: "query", summary, seconds)]
+            let measure = "Whether to ask for the counts of bytes, and to look for detached processes."
+            return [
+                OpenAPI.parameter("sync", in: "query", summary, seconds),
+                OpenAPI.parameter("measure", in: "query", measure, ["type": "boolean"]),
+            ]
         case .reset:
             let summary = "Whether disks can be slowed down until the next reset. If not, syncs are not intercepted."
             return [

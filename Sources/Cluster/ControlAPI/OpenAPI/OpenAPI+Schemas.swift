@@ -63,6 +63,7 @@ extension OpenAPI {
                 "nodes": list(reference("Node")), "notes": list(text), "unreached": list(text), "caveats": list(text),
                 "unapplied_configuration": ["anyOf": [text, ["type": "null"]]], "sample": ["type": "object"],
                 "maelstrom": object(["messages": count, "stale_answers": count, "changes": count]),
+                "has_pools": flag, "takes_submissions": flag,
             ],
             optional: ["sample", "maelstrom"]
         )
@@ -110,6 +111,8 @@ extension OpenAPI {
         )
     }
 
+    private static var link: JSONValue { object(["peer": text, "bytes_sent": count, "bytes_received": count]) }
+
     private static var node: JSONObject {
         [
             "name": text, "number": count, "state": reference("NodeState"), "pid": optional("integer"),
@@ -121,7 +124,9 @@ extension OpenAPI {
             "reason": optional("string"), "updated": list(text), "outdated": list(text),
             "next_restart_seconds": optional("number"), "stored_nothing": flag,
             "uptime_seconds": optional("number"), "cpu_seconds": optional("number"),
-            "memory_bytes": optional("integer"), "directory": text, "maelstrom_id": text,
+            "memory_bytes": optional("integer"), "directory": text, "maelstrom_id": text, "id": optional("string"),
+            "bytes_sent": optional("integer"), "bytes_received": optional("integer"),
+            "traffic": ["type": ["array", "null"], "items": link],
         ]
     }
 
@@ -159,9 +164,9 @@ extension OpenAPI {
             [
                 "cursor": count, "time": time, "from": text, "to": text, "type": optional("string"), "bytes": count,
                 "text": optional("string"), "lost": flag, "delay_seconds": seconds, "count": count,
-                "hex": text, "datagram": flag, "duplicated": flag, "reordered": flag,
+                "hex": text, "readable": text, "datagram": flag, "duplicated": flag, "reordered": flag,
             ],
-            optional: ["lost", "delay_seconds", "count", "hex", "datagram", "duplicated", "reordered"]
+            optional: ["lost", "delay_seconds", "count", "hex", "readable", "datagram", "duplicated", "reordered"]
         )
     }
 

@@ -36,6 +36,10 @@ package struct ClusterStatus: Equatable, Sendable {
     package var sample: JSONValue?
     /// As of the latest sync; nil unless the nodes speak Maelstrom's protocol.
     package var pipeTraffic: PipeTraffic?
+    /// Whether the nodes keep pools of transactions. If not, text for people leaves out pools and convergence.
+    package var hasPools = true
+    /// Whether anything suggests that the nodes understand `supervisor send`.
+    package var takesSubmissions = true
 
     package var takesTransactions: Bool { sample == nil }
 
@@ -64,6 +68,8 @@ package struct ClusterStatus: Equatable, Sendable {
         unappliedConfiguration = try fields.optional("unapplied_configuration", fields.string)
         sample = fields.json("sample")
         pipeTraffic = try fields.optional("maelstrom", fields.object).map(PipeTraffic.init)
+        hasPools = try fields.optional("has_pools", fields.bool) ?? takesTransactions
+        takesSubmissions = try fields.optional("takes_submissions", fields.bool) ?? true
     }
 
     package var json: JSONValue {
@@ -73,6 +79,7 @@ package struct ClusterStatus: Equatable, Sendable {
             "notes": .array(notes.map(JSONValue.string)), "unreached": .array(unreached.map(JSONValue.string)),
             "caveats": .array(caveats.map(JSONValue.string)),
             "unapplied_configuration": .optional(unappliedConfiguration, JSONValue.string),
+            "has_pools": .bool(hasPools), "takes_submissions": .bool(takesSubmissions),
         ]
         (members["sample"], members["maelstrom"]) = (sample, pipeTraffic?.json)
         return .object(members)

@@ -6,6 +6,8 @@ package struct NodeStatus: Equatable, Sendable {
     /// `node-3`.
     package var name: String
     package var number: Int
+    /// What the hook `init` has printed for the node; nil without one.
+    package var id: String?
     /// The name that the node has in Maelstrom's protocol, such as `n2`; nil if it does not speak that.
     package var protocolID: String?
     package var state: NodeState
@@ -37,10 +39,12 @@ package struct NodeStatus: Equatable, Sendable {
     package var outdated: [String] = []
     package var nextRestartSeconds: Double?
     package var uptimeSeconds: Double?
-    /// How long the process has computed, on all processors together.
+    /// How long the node's processes have computed, on all processors together.
     package var cpuSeconds: Double?
-    /// The proportional set size of the process.
+    /// The proportional set size of the node's processes.
     package var memoryBytes: Int?
+    /// Nil if nobody counts the bytes, or if the counts were not requested.
+    package var traffic: PeerTraffic?
     package var directory: String
 
     package init(name: String, number: Int, state: NodeState, port: Int, isPublic: Bool, directory: String) {
@@ -58,6 +62,7 @@ package struct NodeStatus: Equatable, Sendable {
     init(_ fields: FieldReader) throws(DocumentError) {
         name = try fields.string("name")
         number = try fields.integer("number")
+        id = try fields.optional("id", fields.string)
         protocolID = try fields.optional("maelstrom_id", fields.string)
         guard let state = NodeState(rawValue: try fields.string("state")) else {
             throw fields.bad("state", "one of \(NodeState.allCases.map(\.rawValue).joined(separator: ", "))")
@@ -87,6 +92,7 @@ package struct NodeStatus: Equatable, Sendable {
         memoryBytes = try fields.optional("memory_bytes") { name throws(DocumentError) in
             try fields.integer(name, in: 0...Int.max)
         }
+        if fields.has("traffic") { traffic = try PeerTraffic(in: fields) }
         directory = try fields.string("directory")
     }
 
@@ -109,6 +115,11 @@ package struct NodeStatus: Equatable, Sendable {
             "cpu_seconds": .optional(cpuSeconds, JSONValue.seconds),
             "memory_bytes": .optional(memoryBytes, JSONValue.integer), "directory": .string(directory),
         ]
+        let total = traffic?.total
+        members["id"] = JSONValue.optional(id, JSONValue.string)
+        members["bytes_sent"] = JSONValue.optional(total?.sent, JSONValue.integer)
+        members["bytes_received"] = JSONValue.optional(total?.received, JSONValue.integer)
+        members["traffic"] = JSONValue.optional(traffic, \.json)
         members["maelstrom_id"] = protocolID.map(JSONValue.string)
         return .object(members)
     }

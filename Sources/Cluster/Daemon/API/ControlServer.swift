@@ -145,9 +145,13 @@ final class ControlServer: ConnectionDelegate {
         case .status: try status(request, reply)
         case .node:
             let node = try findNode(name)
-            node.measureMemory(now: cluster.loop.now)
-            reply(.success(node.status(now: cluster.loop.now).json))
-        case .nodes: reply(.success(["nodes": .array(cluster.status().nodes.map(\.json))]))
+            cluster.whenMeasured { [cluster] in
+                node.measureMemory(now: cluster.loop.now)
+                var status = node.status(now: cluster.loop.now)
+                status.traffic = cluster.traffic(of: node)
+                reply(.success(status.json))
+            }
+        case .nodes: withStatus { reply(.success(["nodes": .array($0.nodes.map(\.json))])) }
         case .environment: reply(.success(try findNode(name).commandEnvironment().json))
         case .addNodes: answerAddNodes(try request.addNodes(), updates: try request.flag("update"), reply)
         case .removeNode: try remove(try findNode(name), request, reply)
@@ -170,7 +174,11 @@ final class ControlServer: ConnectionDelegate {
         case .setTrap: try setTrap(name, request, on: connection, reply)
         case .releaseTrap: releaseTrap(name, reply)
         case .down: goDown(keepingData: try request.keeps()) { reply(.success($0.json)) }
-        case .metrics: reply.send(Metrics.text(of: cluster, logReaders: logStreams.count), type: Metrics.contentType)
+        case .metrics:
+            withStatus { [self] status in
+                let text = Metrics.text(of: status, events: cluster.events.count, logReaders: logStreams.count)
+                reply.send(text, type: Metrics.contentType)
+            }
         case .openAPI: reply(.success(OpenAPI.document))
         case .page: reply(.success(page.document.json))
         case .link:
@@ -195,10 +203,17 @@ final class ControlServer: ConnectionDelegate {
         return cluster.messages
     }
 
-    /// Answers at once; with `sync`, when every worker has reported its current pool or the time is up.
+    /// With `sync`, answers only when every worker has reported its current pool or the time is up.
     private func status(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        guard let timeout = try request.seconds("sync") else { return reply(.success(cluster.status().json)) }
-        cluster.whenSynced(within: timeout) { [cluster] sync in reply(.success(cluster.status(since: sync).json)) }
+        let measures = try request.flag("measure", default: cluster.isMeasuredByDefault)
+        let answer = { [self] sync in withStatus(since: sync, measuring: measures) { reply(.success($0.json)) } }
+        guard let timeout = try request.seconds("sync") else { return answer(0) }
+        cluster.whenSynced(within: timeout, answer)
+    }
+
+    private func withStatus(since sync: Int = 0, measuring: Bool? = nil, _ use: @escaping (ClusterStatus) -> Void) {
+        guard measuring ?? cluster.isMeasuredByDefault else { return use(cluster.status(since: sync)) }
+        cluster.whenMeasured { [cluster] in use(cluster.status(since: sync, isMeasured: true)) }
     }
 
     func findNode(_ name: String) throws(APIError) -> Node {

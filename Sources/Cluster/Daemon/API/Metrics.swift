@@ -7,8 +7,7 @@ import Supervision
 enum Metrics {
     static let contentType = "text/plain; version=0.0.4; charset=utf-8"
 
-    static func text(of cluster: Cluster, logReaders: Int) -> String {
-        let status = cluster.status()
+    static func text(of status: ClusterStatus, events: Int, logReaders: Int) -> String {
         let own = ((try? ProcessMemory.bytes(of: CurrentProcess.pid)) ?? nil) ?? 0
         var page = MetricsPage()
         page.gauge("supervisor_uptime_seconds", "How long the daemon has run.", status.supervisor?.uptimeSeconds ?? 0)
@@ -33,7 +32,7 @@ enum Metrics {
         page.counter(
             "supervisor_events_total",
             "Events, over restarts of the daemon too.",
-            Double(cluster.events.count)
+            Double(events)
         )
         page.states(status)
         page.nodes("supervisor_node_peers", "gauge", "Peers that the node is linked with.", status) {
@@ -44,16 +43,17 @@ enum Metrics {
         page.nodes("supervisor_node_uptime_seconds", "gauge", "How long the node's process has run.", status) {
             $0.uptimeSeconds
         }
-        page.nodes("supervisor_node_cpu_seconds_total", "counter", "How long the node's process has computed.", status)
-        {
+        page.nodes("supervisor_node_cpu_seconds_total", "counter", "Processor time of the node's processes.", status) {
             $0.cpuSeconds
         }
-        page.nodes("supervisor_node_memory_bytes", "gauge", "Proportional set size of the node's process.", status) {
+        page.nodes("supervisor_node_memory_bytes", "gauge", "Proportional set size of the node's processes.", status) {
             $0.memoryBytes.map(Double.init)
         }
         page.nodes("supervisor_node_transactions", "gauge", "Transactions in the node's pool.", status) {
             $0.transactions.map(Double.init)
         }
+        page.traffic("sent", "Bytes sent to", status, \.sent)
+        page.traffic("received", "Bytes received from", status, \.received)
         return page.text
     }
 }
@@ -92,6 +92,21 @@ private struct MetricsPage {
         head(name, type, help)
         for node in status.nodes {
             if let value = value(node) { text += "\(name){node=\"\(node.name)\"} \(Self.text(value))\n" }
+        }
+    }
+
+    /// Adds one direction of the bytes, for each node and for each of its links.
+    mutating func traffic(_ direction: String, _ help: String, _ status: ClusterStatus, _ bytes: (ByteCounts) -> Int) {
+        nodes("supervisor_node_\(direction)_bytes_total", "counter", "\(help) other nodes.", status) { node in
+            node.traffic.map { Double(bytes($0.total)) }
+        }
+        let name = "supervisor_link_\(direction)_bytes_total"
+        head(name, "counter", "\(help) one peer.")
+        for node in status.nodes {
+            guard let traffic = node.traffic else { continue }
+            for peer in traffic.peers {
+                text += "\(name){node=\"\(node.name)\",peer=\"\(peer)\"} \(bytes(traffic[peer]))\n"
+            }
         }
     }
 

@@ -7,9 +7,10 @@ import WireModel
 extension Cluster {
     /// The document of `status --json`.
     ///
-    /// - Parameter sync: the result of ``syncNodes()``. The pools of nodes that have not answered it count as
-    ///   unknown.
-    func status(since sync: Int = 0) -> ClusterStatus {
+    /// - Parameters:
+    ///   - sync: the result of ``syncNodes()``. The pools of nodes that have not answered it count as unknown.
+    ///   - isMeasured: whether to include the counts of bytes, which ``whenMeasured(_:)`` has brought up to date.
+    func status(since sync: Int = 0, isMeasured: Bool = false) -> ClusterStatus {
         let now = loop.now
         measureMemory(now: now)
         observer?.refresh()
@@ -26,6 +27,10 @@ extension Cluster {
         )
         status.notes = setup.plan.warnings + interception.notes + hooks.notes + [noteOnOldWorkers].compactMap(\.self)
         observer?.drivers.describe(in: &status)
+        describePools(in: &status)
+        if isMeasured {
+            for (index, node) in nodes.enumerated() { status.nodes[index].traffic = traffic(of: node) }
+        }
         (status.unreached, status.caveats) = (interception.unreached, interception.caveats)
         if interception.isActive {
             var open = OpenSockets(interception.book)
@@ -37,6 +42,24 @@ extension Cluster {
             status.mesh.isConverged = false
         }
         return status
+    }
+
+    /// Decides whether pools and `send` apply to the programs. The default template gives any program an empty pool file,
+    /// so the file alone counts only until the nodes are seen to speak a protocol without transactions.
+    private func describePools(in status: inout ClusterStatus) {
+        guard observer != nil else { return }
+        let links = interception.links
+        let mayGossip = status.takesTransactions && (links.hasSeenWebSocket || !links.hasSeenOtherProtocol)
+        status.hasPools = status.nodes.contains { node in
+            node.transactions ?? 0 > 0 || mayGossip && (node.transactions != nil || hasPoolFile(node))
+        }
+        status.takesSubmissions =
+            status.hasPools || status.sample != nil || links.hasSeenWebSocket
+            || status.nodes.contains { !$0.speaksWebSocket }
+    }
+
+    private func hasPoolFile(_ node: NodeStatus) -> Bool {
+        (try? FileInfo(at: "\(node.directory)/transactions.json")) != nil
     }
 
     /// Names what the built-in nodes of the first release cannot do; nil if none of them runs.
@@ -56,6 +79,38 @@ extension Cluster {
     }
 
     private static let maxMemoryMeasurements = 16
+}
+
+/// Gathers the figures that take too long for every status. `up`, `add` and `down` do without them.
+extension Cluster {
+    /// Without a wire each node has to be asked, and the answers of a full mesh grow with the square of its size.
+    private static let maxNodesAskedByDefault = 32
+
+    var isMeasuredByDefault: Bool { wire.isActive || nodes.count <= Self.maxNodesAskedByDefault }
+
+    /// Looks for detached processes, requests the counts of bytes, and calls `done` when they have arrived or are late.
+    func whenMeasured(_ done: @escaping () -> Void) {
+        DaemonLog.noting(census.update)
+        if wire.isActive {
+            wire.requestTraffic()
+        } else {
+            for node in nodes where node.lifecycle.state == .ready { node.driver.requestTraffic() }
+        }
+        guard awaitsTraffic else { return done() }
+        once({ !self.awaitsTraffic }, orAfter: TrafficPoll<PeerTraffic>.timeout, then: done)
+    }
+
+    private var awaitsTraffic: Bool {
+        guard shutdown == nil else { return false }
+        let now = loop.now
+        return wire.traffic.isAwaited(now: now) || nodes.contains { $0.driver.traffic?.isAwaited(now: now) == true }
+    }
+
+    func traffic(of node: Node) -> PeerTraffic? {
+        if wire.isActive { return wire.traffic.counts.map { $0[node.name] ?? PeerTraffic() } }
+        // Among other programs, a built-in node cannot tell who has dialled it.
+        return observer == nil ? node.driver.traffic?.counts : nil
+    }
 }
 
 /// Waits until the nodes have carried out all requests, and their drivers have announced all changes.

@@ -67,6 +67,7 @@ final class Cluster {
     private(set) lazy var startGate = StartGate(self)
     private(set) lazy var hooks = Hooks(self)
     private(set) lazy var folderWatch = FolderWatch(self)
+    private(set) lazy var census = ProcessCensus(self)
     private lazy var shape = MeshShape(self)
     let folderSync: FolderSync
     let terminalLog: TerminalLog
@@ -145,6 +146,7 @@ final class Cluster {
         formation.nodeRemoved(node.name)
         interception.removed(node)
         forgetFaults(of: node.name)
+        wire.forgetTraffic(of: node.name)
         stateChanged()
     }
 

@@ -21,6 +21,9 @@ final class RelayedLinks {
     private var datagrams: [Ends: Bool] = [:]
     /// How many datagrams were dropped since the faults have last changed, because too many waited.
     private var overflow: [Ends: Int] = [:]
+    private(set) var hasSeenWebSocket = false
+    /// Whether nodes have spoken anything but WebSocket and HTTP, the two protocols that carry transactions.
+    private(set) var hasSeenOtherProtocol = false
     private var nextID = 1
     private var history = LinkHistory()
     /// The process of each node, to notice its exit even if the next one starts at once.
@@ -57,7 +60,10 @@ final class RelayedLinks {
         cluster.observer?.linkChanged(from: from, to: to, isOpen: true)
     }
 
-    func speaks(_ id: Int, _ form: StreamProtocol) { connections[id]?.form = form }
+    func speaks(_ id: Int, _ form: StreamProtocol) {
+        connections[id]?.form = form
+        if form == .webSocket { hasSeenWebSocket = true } else if form != .http { hasSeenOtherProtocol = true }
+    }
 
     func closed(_ id: Int, by cause: LinkHistory.Cause? = nil) {
         guard let connection = connections.removeValue(forKey: id) else { return }
@@ -83,6 +89,7 @@ final class RelayedLinks {
         // The report may have crossed a cut or an exit.
         guard cut(ends) == nil, [from, to].allSatisfy({ cluster.node($0)?.process != nil }) else { return }
         datagrams[ends] = areTyped
+        hasSeenOtherProtocol = true
         cluster.observer?.linkChanged(from: from, to: to, isOpen: true)
     }
 

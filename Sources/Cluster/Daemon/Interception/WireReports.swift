@@ -35,6 +35,9 @@ final class WireReports {
         case .synced(let request):
             cluster.wire.lastSynced = request
             cluster.meshChanged()
+        case .traffic(let nodes):
+            cluster.wire.traffic.answered(nodes)
+            cluster.meshChanged()
         case .closed(let id): interception.links.closed(id)
         case .speaks(let id, let form): interception.links.speaks(id, form)
         case .sprung(let id, let from, let to, let type, let summary):

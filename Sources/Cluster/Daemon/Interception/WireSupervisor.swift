@@ -25,6 +25,8 @@ final class WireSupervisor {
     private var recentExits: [Instant] = []
     /// The latest sync request that the wire process has answered.
     var lastSynced = 0
+    /// The bytes that the wire process has counted, by node.
+    var traffic = TrafficPoll<[String: PeerTraffic]>()
     /// Whether a wire process carries what new processes send each other.
     private(set) var isActive = false
     /// Whether a wire process has the address book, and so can carry datagrams.
@@ -90,6 +92,14 @@ final class WireSupervisor {
     /// Tells the wire process whether a client reads the messages.
     func shareWatch() {
         if process.revision >= 6 { process.send(.watched(cluster.messages.isWatched)) }
+    }
+
+    func requestTraffic() {
+        if process.countsBytes { traffic.request(now: cluster.loop.now) { process.send(.reportTraffic) } }
+    }
+
+    func forgetTraffic(of node: String) {
+        if process.countsBytes { process.send(.forgetTraffic(node: node)) }
     }
 
     /// Keeps the address book of the wire process equal to the daemon's.
@@ -172,6 +182,7 @@ final class WireSupervisor {
     /// again.
     private func processExited() {
         sharesBook = false
+        traffic = TrafficPoll()
         cluster.interception.wireExited()
         cluster.observer?.drivers.wireExited()
         guard cluster.shutdown == nil, isActive else { return }

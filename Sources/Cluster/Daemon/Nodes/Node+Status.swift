@@ -32,7 +32,7 @@ extension Node {
         status.reason = failure ?? (isMeantToRun ? status.reason : nil)
         status.nextRestartSeconds = lifecycle.nextRestart.map { max(0, ($0 - now).seconds) }
         status.uptimeSeconds = lifecycle.uptime(at: now)?.seconds
-        status.cpuSeconds = livePID.flatMap(ProcessorTime.used)?.seconds
+        status.cpuSeconds = livePID.flatMap { cluster.census.processorTime(of: name, $0) }?.seconds
         status.memoryBytes = livePID == nil ? nil : memory?.bytes
         return status
     }
@@ -47,8 +47,7 @@ extension Node {
     /// Measures ``memory`` again if the figure is old.
     func measureMemory(now: Instant) {
         guard let pid = livePID, memory == nil || memoryAge(now: now) > Self.memoryLifetime else { return }
-        // The process may exit meanwhile.
-        memory = (try? driver.memoryBytes(of: pid), now)
+        memory = (cluster.census.memoryBytes(of: name, pid), now)
     }
 
     func memoryAge(now: Instant) -> Duration {

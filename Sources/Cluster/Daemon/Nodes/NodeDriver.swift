@@ -39,7 +39,9 @@ protocol NodeDriver: AnyObject {
     var cannotGetReady: Bool { get }
     /// Fills in peers, pool and problems.
     func describe(in status: inout NodeStatus)
-    func memoryBytes(of pid: Int32) throws(SystemCallError) -> Int?
+    /// The bytes that the program has counted itself; nil if it cannot tell.
+    var traffic: TrafficPoll<PeerTraffic>? { get }
+    func requestTraffic()
     /// Asks the driver to announce everything that has happened so far. Each request has a higher number than the last.
     func sync(request: Int)
     func hasSynced(_ request: Int) -> Bool
@@ -59,6 +61,8 @@ protocol NodeDriver: AnyObject {
 
 extension NodeDriver {
     var cannotGetReady: Bool { false }
+    var traffic: TrafficPoll<PeerTraffic>? { nil }
+    func requestTraffic() {}
 }
 
 /// A JSON object that a client has submitted to a node.

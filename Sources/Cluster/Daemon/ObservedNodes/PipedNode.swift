@@ -133,10 +133,6 @@ final class PipedNode: NodeDriver {
         (status.protocolID, status.reason) = (all.plan.id(of: node.number), complaint)
     }
 
-    func memoryBytes(of pid: Int32) throws(SystemCallError) -> Int? {
-        try ProcessMemory.bytes(under: pid).map(Int.init)
-    }
-
     // The node has no pool, and the wire process answers for its messages.
     func sync(request: Int) {}
     func hasSynced(_ request: Int) -> Bool { true }

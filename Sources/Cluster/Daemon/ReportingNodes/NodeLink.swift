@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ControlAPI
 import EventLoop
 import Transport
@@ -23,6 +24,7 @@ final class NodeLink: ConnectionOwner {
     /// Submitted transactions that the program has not answered yet, by request number.
     private var submissions: [Int: NodeDriver.Answer] = [:]
     private var nextRequest = 1
+    private(set) var traffic = TrafficPoll<PeerTraffic>()
     private(set) var lastSynced = 0 { didSet { cluster.meshChanged() } }
     private lazy var syncTimer = DeadlineTimer(cluster.loop) { [unowned self] in
         if lastSynced == 0, driver?.mayIgnoreSync == true { refuse("sync was not answered with synced") }
@@ -74,6 +76,7 @@ final class NodeLink: ConnectionOwner {
         case .pool(let pool): driver?.reported(pool)
         case .sent(let peer, let kind, let text): try driver?.reported(message: text, kind: kind, to: peer)
         case .heartbeat: driver?.heartbeat()
+        case .traffic(let counts): reported(counts)
         case .synced(let request): lastSynced = request
         case .faultsApplied(let revision):
             lastSynced = max(lastSynced, revision)
@@ -86,6 +89,20 @@ final class NodeLink: ConnectionOwner {
             let error = APIError(APIError.Code(rawValue: code) ?? .rejected, message)
             submissions.removeValue(forKey: request)?(.failure(error))
         }
+    }
+
+    /// Keeps the counts by the names of the nodes, without those of peers outside the cluster.
+    private func reported(_ counts: PeerTraffic) {
+        var named = PeerTraffic()
+        for peer in counts.peers {
+            // A removed node has no entry in `names`, but the bytes that it has exchanged still count.
+            guard let name = cluster.names[peer] ?? (NodeName.number(ofName: peer) == nil ? nil : peer) else {
+                continue
+            }
+            named[name].add(counts[peer])
+        }
+        traffic.answered(named)
+        cluster.meshChanged()
     }
 
     private func refuse(_ reason: String, _ code: CloseCode = .policyViolation, detail: String? = nil) {
@@ -135,6 +152,10 @@ final class NodeLink: ConnectionOwner {
         cluster.loop.schedule(after: Self.poolReportDelay) { [weak self] in
             if let self, let driver { send(driver.faults, revision: request) }
         }
+    }
+
+    func requestTraffic() {
+        if registration?.countsBytes == true { traffic.request(now: cluster.loop.now) { send(.reportTraffic) } }
     }
 
     func send(_ faults: WorkerFaults, revision: Int = 0) { send(.faults(numbered(faults, revision))) }

@@ -62,9 +62,8 @@ final class ReportingNode: NodeDriver {
         status.reason = program?.portProblem ?? complaint
     }
 
-    func memoryBytes(of pid: Int32) throws(SystemCallError) -> Int? {
-        try (program == nil ? ProcessMemory.bytes(of: pid) : ProcessMemory.bytes(under: pid)).map(Int.init)
-    }
+    var traffic: TrafficPoll<PeerTraffic>? { link?.traffic }
+    func requestTraffic() { link?.requestTraffic() }
 
     func sync(request: Int) { link?.sync(request: request) }
     func hasSynced(_ request: Int) -> Bool { link?.lastSynced ?? request >= request }

@@ -11,6 +11,8 @@ package final class LinkDirection {
 
     package let from: String
     package let to: String
+    /// The bytes that ``from`` has sent, and those that were delivered to ``to``.
+    package var bytes = ByteCounts()
     /// Nil without faults.
     package private(set) var conditions: LinkConditions?
     /// The faults that the latest ``apply(_:seed:)`` has replaced.

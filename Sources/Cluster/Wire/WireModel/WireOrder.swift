@@ -34,6 +34,10 @@ package enum WireOrder: Equatable, Sendable {
     case watched(Bool)
     /// Answer with ``WireReport/synced(request:)`` after carrying out all earlier orders and reporting everything.
     case sync(request: Int)
+    /// Answer with ``WireReport/traffic(_:)``.
+    case reportTraffic
+    /// The node was removed.
+    case forgetTraffic(node: String)
     /// Exit. All nodes have stopped.
     case end
 
@@ -78,6 +82,8 @@ package enum WireOrder: Equatable, Sendable {
         case "release": self = .release(trap: try fields.id())
         case "watched": self = .watched(try fields.bool("watched"))
         case "sync": self = .sync(request: try fields.integer("request"))
+        case "report-traffic": self = .reportTraffic
+        case "forget-traffic": self = .forgetTraffic(node: try fields.string("node"))
         case "end": self = .end
         default: throw fields.bad("type", "an order that this release knows")
         }
@@ -108,6 +114,8 @@ package enum WireOrder: Equatable, Sendable {
         case .release(let id): document = ["type": "release", "id": .integer(id)]
         case .watched(let isWatched): document = ["type": "watched", "watched": .bool(isWatched)]
         case .sync(let request): document = ["type": "sync", "request": .integer(request)]
+        case .reportTraffic: document = ["type": "report-traffic"]
+        case .forgetTraffic(let node): document = ["type": "forget-traffic", "node": .string(node)]
         case .end: document = ["type": "end"]
         }
         return document.bytes(.compact)

@@ -25,6 +25,8 @@ package enum WireReport: Equatable, Sendable {
     case complete
     /// The answer to ``WireOrder/sync(request:)``.
     case synced(request: Int)
+    /// The answer to ``WireOrder/reportTraffic``, by the names of the nodes.
+    case traffic([String: PeerTraffic])
     /// A connection has ended.
     case closed(id: Int)
     /// The wire process has recognised the protocol of a connection.
@@ -46,8 +48,8 @@ package enum WireReport: Equatable, Sendable {
     /// Counts the additions within a ``version``. Revision 1 has traps, retransmissions, and drops lines of JSON.
     /// Revision 2 has datagrams and the address book. Revision 3 reports what faults have met, summarises held messages,
     /// and knows of delayed syncs. Revision 4 has traps that hold all matching messages. Revision 5 has pipes.
-    /// Revision 6 knows whether a client reads the messages.
-    package static let revision = 6
+    /// Revision 6 knows whether a client reads the messages. Revision 7 counts bytes.
+    package static let revision = 7
 
     /// The first byte of a batch, which is binary. No JSON text begins with it.
     private static let messagesMark: UInt8 = 1
@@ -84,6 +86,10 @@ package enum WireReport: Equatable, Sendable {
             self = .relaying(id: try fields.id(), from: try fields.string("from"), to: try fields.string("to"))
         case "complete": self = .complete
         case "synced": self = .synced(request: try fields.integer("request"))
+        case "traffic":
+            var nodes: [String: PeerTraffic] = [:]
+            for node in try fields.objects("nodes") { nodes[try node.string("name")] = try PeerTraffic(in: node) }
+            self = .traffic(nodes)
         case "closed": self = .closed(id: try fields.id())
         case "sprung":
             let (from, to) = (try fields.string("from"), try fields.string("to"))
@@ -126,6 +132,8 @@ package enum WireReport: Equatable, Sendable {
             document = ["type": "relaying", "id": .integer(id), "from": .string(from), "to": .string(to)]
         case .complete: document = ["type": "complete"]
         case .synced(let request): document = ["type": "synced", "request": .integer(request)]
+        case .traffic(let nodes):
+            document = ["type": "traffic", "nodes": .array(nodes.map { ["name": .string($0), "traffic": $1.json] })]
         case .closed(let id): document = ["type": "closed", "id": .integer(id)]
         case .sprung(let id, let from, let to, let type, let summary):
             document = [

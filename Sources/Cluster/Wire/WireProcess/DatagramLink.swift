@@ -26,15 +26,27 @@ final class DatagramLink {
 
     /// Takes a datagram, and returns true if the caller is to send it at once.
     func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {
-        carry(payload, hasReceiver: route.hasReceiver, delivery: { [unowned self] in send($0, route) })
+        let passes = carry(
+            payload,
+            hasReceiver: route.hasReceiver,
+            delivery: { [unowned self] payload in
+                send(payload, route)
+                if route.hasReceiver { link.bytes.received += payload.count }
+            }
+        )
+        if passes, route.hasReceiver { link.bytes.received += payload.count }
+        return passes
     }
 
+    /// Takes a message and counts its bytes as sent. The caller counts those that arrive.
+    ///
     /// - Parameter delivery: sends the datagram if it has had to wait.
     func carry(
         _ payload: UnsafeRawBufferPointer,
         hasReceiver: Bool,
         delivery: @autoclosure () -> DatagramQueue.Delivery
     ) -> Bool {
+        link.bytes.sent += payload.count
         let fate = queue.sent(payload, isCut: isCut, wire.context(on: link), delivery: delivery())
         wire.recorded()
         switch fate {

@@ -21,6 +21,8 @@ final class RelayEnd: EventSource {
     /// What this program says, and the direction in which it travels.
     var stream: MessageStream
     let link: LinkDirection
+    /// The direction in which this program receives.
+    private let incoming: LinkDirection
     private let socket: FileDescriptor
     private let loop: EventLoop
     private unowned let wire: WireProcess
@@ -49,6 +51,7 @@ final class RelayEnd: EventSource {
         stream = MessageStream(side)
         self.socket = socket
         self.link = link
+        incoming = wire.link(from: link.to, to: link.from)
         self.wire = wire
         loop = wire.loop
     }
@@ -78,6 +81,7 @@ final class RelayEnd: EventSource {
         guard let connection, let peer else { return }
         switch try? socket.receive(into: wire.input) {
         case .bytes(let count):
+            link.bytes.sent += count
             if !connection.isCut { forward(.init(rebasing: wire.input[..<count]), to: peer, over: connection) }
         case .wouldBlock: break
         case .endOfFile:
@@ -150,7 +154,9 @@ final class RelayEnd: EventSource {
         var rest = bytes
         if output.isEmpty, traps.isEmpty, due <= loop.now {
             switch try? socket.send(bytes) {
-            case .bytes(let count): rest = UnsafeRawBufferPointer(rebasing: bytes[count...])
+            case .bytes(let count):
+                incoming.bytes.received += count
+                rest = UnsafeRawBufferPointer(rebasing: bytes[count...])
             // Reading the socket tells why it cannot be written.
             case .wouldBlock, .endOfFile, nil: break
             }
@@ -193,6 +199,7 @@ final class RelayEnd: EventSource {
                 try socket.send(UnsafeRawBufferPointer(rebasing: bytes[writtenBytes...]))
             }
             guard case .bytes(let count) = transfer else { break }
+            incoming.bytes.received += count
             outputBytes -= count
             writtenBytes += count
             if writtenBytes < piece.bytes.count { break }

@@ -180,6 +180,8 @@ package final class WireProcess: EventSource {
                 for link in datagramLinks.values { link.reportOverflow() }
                 if let pipes { report(.pipes(.carried(pipes.traffic))) }
                 report(.synced(request: request))
+            case .reportTraffic: reportTraffic()
+            case .forgetTraffic(let node): forgetTraffic(of: node)
             case .end: loop.stop()
             }
         } catch {
@@ -309,6 +311,21 @@ package final class WireProcess: EventSource {
         for trap in caught.traps {
             report(.sprung(trap: trap.id, from: link.from, to: link.to, type: caught.type, summary: caught.summary))
         }
+    }
+
+    private func reportTraffic() {
+        var nodes: [String: PeerTraffic] = [:]
+        for link in links.values.flatMap(\.values) where link.from != link.to {
+            nodes[link.from, default: PeerTraffic()][link.to].sent = link.bytes.sent
+            nodes[link.to, default: PeerTraffic()][link.from].received = link.bytes.received
+        }
+        report(.traffic(nodes))
+    }
+
+    /// Lets a later node of the same name begin at zero. The counts of its peers stay, so that they never fall.
+    private func forgetTraffic(of node: String) {
+        for link in links[node, default: [:]].values { link.bytes.sent = 0 }
+        for outgoing in links.values { outgoing[node]?.bytes.received = 0 }
     }
 
     private func reportContacts(before revision: Int) {

@@ -112,6 +112,7 @@ extension Worker {
         case .passes, nil: return false
         case .isLost:
             metrics.messagesLost += 1
+            count(ByteCounts(sent: message.count), on: link.id)
             if reports != nil { report(message, on: link.id, isLost: true) }
         case .waits(let due):
             metrics.messagesDelayed += 1

@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import EventLoop
 import Gossip
 import HTTP1
@@ -157,6 +158,7 @@ final class HTTPLink {
         scheduleProbe(after: Self.silenceBeforeProbe)
         let connection = connection ?? worker.transport.dial(requestsTo: address)
         attach(connection)
+        worker.count(ByteCounts(sent: post.body.count), on: id)
         connection.request(post.method, prefix + post.path, fields: fields, body: post.body)
     }
 
@@ -214,6 +216,7 @@ extension HTTPLink {
 
     private func greeted(_ response: IncomingResponse) {
         isGreeted = true
+        worker.count(ByteCounts(received: response.body.count), on: id)
         isKept = response.head.fields[Self.field] == name
         if worker.faults != nil, response.body.withUnsafeBytes({ worker.endIfCut(id, saying: $0) }) { return }
         do {

@@ -1,3 +1,4 @@
+import ControlAPI
 import Gossip
 import HTTP1
 import Posix
@@ -77,6 +78,7 @@ extension Worker {
                 connection.respondError(status: 503, code: "unavailable", info)
                 return
             }
+            if let link { count(ByteCounts(received: request.body.count), on: link) }
             let greeting = actions.takeFirstMessage(to: link)
             let accepted = link.flatMap { id in name.flatMap { acceptHTTPLink(id, named: $0) } }
             execute(actions)
@@ -117,7 +119,9 @@ extension Worker {
         var fields = HTTPFields.json
         if let link { fields.add(HTTPLink.field, link.name) }
         if reports != nil, let link, let greeting { report(greeting, on: link.id) }
-        connection.respond(fields, (greeting ?? node.handshake(for: privilegeOverHTTP)) + [0x0A])
+        let body = (greeting ?? node.handshake(for: privilegeOverHTTP)) + [0x0A]
+        if let link { count(ByteCounts(sent: body.count), on: link.id) }
+        connection.respond(fields, body)
         link?.probe()
     }
 
@@ -137,6 +141,7 @@ extension Worker {
     /// Passes the messages of a request to the state machine and responds 204. As over WebSocket, the response does not
     /// say whether the messages were accepted.
     func receiveMessages(_ body: [UInt8], on link: HTTPLink, answering connection: UInt64) {
+        count(ByteCounts(received: body.count), on: link.id)
         body.withUnsafeBytes { bytes in
             for line in bytes.split(separator: 0x0A) {
                 execute(node.received(UnsafeRawBufferPointer(rebasing: line), on: link.id, now: loop.now))

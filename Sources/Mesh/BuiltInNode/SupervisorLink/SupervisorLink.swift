@@ -71,7 +71,8 @@ final class SupervisorLink {
                     pid: Int(CurrentProcess.pid),
                     version: Version.current,
                     peers: reportedPeers,
-                    pool: pool
+                    pool: pool,
+                    countsBytes: true
                 )
             )
         )
@@ -88,6 +89,7 @@ final class SupervisorLink {
                 worker.joinWithFaults()
             case .faults(let faults): apply(faults)
             case .reportMessages(let rate): worker.reportMessages(perSecond: rate)
+            case .reportTraffic: send(.traffic(worker.traffic))
             case .sync(let request):
                 reportPool()
                 worker.sendReportsNow()

@@ -111,11 +111,9 @@ extension Worker {
         armReportTimer()
     }
 
-    /// Returns the name of the peer at the other end, or its address if it has not told its name; nil for a client, or
-    /// if the link is closing.
+    /// Returns nil for a client, or if the link is closing.
     private func receiver(on link: LinkID) -> String? {
-        guard let known = node.links[link], known.isPeer, carrier(of: link)?.canSend == true else { return nil }
-        return known.nativePeer?.id ?? known.addresses.first?.key
+        carrier(of: link)?.canSend == true ? node.links[link]?.peerName : nil
     }
 
     private func armReportTimer() {

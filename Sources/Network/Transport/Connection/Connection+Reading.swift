@@ -16,6 +16,7 @@ extension Connection {
             for _ in 0..<Self.readsOfLargeMessage {
                 switch try socket?.receive(into: buffer) {
                 case .bytes(let count):
+                    bytesReceived += count
                     received(UnsafeMutableRawBufferPointer(rebasing: buffer[..<count]))
                     guard count == buffer.count, phase == .webSocket, wantsToRead,
                         let gathered = session?.pointee.partialBytes, gathered >= partialBytes

@@ -96,7 +96,7 @@ extension Connection {
 /// one.
 struct SendProgress {
     /// The number of bytes written to the socket.
-    private var written = 0
+    private(set) var written = 0
     /// The number of those bytes that the other side's system had acknowledged at the last check.
     private var acknowledged = 0
     /// The end of the last ping, as a count of bytes.

@@ -51,6 +51,8 @@ package final class Connection: EventSource {
     var client: HTTPClient?
     private var ownedSession: Owned<WebSocketSession>?
 
+    /// The bytes that were read from the socket.
+    package internal(set) var bytesReceived = 0
     /// Whether the other side has ended its output.
     var inputHasEnded = false
 
@@ -130,6 +132,9 @@ package final class Connection: EventSource {
 
     /// The number of bytes that wait to be written.
     package var backlog: Int { output.count }
+
+    /// The bytes that were written to the socket, or wait for it.
+    package var bytesSent: Int { sendProgress.written + backlog }
 
     /// Returns the process at the other end of a Unix socket; nil if the connection is closed.
     package func peerCredentials() throws(SystemCallError) -> PeerCredentials? {

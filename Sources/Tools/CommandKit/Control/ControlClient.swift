@@ -33,16 +33,20 @@ package final class ControlClient {
 
     /// Returns the cluster's status.
     ///
-    /// - Parameter timeout: how long to wait until every node has reported its pool again; nil to use the last reports.
-    package func status(syncingFor timeout: Duration? = nil) throws(Failure) -> ClusterStatus {
-        let bytes = try statusDocument(syncingFor: timeout)
+    /// - Parameters:
+    ///   - timeout: how long to wait until every node has reported its pool again; nil to use the last reports.
+    ///   - measuring: whether the daemon may take the time to count bytes and to look for detached processes.
+    package func status(syncingFor timeout: Duration? = nil, measuring: Bool = false) throws(Failure) -> ClusterStatus {
+        let bytes = try statusDocument(syncingFor: timeout, measuring: measuring)
         return try Self.read(ClusterStatus(parsing: bytes))
     }
 
     /// Returns the status as the daemon sent it, without the final newline.
-    package func statusDocument(syncingFor timeout: Duration? = nil) throws(Failure) -> [UInt8] {
+    package func statusDocument(syncingFor timeout: Duration? = nil, measuring: Bool = false) throws(Failure) -> [UInt8]
+    {
         let lack = timeout.map { _ in "some nodes have not reported their transactions" }
-        var bytes = try request(APICall(.status, ["sync": timeout?.seconds]), lacking: lack)
+        let call = APICall(.status, ["sync": timeout?.seconds, "measure": measuring ? nil : false])
+        var bytes = try request(call, lacking: lack)
         while bytes.last == UInt8(ascii: "\n") { bytes.removeLast() }
         return bytes
     }

@@ -1,4 +1,5 @@
 import ControlAPI
+import Posix
 
 /// Where a node listens, for people.
 extension NodeStatus {
@@ -13,13 +14,26 @@ extension NodeStatus {
         }
     }
 
-    /// `7946/tcp+udp 7373/tcp 127.0.0.2:53/udp`, with the node's PORT first; empty if unknown.
-    package var socketsText: String {
+    /// Adds the listeners that the daemon has not seen being opened: all of them without a wire.
+    package mutating func addListenersFromKernel() throws(SystemCallError) {
+        guard let pid = pid.flatMap(Int32.init(exactly:)) else { return }
+        let (tcp, udp) = try TCPSocket.addressesServed(by: ProcessTree.members(under: pid))
+        let known = (listens ?? []).filter { $0.transport == "tcp" }.map { $0.actual ?? ":\($0.port)" }
+        let missing = tcp.filter { address in !known.contains { $0.hasSuffix(":\(address.port ?? 0)") } }
+        func sockets(_ transport: String, _ addresses: [SocketAddress]) -> [ListeningSocket] {
+            addresses.map { ListeningSocket(transport: transport, host: $0.host, port: Int($0.port ?? 0)) }
+        }
+        // Unlike the kernel's table, the daemon can tell a UDP listener from a socket that only sends.
+        listens = (listens ?? sockets("udp", udp)) + sockets("tcp", missing)
+    }
+
+    /// Returns `7946/tcp+udp 7373/tcp 127.0.0.2:53/udp`, with the node's PORT first; empty if unknown.
+    package func socketsText(isComplete: Bool = false) -> String {
         guard let listens else { return "" }
         let sorted = listens.sorted { ($0.port == port ? 0 : $0.port) < ($1.port == port ? 0 : $1.port) }
         var seen: Set<String> = []
         let places = sorted.map(place).filter { seen.insert($0).inserted }
-        let shown = places.prefix(Self.maxShownSockets).map { text in
+        let shown = places.prefix(isComplete ? .max : Self.maxShownSockets).map { text in
             let transports = Set(listens.filter { place(of: $0) == text }.map(\.transport))
             return "\(text)/\(transports.sorted().joined(separator: "+"))"
         }

@@ -10,7 +10,7 @@ package struct StatusTable {
     let width: Int?
     /// The wanted number of lines; nil for no limit. If it is too small for all nodes, those in trouble are shown first.
     package var lineLimit: Int?
-    /// Whether each named port has a column.
+    /// Whether each named port has a column, and every listener is shown.
     package var showsNamedPorts = false
     /// The nodes whose last exit needs no explanation below the table.
     package var explainedElsewhere: Set<String> = []
@@ -61,23 +61,24 @@ package struct StatusTable {
         )
         // The table leaves out a column without any text.
         let showsSockets = showsNamedPorts || nodes.contains(where: \.hasUndeclaredSockets)
-        for node in nodes { table.append(row(of: node, ports: names, showsSockets: showsSockets)) }
-        let dispensable = ["MEMORY", "UPTIME", "PID", "PORT", "TRANSACTIONS", "LISTENS"]
+        let ids = ShortIDs(status.nodes.compactMap(\.id))
+        for node in nodes { table.append(row(of: node, ids, ports: names, showsSockets: showsSockets)) }
+        let dispensable = ["MEMORY", "UPTIME", "PID", "PORT", "TRANSACTIONS"] + (showsNamedPorts ? [] : ["LISTENS"])
         return table.lines(style, width: width, dispensable: dispensable)
     }
 
-    private func row(of node: NodeStatus, ports: [String], showsSockets: Bool) -> [Table.Cell] {
+    private func row(of node: NodeStatus, _ ids: ShortIDs, ports: [String], showsSockets: Bool) -> [Table.Cell] {
         [
             Table.Cell(node.name, .strong),
-            Table.Cell(node.protocolID ?? ""),
+            Table.Cell(node.id.map(ids.short) ?? node.protocolID ?? ""),
             Table.Cell(node.state.rawValue, node.state.tone),
             Table.Cell(node.pid.map(String.init) ?? "-"),
             Table.Cell(node.host == "localhost" ? "" : node.host),
             Table.Cell(String(node.port)),
         ] + ports.map { Table.Cell(node.ports[$0].map(String.init) ?? "-") } + [
-            Table.Cell(showsSockets ? node.socketsText : ""),
+            Table.Cell(showsSockets ? node.socketsText(isComplete: showsNamedPorts) : ""),
             Table.Cell(node.peers.map { String($0.count) } ?? "-"),
-            Table.Cell(node.transactions.map(String.init) ?? (status.takesTransactions ? "-" : "")),
+            Table.Cell(status.transactionsText(of: node)),
             Table.Cell(String(node.restarts), node.restarts > 0 ? .caution : nil),
             Table.Cell(node.uptimeSeconds.map(ReadableText.duration) ?? "-"),
             Table.Cell(node.memoryBytes.map(ReadableText.byteCount) ?? "-"),
@@ -134,8 +135,8 @@ package struct StatusTable {
         let progress = status.progress
         if progress.ready == 1 { return style(.good, progress.readyText) }
         let isUnknown =
-            status.mesh.isConverged == nil || progress.isLinkless && status.hasUnknownPools && status.takesTransactions
-        let pools = isUnknown ? ", pools unknown" : ""
+            status.mesh.isConverged == nil || progress.isLinkless && status.hasUnknownPools
+        let pools = status.hasPools && isUnknown ? ", pools unknown" : ""
         if progress.isLinkless { return style(.good, progress.readyText) + ", \(progress.linksText)" + pools }
         return state + pools + ", \(progress.linksText)"
     }
@@ -145,7 +146,7 @@ package struct StatusTable {
             return style(.caution, status.mesh.faults.partitionLine ?? "not formed")
         }
         let formed = status.mesh.isSparse ? "connected" : "formed"
-        return switch status.mesh.isConverged {
+        return switch status.hasPools ? status.mesh.isConverged : nil {
         case true: style(.good, "\(formed) and converged")
         case false: style(.good, formed) + ", not converged"
         case nil: style(.good, formed)
@@ -160,6 +161,11 @@ extension StatusTable {
 }
 
 extension ClusterStatus {
+    /// Returns a node's cell in the column TRANSACTIONS; empty without pools, so that the table leaves the column out.
+    package func transactionsText(of node: NodeStatus) -> String {
+        hasPools ? node.transactions.map(String.init) ?? "-" : ""
+    }
+
     /// The number of links that the column of peers shows between ready nodes.
     var linksAmongPeers: Int {
         let ready = nodes.filter { $0.state == .ready }

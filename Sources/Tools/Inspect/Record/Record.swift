@@ -85,7 +85,7 @@ package enum Record {
             try messages?.readAll { run.add($0) }
             var events = Tap(try EventStream<ClusterEvent>(layout, waiter, after: 0, follows: false))
             try events.readAll { run.add($0) }
-            status = try ControlClient(layout, waiter).status()
+            status = try ControlClient(layout, waiter).status(measuring: true)
             // The wire records messages whether anybody watches or not.
             let isWired = status.nodes.contains { $0.listens != nil }
             if messages != nil, run.messages.documents.isEmpty, !isWired { run.note(SavedRun.unwatched) }

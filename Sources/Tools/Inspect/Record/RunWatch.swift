@@ -90,7 +90,7 @@ final class RunWatch {
         try readStreams(until: MonotonicClock.now() + (isOver ? Self.shutdownTimeout : Self.reorderWindow))
         if events.hasEnded { return }
         let waiter = DaemonWaiter(layout, console, until: MonotonicClock.now() + Self.shutdownTimeout)
-        status = try ControlClient(layout, waiter).status()
+        status = try ControlClient(layout, waiter).status(measuring: true)
     }
 
     private func finishLogs() throws(Failure) {

@@ -8,7 +8,7 @@ import Posix
 //
 //     TopFeed, ChosenLog   bring the status, the messages and the chosen node's log
 //     KeyReader            turns the terminal's bytes into keys
-//     TopState             holds what is shown, and decides what a key does; Activity computes the rates
+//     TopState             holds what is shown, and decides what a key does; Activity and LinkRates compute the rates
 //     TopScreen            turns the state into lines
 //     FullScreen           draws the lines, and restores the terminal; TerminalGuard does that if `top` is killed
 
@@ -17,9 +17,9 @@ extension Verb {
         name: "top",
         summary: "watch the nodes and their messages, and act on them",
         details: """
-            Fills the window with the nodes: state, peers, messages a second, processor time, memory and restarts. Below them
-            are the newest messages, or the log of one node. Press ? for the keys, such as r to restart the chosen node and x
-            to kill it. q quits; so does the end of the cluster.
+            Fills the window with the nodes: state, peers, messages a second, bytes, processor time, memory and restarts. Below
+            them are the newest messages, the bytes on each link, or the log of one node. Press ? for the keys, such as r to
+            restart the chosen node and x to kill it. q quits; so does the end of the cluster.
             """,
         examples: [("top", "watch the cluster in this directory")],
         run: Top.run
@@ -75,7 +75,7 @@ private final class TopSession {
     init(_ layout: Layout, _ invocation: Invocation) throws(Failure) {
         console = invocation.console
         deadline = invocation.deadline ?? .distantFuture
-        let status = try ControlClient(layout, DaemonWaiter(invocation, layout)).status()
+        let status = try ControlClient(layout, DaemonWaiter(invocation, layout)).status(measuring: true)
         state = TopState(status, at: now)
         feed = try TopFeed(layout, console)
         log = ChosenLog(layout)

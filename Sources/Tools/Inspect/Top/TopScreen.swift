@@ -20,12 +20,14 @@ struct TopScreen {
     private static let minRowsForPane = 10
     /// The most messages that are formatted, so that columns keep their widths while messages pass.
     private static let formattedMessages = 100
+    private static let longestBar = 24
 
     private let state: TopState
     private let size: Terminal.Size
     private let style: Style
     private let nodes: [NodeStatus]
     private let chosen: NodeStatus?
+    private let hasCounts: Bool
 
     init(_ state: TopState, size: Terminal.Size, style: Style) {
         self.state = state
@@ -33,6 +35,7 @@ struct TopScreen {
         self.style = style
         nodes = state.nodes
         chosen = state.chosen
+        hasCounts = state.status.nodes.contains { $0.traffic != nil }
     }
 
     /// As many lines as the window has rows.
@@ -80,7 +83,9 @@ struct TopScreen {
             parts.append(progress.linksText)
             if !progress.isLinkless {
                 parts.insert(mark(mesh.isFormed, mesh.isSparse ? "connected" : "formed"), at: 0)
-                parts.insert(mesh.isConverged.map { mark($0, "converged") } ?? "pools unknown", at: 1)
+                if state.status.hasPools {
+                    parts.insert(mesh.isConverged.map { mark($0, "converged") } ?? "pools unknown", at: 1)
+                }
             }
         }
         let faults = mesh.faults.count
@@ -119,6 +124,7 @@ struct TopScreen {
             ("NODE", .left), (heading("STATE", .state), .left), (heading("PEERS", .peers), .right),
             ("TRANSACTIONS", .right),
             (heading("IN/s", .messages), .right), (heading("OUT/s", .messages), .right),
+            (heading("RECEIVED", .bytes), .right), (heading("SENT", .bytes), .right),
             (heading("CPU", .processor), .right), (heading("MEMORY", .memory), .right),
             (heading("RESTARTS", .restarts), .right), ("UPTIME", .right),
             (Activity.historyName, .right),
@@ -129,8 +135,17 @@ struct TopScreen {
             style,
             width: size.columns - 2,
             // The column that the nodes are sorted by has a mark in its heading, and so stays.
-            dispensable: [Activity.historyName, "UPTIME", "MEMORY", "CPU", "RESTARTS", "OUT/s", "IN/s", "PEERS"]
+            dispensable: dispensable
         )
+    }
+
+    /// The columns that a narrow window loses, in this order. Without transactions, the bytes tell most about a node.
+    private var dispensable: [String] {
+        let bytes = ["RECEIVED", "SENT"]
+        let early = state.status.hasPools ? bytes : []
+        return [Activity.historyName, "UPTIME"] + early + ["MEMORY", "CPU"] + bytes + [
+            "RESTARTS", "OUT/s", "IN/s", "PEERS",
+        ]
     }
 
     /// Marks the column that the nodes are sorted by.
@@ -146,15 +161,22 @@ struct TopScreen {
             // Wide enough for most states, so that a change moves no column.
             Table.Cell(Self.padded(node.state.rawValue, -8), node.state.tone),
             Table.Cell(node.peers.map { String($0.count) } ?? "-"),
-            Table.Cell(node.transactions.map(String.init) ?? (state.status.takesTransactions ? "-" : "")),
+            Table.Cell(state.status.transactionsText(of: node)),
             Self.rate(messages?.received),
             Self.rate(messages?.sent),
+            bytes(node.traffic?.total.received),
+            bytes(node.traffic?.total.sent),
             Table.Cell(Self.padded(share.map { ReadableText.decimal($0 * 100, places: 1) + " %" } ?? "-", 7)),
             Table.Cell(Self.padded(node.memoryBytes.map(ReadableText.byteCount) ?? "-", 8)),
             Table.Cell(String(node.restarts), node.restarts > 0 ? .caution : nil),
             Table.Cell(Self.padded(node.uptimeSeconds.map(ReadableText.duration) ?? "-", 7)),
             Table.Cell(Self.bars(messages?.history ?? [], peak: peak), .cyan),
         ]
+    }
+
+    /// Returns an empty cell if no node has counts, so that the table leaves the column out.
+    private func bytes(_ count: Int?) -> Table.Cell {
+        Table.Cell(hasCounts ? Self.padded(count.map(ReadableText.byteCount) ?? "-", 8) : "")
     }
 
     /// Returns messages a second; quiet nodes are faint, so that busy ones are seen.
@@ -188,6 +210,7 @@ struct TopScreen {
             switch state.pane {
             case .messages: "messages"
             case .messagesOfChosenNode: "messages of \(name)"
+            case .links: "bytes on each link"
             case .log: "log of \(name)"
             }
         var notes: [String] = []
@@ -211,8 +234,31 @@ struct TopScreen {
     }
 
     private func pane(_ rows: Int) -> [String] {
-        let lines = state.pane == .log ? log(rows) : messages(rows)
-        return lines.suffix(rows)
+        switch state.pane {
+        case .messages, .messagesOfChosenNode: messages(rows).suffix(rows)
+        case .links: links(rows)
+        case .log: log(rows).suffix(rows)
+        }
+    }
+
+    private func links(_ rows: Int) -> [String] {
+        let names = Set(nodes.map(\.name))
+        let links = state.links.links.filter { names.contains($0.from) || names.contains($0.to) }
+        guard let most = links.first?.sent else { return [style(.faint, hasCounts ? "none yet" : "not counted")] }
+        var table = Table([
+            ("FROM", .left), ("TO", .left), ("SENT/s", .right), ("SENT", .right), ("RECEIVED", .right), ("", .left),
+        ])
+        // The headings take one row, and the number of the other links another.
+        let shown = links.prefix(links.count < rows ? rows : max(1, rows - 2))
+        for link in shown {
+            table.append([
+                Table.Cell(link.from, .of(node: link.from)), Table.Cell(link.to, .of(node: link.to)),
+                bytes(link.bytesPerSecond), bytes(link.sent), bytes(link.received),
+                Table.Cell(String(repeating: "■", count: link.sent * Self.longestBar / most), .cyan),
+            ])
+        }
+        let rest = links.count > shown.count ? [style(.faint, "and \(links.count - shown.count) more")] : []
+        return (table.lines(style, width: size.columns - 2, dispensable: ["", "SENT/s"]) + rest).map { "  " + $0 }
     }
 
     private func messages(_ rows: Int) -> [String] {
@@ -227,7 +273,8 @@ struct TopScreen {
             ($0.time, $0.cursor) < ($1.time, $1.cursor)
         }
         if newest.isEmpty {
-            let advice = #"none yet; send a transaction with: supervisor send '{"hello":"world"}'"#
+            let example = #"; send a transaction with: supervisor send '{"hello":"world"}'"#
+            let advice = "none yet" + (state.status.takesSubmissions && state.status.takesTransactions ? example : "")
             return [style(.faint, state.silence.map(ReadableText.onOneLine) ?? advice)]
         }
         var lines = MessageLines(style)
@@ -289,7 +336,8 @@ enum TopHelp {
     /// Returns the keys of the last line. In a narrow window the first ones are left out.
     static func keys(isPaused: Bool) -> [(key: String, does: String)] {
         [
-            ("↑↓", "choose"), ("s", "sort"), ("l", "log"), ("m", "messages"), ("/", "filter"), ("r", "restart"),
+            ("↑↓", "choose"), ("s", "sort"), ("b", "bytes"), ("l", "log"), ("m", "messages"), ("/", "filter"),
+            ("r", "restart"),
             ("x", "kill"), ("p", isPaused ? "resume" : "pause"), ("?", "help"), ("q", "quit"),
         ]
     }
@@ -299,6 +347,7 @@ enum TopHelp {
             ("↑ ↓  j k", "choose a node; page up, page down, home and end go further"),
             ("l", "the log of the chosen node"),
             ("m", "the newest messages; again for only those of the chosen node"),
+            ("b", "the bytes on each link, the busiest first"),
             ("r", "restart the chosen node"), ("x", "kill its process, like a crash"),
             ("p", "pause or resume it"),
             ("/", "show only nodes with a text in their name or state; esc: all"),
@@ -306,8 +355,9 @@ enum TopHelp {
         ]
         let columns = [
             ("IN/s OUT/s", "messages that the node received and sent in the last second"),
+            ("RECEIVED SENT", "bytes that it has exchanged with other nodes"),
             ("CPU", "its share of one processor"),
-            ("MEMORY", "of the process; what it shares with others counts in part"),
+            ("MEMORY", "of its processes; what they share with others counts in part"),
             (Activity.historyName, "its messages a second, beside those of the busiest node"),
         ]
         let left = (rows + columns).map(\.0.count).max() ?? 0
@@ -321,7 +371,7 @@ enum TopHelp {
 extension NodeStatus {
     /// `port 4001`, or the host with everything that the node listens on.
     fileprivate var place: String {
-        let ports = listens?.isEmpty == false ? socketsText : "\(port)"
+        let ports = listens?.isEmpty == false ? socketsText() : "\(port)"
         return host == "localhost" ? "port \(ports)" : "\(host), port \(ports)"
     }
 }

@@ -10,12 +10,13 @@ struct TopState {
     enum Pane: Equatable {
         case messages
         case messagesOfChosenNode
+        case links
         case log
     }
 
     /// The order of the nodes: by number, or the highest figure first.
     enum Order: CaseIterable {
-        case number, state, peers, messages, processor, memory, restarts
+        case number, state, peers, messages, bytes, processor, memory, restarts
     }
 
     enum Connection: Equatable {
@@ -49,6 +50,7 @@ struct TopState {
     private(set) var status: ClusterStatus
     var connection = Connection.working
     private(set) var activity: Activity
+    private(set) var links = LinkRates()
     /// The newest messages, in the order of their arrival.
     private(set) var messages: [NodeMessage] = []
     /// The newest routine messages, kept apart so that they do not push out the others.
@@ -72,6 +74,7 @@ struct TopState {
         activity = Activity(since: now)
         chosenName = status.nodes.first?.name
         activity.measure(status.nodes)
+        links.measure(status)
     }
 
     /// The nodes that pass the filter, in the chosen order.
@@ -90,6 +93,7 @@ struct TopState {
         case .state: Double(-node.state.urgency)
         case .peers: Double(node.peers?.count ?? -1)
         case .messages: activity.messages(of: node.name)?.messages ?? -1
+        case .bytes: node.traffic.map { Double($0.total.sent + $0.total.received) } ?? -1
         case .processor: activity.processorShare(of: node.name) ?? -1
         case .memory: Double(node.memoryBytes ?? -1)
         case .restarts: Double(node.restarts)
@@ -107,6 +111,7 @@ struct TopState {
     mutating func take(_ status: ClusterStatus) {
         self.status = status
         activity.measure(status.nodes)
+        links.measure(status)
     }
 
     mutating func take(_ event: MessageEvent) {
@@ -144,6 +149,7 @@ struct TopState {
     mutating func daemonIsLost(_ status: ClusterStatus?, at now: Instant) {
         connection = .lost
         activity.forgetMessages(at: now)
+        links = LinkRates()
         if let status { self.status = status }
     }
 
@@ -173,6 +179,7 @@ struct TopState {
         case .pageDown: move(by: Self.page)
         case .home, .character("g"): move(by: -status.nodes.count)
         case .end, .character("G"): move(by: status.nodes.count)
+        case .character("b"): pane = .links
         case .character("l"): pane = .log
         case .character("m"): pane = pane == .messages ? .messagesOfChosenNode : .messages
         case .character("/"): isTypingFilter = true

@@ -35,7 +35,7 @@ final class PipeCarrier {
     private final class DelayedBatch {
         let arrival: Instant
         var bodies: [UInt8] = []
-        var messages: [(body: Range<Int>, source: Party, destination: Party)] = []
+        var messages: [(body: Range<Int>, source: Party, destination: Party, link: LinkDirection?)] = []
 
         init(arrival: Instant) { self.arrival = arrival }
     }
@@ -138,9 +138,10 @@ final class PipeCarrier {
             let passes = link.carry(
                 body,
                 hasReceiver: members[receiver]?.pipes != nil,
-                delivery: { [weak self] in self?.transmit($0, from: source, to: destination) }
+                delivery: { [weak self, way = link.link] in self?.transmit($0, from: source, to: destination, over: way)
+                }
             )
-            if passes { transmit(body, from: source, to: destination) }
+            if passes { transmit(body, from: source, to: destination, over: link.link) }
         case .node, .service:
             record(body, from: .node(sender.number), to: destination)
             transmit(body, from: source, to: destination)
@@ -186,11 +187,17 @@ final class PipeCarrier {
         wire.recorded()
     }
 
-    private func transmit(_ body: UnsafeRawBufferPointer, from source: Party, to destination: Party) {
-        guard plan.latency > .zero else { return deliver(body, from: source, to: destination) }
+    /// - Parameter link: counts the bytes when they arrive; nil unless the message travels between two nodes.
+    private func transmit(
+        _ body: UnsafeRawBufferPointer,
+        from source: Party,
+        to destination: Party,
+        over link: LinkDirection? = nil
+    ) {
+        guard plan.latency > .zero else { return deliver(body, from: source, to: destination, over: link) }
         let arrival = wire.loop.now + plan.drawLatency(using: &random)
         let batch = delayedBatch(arrivingAt: arrival.roundedUp(to: Self.timerGrain))
-        batch.messages.append((batch.bodies.count..<batch.bodies.count + body.count, source, destination))
+        batch.messages.append((batch.bodies.count..<batch.bodies.count + body.count, source, destination, link))
         batch.bodies += body
         delayedBytes += body.count + Self.overheadBytes
     }
@@ -209,14 +216,19 @@ final class PipeCarrier {
         if latestBatch === batch { latestBatch = nil }
         delayedBytes -= batch.bodies.count + batch.messages.count * Self.overheadBytes
         batch.bodies.withUnsafeBytes { bodies in
-            for (body, source, destination) in batch.messages {
-                deliver(UnsafeRawBufferPointer(rebasing: bodies[body]), from: source, to: destination)
+            for (body, source, destination, link) in batch.messages {
+                deliver(UnsafeRawBufferPointer(rebasing: bodies[body]), from: source, to: destination, over: link)
             }
         }
     }
 
     /// Hands a message to its receiver at once. It is lost if that is a node without a process.
-    func deliver(_ body: UnsafeRawBufferPointer, from source: Party, to destination: Party) {
+    func deliver(
+        _ body: UnsafeRawBufferPointer,
+        from source: Party,
+        to destination: Party,
+        over link: LinkDirection? = nil
+    ) {
         lastID += 1
         let line = { [plan, lastID] in plan.write(body, numbered: lastID, from: source, to: destination, into: &$0) }
         switch destination {
@@ -228,7 +240,10 @@ final class PipeCarrier {
                 member.held = held
             } else if let channel = member.pipes?.channel {
                 write(to: channel, line)
+            } else {
+                return
             }
+            link?.bytes.received += body.count
         case .client(let number):
             var bytes: [UInt8] = []
             line(&bytes)

@@ -1,6 +1,7 @@
 import CommandKit
 import ControlAPI
 import Posix
+import WireCalls
 
 extension Verb {
     static let exec = Verb(
@@ -43,10 +44,13 @@ enum Exec {
             environment: node.variables,
             workingDirectory: node.directory
         )
-        let view = NodeView(of: name, in: try client.status())
+        let view = NodeView(of: name, in: try client.status(), syncs: syncObserver(invocation, in: node.directory))
         let error: SpawnError
         switch try reporting(view?.run(request)) {
         case .success(let code): CurrentProcess.exit(code)
+        // Below a hook or another `exec`, the syncs are intercepted already.
+        case .failure(.system(let cause)) where cause.isBusy && view?.hasOwnHost == false:
+            error = request.replaceCurrentProcess()
         case .failure(.system(let cause)) where cause.isBusy:
             throw Failure(
                 .failed,
@@ -60,5 +64,16 @@ enum Exec {
         // The exit codes of a shell (POSIX, "2.8.2 Exit Status for Commands").
         if case .commandNotFound = error { CurrentProcess.exit(127) }
         CurrentProcess.exit(126)
+    }
+
+    /// Returns nil if the daemon refuses to hear of a sync, as it does without power cuts. That of a folder changes nothing.
+    private static func syncObserver(_ invocation: Invocation, in folder: String) -> CommandCalls.SyncObserver? {
+        let tell = { (path: String?) in try? ControlClient(invocation).request(APICall(.writeBack, ["file": path])) }
+        guard tell(folder) != nil else { return nil }
+        return { path, done in
+            // If the daemon has exited, its successor takes nothing from the files that are open now.
+            _ = tell(path)
+            done()
+        }
     }
 }

@@ -8,16 +8,25 @@ import WireCalls
 
 /// Runs a command with the network of a node that has a host of its own: `localhost` is that node, and the names of the
 /// others resolve. Without this, `exec 1 redis-cli` would talk to the machine's own Redis.
+///
+/// In a cluster with power cuts, the view also passes on the command's syncs.
 struct NodeView {
     private let node: Int
     private let book: AddressBook
+    private let syncs: CommandCalls.SyncObserver?
 
-    /// Returns nil if the nodes share the machine's addresses.
-    init?(of name: String, in status: ClusterStatus) {
-        guard let own = status.nodes.first(where: { $0.name == name }),
-            case .ipv4(let address, _) = SocketAddress(literal: own.host, port: 0)
-        else { return nil }
+    var hasOwnHost: Bool { !book.loopback.isPlain }
+
+    /// Returns nil if none of the command's calls has to be intercepted.
+    init?(of name: String, in status: ClusterStatus, syncs: CommandCalls.SyncObserver?) {
+        guard let own = status.nodes.first(where: { $0.name == name }) else { return nil }
         node = own.number
+        self.syncs = syncs
+        guard case .ipv4(let address, _) = SocketAddress(literal: own.host, port: 0) else {
+            if syncs == nil { return nil }
+            book = AddressBook(Loopback())
+            return
+        }
         book = AddressBook(Loopback(hosts: HostBlock(base: address)))
         for node in status.nodes {
             book.apply(.added(node: node.number, ports: [node.port] + node.ports.values))
@@ -43,13 +52,16 @@ struct NodeView {
         (request.input, request.output, request.standing) = (0, .descriptors(output: 1, error: 2), .member)
         let loop = try EventLoop()
         var (child, code): (ChildExitSource?, Int32) = (nil, 1)
+        var hasCallers = true
         // The terminal sends the first two to the command, too.
         _ = try SignalSource([.interrupt, .quit, .terminate, .hangUp], loop: loop) { signal in
             if signal == .terminate || signal == .hangUp { _ = try? child?.process.send(signal) }
         }
         let process: ProcessHandle
         do {
-            process = try CommandCalls.spawn(request, on: node, book, loop)
+            process = try CommandCalls.spawn(request, on: node, book, loop, syncs: syncs) {
+                hasCallers = false
+            }
         } catch {
             return .failure(error)
         }
@@ -59,6 +71,11 @@ struct NodeView {
             loop.stop()
         }
         try loop.run()
+        if hasCallers, syncs != nil {
+            // The command may have left processes in the background, whose syncs would fail if nobody answered.
+            try CurrentProcess.continueInBackground(exitingWith: code)
+            while hasCallers { try loop.turn() }
+        }
         return .success(code)
     }
 }

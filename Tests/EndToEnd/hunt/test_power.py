@@ -1,5 +1,6 @@
 """Power cuts, by hand and in a hunt. What a file has lost is read from the file, not from the supervisor's answer."""
 
+import itertools
 import json
 import shutil
 import socket
@@ -32,11 +33,27 @@ while True:
             client.sendall(b"done")
 """
 
+#: Has a node write a value, and synchronises the node's file itself.
+WRITING_CLIENT = """
+import os, socket, sys
+_, port, name, value = sys.argv
+node = socket.create_connection(("127.0.0.1", int(port)))
+node.sendall(f"put('settings', ' {value}')".encode())
+node.shutdown(socket.SHUT_WR)
+assert node.recv(4)
+os.fsync(os.open(f"{name}/settings", os.O_RDONLY))
+"""
+
 
 @pytest.fixture
-def cluster(new_cluster):
+def config():
+    return ""
+
+
+@pytest.fixture
+def cluster(new_cluster, config):
     command = json.dumps([sys.executable, "-S", "../node.py"])
-    cluster = new_cluster(f"power_cuts: true\nmesh: {{links: none}}\nworker: {{command: {command}}}\n")
+    cluster = new_cluster(f"power_cuts: true\nmesh: {{links: none}}\nworker: {{command: {command}}}\n{config}")
     (cluster.directory / "node.py").write_text(NODE)
     cluster.do("up", 2)
     return cluster
@@ -123,6 +140,64 @@ def test_an_append_is_torn_and_the_rest_survives_the_next_cut(cluster):
     do(cluster, "put('log', 'more')")
     cut(cluster)
     assert content(cluster, "log") == "one\nsec"
+
+
+#: What a node does with the file `f`, whose 10 bytes are synchronised, and its size after a cut that tears in the middle.
+SIZINGS = {
+    "os.ftruncate(f, 30); mmap.mmap(f, 0)[10:] = b'x' * 20": 10,
+    "os.truncate(FILE, 30)": 10,
+    "os.posix_fallocate(f, 10, 20)": 10,
+    "os.pwrite(os.open(FILE, O_RDWR), b'x', 1 << 24)": 10,
+    "os.ftruncate(f, 4)": 10,
+    "os.ftruncate(f, 30); os.fsync(f); put(FILE, 'x' * 20)": 40,
+    "os.ftruncate(f, 30); os.ftruncate(f, 10); put(FILE, 'x' * 20)": 20,
+    "KEEP_SIZE = 1; libc.fallocate(f, KEEP_SIZE, 0, 9999); put(FILE, 'x' * 20)": 20,
+}
+
+
+def test_a_file_that_was_sized_is_not_torn(cluster):
+    for name, code in enumerate(SIZINGS):
+        do(cluster, f"FILE = '{name}'; f = put(FILE, 'a' * 10); os.fsync(f); {code}")
+    cut(cluster, 1, "--torn", "50%")
+    assert {code: len(content(cluster, str(name))) for name, code in enumerate(SIZINGS)} == SIZINGS
+
+
+@pytest.mark.parametrize(
+    "config", ["hooks: {added: [sync, ../node-1/hook]}\nhealth: {ready: [sh, -c, 'sync ../node-1/check; test -s settings']}"]
+)
+def test_the_syncs_of_commands_count(cluster):
+    names = ["hook", "check", "exec", "background", "nobody"]
+    do(cluster, f"for name in {names}: put(name, 'a')")
+    cluster.do("add")
+    cluster.do("exec", 1, "sync", "exec")
+    later = "(until test -e go -o ! -e settings; do sleep 0.05; done; sync background && touch done) >/dev/null 2>&1 & exit 7"
+    assert cluster.run("exec", 1, "sh", "-c", later).returncode == 7
+    (cluster.folder(1) / "go").touch()
+    eventually((cluster.folder(1) / "done").exists, "the process that has outlived `exec` can still synchronise")
+    do(cluster, f"for name in {names}: put(name, 'b')")
+    cut(cluster)
+    assert [content(cluster, name) for name in names] == ["a", "a", "a", "a", ""]
+
+
+def test_the_sync_of_a_client_counts(store):
+    store.write("cluster.yaml", f"template: none\nworker: {{command: ['{sys.executable}', ../node.py]}}\n")
+    store.write("node.py", NODE)
+    store.write("write.py", WRITING_CLIENT)
+    write = json.dumps([sys.executable, "write.py", "{port}", "{name}", "{value}"])
+    store.write("hunt.yaml", f"write: {{command: {write}}}\nread: {{command: [cat, '{{name}}/settings']}}\nsettle: 1s\n")
+    store.passes("0ms write v1 at node-1 and wait", "1ms power for 1ms", nodes=1)
+
+
+def test_a_file_with_a_writer_outside_the_cluster_keeps_everything(cluster):
+    names = ["closed", "open", "read"]
+    do(cluster, f"for name in {names}: put(name, 'a'); put(name, 'b')")
+    with open(cluster.folder(1) / "closed", "a") as file:
+        file.write("c")
+    with open(cluster.folder(1) / "open", "ab", buffering=0) as file, open(cluster.folder(1) / "read"):
+        file.write(b"c")
+        notes = cut(cluster)["notes"]
+    assert [content(cluster, name) for name in names] == ["abc", "abc", ""]
+    assert notes == [f"node-1/{name} keeps everything: a program other than node-1 has opened it for writing" for name in names[:2]]
 
 
 def test_a_kill_neither_synchronises_nor_loses(cluster):
@@ -264,3 +339,57 @@ def test_redis_keeps_what_its_manual_says(new_cluster, policy, kept):
     cut(cluster)
     cluster.do("start", 1)
     assert ask("dbsize") == kept
+
+
+SQLITE = """
+import sqlite3
+db = sqlite3.connect("data", isolation_level=None)
+db.executescript("pragma journal_mode = {}; pragma synchronous = {}; create table if not exists kept (value)")
+assert db.execute("pragma integrity_check").fetchall() == [("ok",)]
+def count(): return db.execute("select count(*) from kept").fetchone()[0]
+def commit(): db.execute("insert into kept values (randomblob(9000))")
+"""
+LMDB = """
+import site; site.main()
+import lmdb
+db = lmdb.open("data", {})
+with db.begin() as reader: assert [value for _, value in reader.cursor()] == [b"x" * 9000] * db.stat()["entries"]
+def count(): return db.stat()["entries"]
+def commit():
+    with db.begin(write=True) as writer: writer.put(os.urandom(16), b"x" * 9000)
+"""
+
+
+@pytest.mark.parametrize(
+    ("database", "syncs_per_commit"),
+    [
+        pytest.param(SQLITE.format("delete", "full"), 4, id="sqlite-delete"),
+        pytest.param(SQLITE.format("truncate", "full"), 4, id="sqlite-truncate"),
+        pytest.param(SQLITE.format("wal", "full; pragma wal_autocheckpoint = 1"), 4, id="sqlite-wal"),
+        pytest.param(LMDB.format(""), 1, id="lmdb"),
+        pytest.param(LMDB.format("writemap=True"), 2, id="lmdb-writemap"),
+    ],
+)
+def test_a_database_keeps_its_commits_whichever_sync_the_cut_meets(cluster, database, syncs_per_commit):
+    def delayed():
+        return post(cluster, "nodes/1/disk?delay=0.1")[1]["delayed"]
+
+    do(cluster, database)
+    for commits, (sync, torn) in enumerate(itertools.product(range(syncs_per_commit), [[], ["--torn", "60%"]]), 1):
+        do(cluster, "commit(); put('acknowledged', str(count()), os.O_SYNC | os.O_TRUNC)")
+        delayed()
+        with begin(cluster, "while True: commit()"):
+            for _ in range(sync + 1):
+                eventually(delayed, "the next sync waits")
+            assert cut(cluster, 1, *torn)["notes"] == []
+        post(cluster, "nodes/1/disk?delay=0")
+        cluster.do("start", 1)
+        do(cluster, database + f"assert count() >= {content(cluster, 'acknowledged')} >= {commits}")
+
+
+def test_sqlite_without_syncs_loses_its_commit(cluster):
+    database = SQLITE.format("wal", "normal")
+    do(cluster, database + "commit()")
+    cut(cluster)
+    cluster.do("start", 1)
+    do(cluster, database + "assert count() == 0")

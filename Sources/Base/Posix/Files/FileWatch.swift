@@ -51,6 +51,12 @@ package final class FileWatch {
         try add(path, UInt32(IN_DELETE) | UInt32(IN_MOVE_SELF))
     }
 
+    /// Watches a folder for ``closedFiles()``, or one of its files. The kernel merges equal events that follow each other,
+    /// so a file's closes can be counted only if its own events stand between those of its folder.
+    package func addCloses(at path: String) throws(SystemCallError) {
+        try add(path, UInt32(IN_CLOSE_WRITE) | UInt32(IN_EXCL_UNLINK))
+    }
+
     /// Watches a file for writes. Does nothing if the file does not exist.
     package func addFile(_ path: String) throws(SystemCallError) {
         try add(path, UInt32(IN_MODIFY))
@@ -85,6 +91,23 @@ package final class FileWatch {
     /// - Parameter isRelevant: returns whether to report changes of a file with this name in a watched folder.
     package func changes(where isRelevant: (String) -> Bool = { _ in true }) throws(SystemCallError) -> Set<String> {
         var changed = try differences()
+        try readEvents { event, name in
+            if event.mask & UInt32(IN_Q_OVERFLOW) != 0 { changed.formUnion(paths.values) }
+            if let path = paths[event.wd], name.isEmpty || isRelevant(name) { changed.insert(path) }
+        }
+        return changed
+    }
+
+    /// Returns a path for each time that a writer has closed a file since the last call, as far as the kernel has told.
+    package func closedFiles() throws(SystemCallError) -> [String] {
+        var closed: [String] = []
+        try readEvents { event, name in
+            if let folder = paths[event.wd], !name.isEmpty { closed.append("\(folder)/\(name)") }
+        }
+        return closed
+    }
+
+    private func readEvents(_ take: (inotify_event, _ name: String) -> Void) throws(SystemCallError) {
         while case .bytes(let count) = try notifications?.read(into: buffer) {
             var position = 0
             while position < count {
@@ -92,12 +115,10 @@ package final class FileWatch {
                 let start = position + MemoryLayout<inotify_event>.size
                 position = start + Int(event.len)
                 let name = String(decoding: buffer[start..<position].prefix { $0 != 0 }, as: UTF8.self)
-                if event.mask & UInt32(IN_Q_OVERFLOW) != 0 { changed.formUnion(paths.values) }
-                if let path = paths[event.wd], name.isEmpty || isRelevant(name) { changed.insert(path) }
+                take(event, name)
                 if event.mask & UInt32(IN_IGNORED) != 0 { paths[event.wd] = nil }
             }
         }
-        return changed
     }
 
     // MARK: Without a watch

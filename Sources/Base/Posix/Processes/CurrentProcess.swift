@@ -121,3 +121,11 @@ package enum SpareMemory {
         malloc_trim(0)
     }
 }
+
+extension CurrentProcess {
+    /// Exits with this code, and returns in a copy of the process that has neither a terminal nor standard streams. The
+    /// process must have only one thread.
+    package static func continueInBackground(exitingWith code: Int32) throws(SystemCallError) {
+        _ = try systemCall("fork", "this process") { linux_continue_in_background(code) }
+    }
+}

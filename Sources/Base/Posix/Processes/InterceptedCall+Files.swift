@@ -10,31 +10,56 @@ extension InterceptedCall {
         case syncAll
         /// Opens a file for writing, or writes to it with `RWF_SYNC`. Synchronous writes are on the disk when they return.
         case write(path: String, isSynchronous: Bool, mayCreate: Bool)
+        /// `truncate`, `ftruncate` or `fallocate`, of which the last never shrinks a file.
+        case resize(path: String, bytes: Int, mayShrink: Bool)
         /// `rename` or `link`.
         case newName
         /// `io_setup`, after which a program can synchronise files without any further call that a filter could read.
         case asynchronous
     }
 
-    /// Returns what the call does to files; nil if it only reads one.
+    /// FALLOC_FL_KEEP_SIZE.
+    private static let keepSize: UInt64 = 1
+
+    /// Returns what the call does to files; nil if it only reads one, or reserves space behind its end.
     package func fileEffect() throws(SystemCallError) -> FileEffect? {
         let path = "/proc/\(thread)/fd/\(descriptor)"
+        let (_, second, third, fourth, _, _) = raw.arguments
         return switch withUnsafePointer(to: raw, linux_effect_on_files) {
         case LINUX_FILE_SYNC_ONE: .sync(path: path)
         case LINUX_FILE_SYNC_ALL: .syncAll
         case LINUX_FILE_SYNCHRONOUS_WRITE: .write(path: path, isSynchronous: true, mayCreate: false)
         case LINUX_FILE_OPEN: try opening()
+        case LINUX_FILE_TRUNCATE: .resize(path: path, bytes: Int(clamping: second), mayShrink: true)
+        case LINUX_FILE_TRUNCATE_BY_NAME:
+            .resize(path: try self.path(in: readOpening()), bytes: Int(clamping: second), mayShrink: true)
+        case LINUX_FILE_ALLOCATE:
+            second & Self.keepSize != 0
+                ? nil : .resize(path: path, bytes: Int(clamping: third &+ fourth), mayShrink: false)
         case LINUX_FILE_ASYNCHRONOUS: .asynchronous
         default: .newName
         }
     }
 
     private func opening() throws(SystemCallError) -> FileEffect? {
+        let opening = try readOpening()
+        guard opening.writes != 0 else { return nil }
+        return .write(
+            path: try path(in: opening),
+            isSynchronous: opening.is_synchronous != 0,
+            mayCreate: opening.creates != 0
+        )
+    }
+
+    private func readOpening() throws(SystemCallError) -> linux_opening {
         var (raw, opening) = (raw, linux_opening())
         _ = try systemCall("process_vm_readv", "thread \(thread)") { linux_read_opening(&raw, &opening) }
-        guard opening.writes != 0 else { return nil }
+        return opening
+    }
+
+    private func path(in opening: linux_opening) throws(SystemCallError) -> String {
         guard
-            var path = withUnsafeBytes(of: &opening.path, { String(validating: $0.prefix { $0 != 0 }, as: UTF8.self) })
+            var path = withUnsafeBytes(of: opening.path, { String(validating: $0.prefix { $0 != 0 }, as: UTF8.self) })
         else { throw SystemCallError("open", "a path that is not UTF-8", code: EILSEQ) }
         if !path.hasPrefix("/") {
             let folder = opening.folder == AT_FDCWD ? "cwd" : "fd/\(opening.folder)"
@@ -42,6 +67,6 @@ extension InterceptedCall {
         } else if let own = ["/proc/self/fd/", "/dev/fd/"].first(where: path.hasPrefix) {
             path = "/proc/\(thread)/fd/\(path.dropFirst(own.count))"
         }
-        return .write(path: path, isSynchronous: opening.is_synchronous != 0, mayCreate: opening.creates != 0)
+        return path
     }
 }

@@ -160,7 +160,7 @@ final class ControlServer: ConnectionDelegate {
         case .clock: try setClock(of: try findNode(name), request, reply)
         case .disk: try setDisk(of: try findNode(name), request, reply)
         case .cutPower: try cutPower(request, reply)
-        case .writeBack: try writeBack(reply)
+        case .writeBack: try writeBack(request, reply)
         case .reset: try reset(request, reply)
         case .events, .messages:
             let rate = client == nil ? PageListener.messagesPerSecond : .max

@@ -57,9 +57,10 @@ extension ControlServer {
         }
     }
 
-    func writeBack(_ reply: Reply) throws(APIError) {
+    func writeBack(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
         let (cache, names) = (try pageCache(), cluster.nodes.map(\.name))
-        names.forEach(cache.writeBack)
+        let path = request.head.query("file").map { $0.hasPrefix("/") ? $0 : "\(cluster.layout.directory)/\($0)" }
+        cache.synchronised(path, among: names)
         reply(.success(NodeNames(names).json))
     }
 

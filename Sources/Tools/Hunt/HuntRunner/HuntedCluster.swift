@@ -92,6 +92,13 @@ final class HuntedCluster {
     func reset(formation: Duration, for faults: [Fault], done: @escaping (Result<ResetResult, Failure>) -> Void) {
         isResting = false
         let kinds = faults.map(\.kind)
+        client.syncObserver = nil
+        if kinds.contains(.power) {
+            client.syncObserver = { [control] path, done in
+                // A daemon that refuses this request refuses the power cut, too.
+                control.sendAside(APICall(.writeBack, ["file": path])) { _ in done() }
+            }
+        }
         let call = APICall(
             .reset,
             ["formed": formation.seconds, "disks": kinds.contains(.disk), "power": kinds.contains(.power)]

@@ -32,6 +32,8 @@ package final class WorkloadClient {
     package var missingKeyAnswer: NodeAnswer?
     /// The enclosure for the command of `keep`, if that differs from the copy's.
     package var enclosureOfJudge: Enclosure?
+    /// Takes the syncs of commands; nil unless a power cut may follow.
+    package var syncObserver: CommandCalls.SyncObserver?
     private var exchanges: [UInt64: Exchange] = [:]
 
     /// The copy's `enclosure` and `loopback` hold for the commands as for its nodes.
@@ -228,7 +230,9 @@ package final class WorkloadClient {
             like: request,
             timeout: timeout,
             loop: transport.loop,
-            spawn: { request throws(SpawnError) in try CommandCalls.spawn(request, on: host, book, transport.loop) },
+            spawn: { request throws(SpawnError) in
+                try CommandCalls.spawn(request, on: host, book, transport.loop, syncs: syncObserver)
+            },
             report: { [transport] in transport.report("\($0)") },
             done: { exchange.finish(meaning($0)) }
         )

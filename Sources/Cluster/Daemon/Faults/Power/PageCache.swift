@@ -14,6 +14,7 @@ final class PageCache {
     private struct NewFile {
         var writers: Set<String> = []
         var isSynchronous = false
+        var openCount = 0
         let since = Timestamp.now()
     }
 
@@ -34,6 +35,8 @@ final class PageCache {
     private var unfollowed: [String: String] = [:]
     /// Some of the files outside ``root`` that each node has synchronised.
     private var outsiders: [String: Set<String>] = [:]
+    /// Reports the closes of all writers, which gives away those that are not intercepted.
+    private var closes: FileWatch?
     private var started: Set<String> = []
     private lazy var timer = DeadlineTimer(loop) { [unowned self] in writeBackOldChanges() }
 
@@ -46,8 +49,8 @@ final class PageCache {
     /// Notes a call before the kernel carries it out.
     func notice(_ call: InterceptedCall, of node: String) {
         follow(node) { () throws(SystemCallError) in
-            // A new file has to be found before the next call can rename it.
-            try findNewFiles()
+            // Names have to be resolved before the next call can change them.
+            try catchUp()
             switch try call.fileEffect() {
             case .sync(let path): try synchronise(path, for: node)
             case .syncAll: writeBack(node)
@@ -55,9 +58,28 @@ final class PageCache {
                 // If an open without O_CREAT fails, whoever creates the file later is not this node.
                 if !mayCreate, try FileInfo.ifExists(at: Directory.resolved(path)) == nil { return }
                 try open(path, for: node, isSynchronous: isSynchronous)
+            case .resize(let path, let bytes, let mayShrink):
+                guard let file = files[try FileInfo(at: path, followingLinks: true).identity] else { return }
+                file.presetSize = mayShrink ? bytes : max(bytes, file.presetSize)
             case .asynchronous: loseTrack(of: node, because: "it uses asynchronous I/O, whose syncs cannot be seen")
             case .newName, nil: break
             }
+        }
+    }
+
+    /// Notes a sync by a program that is no node.
+    ///
+    /// - Parameter path: nil for all files.
+    func synchronised(_ path: String?, among nodes: [String]) {
+        guard let path else { return nodes.forEach(writeBack) }
+        do {
+            try findNewFiles()
+            if let info = try FileInfo.ifExists(at: path, followingLinks: true) {
+                try files[info.identity]?.synchronise()
+            }
+        } catch {
+            // The sync may have concerned any file.
+            nodes.forEach(writeBack)
         }
     }
 
@@ -113,6 +135,8 @@ final class PageCache {
         guard isVolatile(path) else { return }
         var new = newFiles[path] ?? NewFile()
         new.writers.insert(node)
+        new.openCount += 1
+        try watchCloses(at: File.split(path).folder)
         if isSynchronous { new.isSynchronous = true }
         guard let info = try FileInfo.ifExists(at: path) else {
             guard newFiles.count < Self.maxFiles else { return loseTrack(of: node, because: "it opens too many files") }
@@ -125,6 +149,21 @@ final class PageCache {
     private func isVolatile(_ path: String) -> Bool {
         path.isBelow(root) && !path.isBelow(layout.stateFolder) && File.split(path).name != "node.log"
             && !path.contains("/__pycache__/")
+    }
+
+    private func watchCloses(at path: String) throws(SystemCallError) {
+        if closes == nil { closes = try FileWatch() }
+        try closes?.addCloses(at: path)
+    }
+
+    /// Finds the files that were created or closed since the last call.
+    private func catchUp() throws(SystemCallError) {
+        let closed = try closes?.closedFiles() ?? []
+        try findNewFiles()
+        // A file that has lost its name meanwhile goes uncounted.
+        for info in closed.compactMap({ try? FileInfo(at: $0, followingLinks: true) }) {
+            files[info.identity]?.openCount -= 1
+        }
     }
 
     private func findNewFiles() throws(SystemCallError) {
@@ -149,11 +188,13 @@ final class PageCache {
             guard files.count < Self.maxFiles, files.values.reduce(0, { $0 + $1.memoryBytes }) < Self.maxMemoryBytes
             else { return new.writers.forEach { loseTrack(of: $0, because: "the nodes write too many files") } }
             let file = try WrittenFile(at: path)
+            try watchCloses(at: path)
             if !isEmptyOnDisk { try file.synchronise() }
             files[info.identity] = file
             if !timer.isSet { timer.set(after: Self.writeBackInterval) }
         }
         files[info.identity]?.writers.formUnion(new.writers)
+        files[info.identity]?.openCount += new.openCount
         if new.isSynchronous { files[info.identity]?.isSynchronous = true }
     }
 
@@ -164,7 +205,7 @@ final class PageCache {
 
     private func writeBackOldChanges() {
         DaemonLog.noting { () throws(SystemCallError) in
-            try findNewFiles()
+            try catchUp()
             try closeDeletedFiles()
         }
         let oldest = Timestamp.now().milliseconds - Int64(WrittenFile.writeBackAge / .milliseconds(1))
@@ -188,7 +229,7 @@ final class PageCache {
     {
         defer { forget(node) }
         hasStarted(node)
-        try findNewFiles()
+        try catchUp()
         try closeDeletedFiles()
         if let reason = unfollowed[node] {
             return result.notes.append("the files of \(node) keep everything: \(reason)")
@@ -200,6 +241,9 @@ final class PageCache {
             let name = String(path.trimmingPrefix(layout.directory + "/"))
             var reason = file.writers.count > 1 ? "several nodes write to it" : nil
             do {
+                if reason == nil, try file.mayHaveForeignChanges() {
+                    reason = "a program other than \(node) has opened it for writing"
+                }
                 if reason == nil, let loss = try file.loseChanges(of: node, named: name, keeping: share) {
                     result.losses.append(loss)
                 }

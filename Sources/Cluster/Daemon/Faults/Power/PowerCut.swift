@@ -7,7 +7,8 @@ import Supervision
 // A killed process loses nothing that it has written, because the kernel still has it. To imitate a power cut without
 // root, the daemon remembers what each file held when it was last synchronised, and puts that back after the kill.
 //
-//     NodeCalls     passes on each call that opens, renames or synchronises a file
+//     NodeCalls     passes on each call that opens, sizes, renames or synchronises a file; CommandCalls, the syncs of
+//                   hooks and clients
 //     PageCache     decides which files are followed, and when their changes count as being on the disk
 //     WrittenFile   one of these files, with a FileImage of what the disk has
 //     PowerCut      kills nodes, waits for their last process, and has the PageCache lose their changes

@@ -16,6 +16,10 @@ final class WrittenFile {
     var writers: Set<String> = []
     /// Whether any writer has asked that its writes reach the disk at once. Then the file loses nothing.
     var isSynchronous = false
+    /// How often nodes have opened the file for writing, less how often any writer has closed it.
+    var openCount = 0
+    /// The size that a node has last given to the file without writing.
+    var presetSize = 0
     /// Nil if the file is too large.
     private var durable: FileImage? = FileImage()
     private var syncedAt = Timestamp.now()
@@ -48,6 +52,13 @@ final class WrittenFile {
         if now - since >= Self.writeBackAge { try synchronise() } else { dirtySince = since }
     }
 
+    /// Returns whether the file has changes, and has had a writer that is no node, whose syncs may have gone unseen. The
+    /// nodes that write it must have exited.
+    func mayHaveForeignChanges() throws(SystemCallError) -> Bool {
+        guard !isSynchronous, let durable, openCount < 0 || file.hasWriters else { return false }
+        return try image()?.difference(from: durable) != nil
+    }
+
     /// Restores the last synchronised content and returns the loss, or nil. All writers must have exited.
     ///
     /// - Parameter share: how much of an append stays.
@@ -57,7 +68,9 @@ final class WrittenFile {
             self.durable = nil
             return nil
         }
-        let torn = current.torn(since: durable, keeping: share)
+        // A file that was sized in one step, by a call or by a write beyond its end, never had a size in between.
+        let isSized = presetSize > durable.size || file.hasHole(in: durable.size..<max(durable.size, current.size))
+        let torn = isSized ? nil : current.torn(since: durable, keeping: share)
         guard let lost = current.difference(from: torn ?? durable) else { return nil }
         try (torn ?? durable).write(to: try File.open(link, .reopening), over: current)
         let first = current.bytes(at: lost.offset, count: min(lost.bytes, Self.maxQuoteBytes))

@@ -202,15 +202,6 @@ package enum ProcessorTime {
 
 /// Measures the memory of a process.
 package enum ProcessMemory {
-    /// Returns the sum of ``bytes(of:)`` for a process and its descendants.
-    package static func bytes(under pid: Int32) throws(SystemCallError) -> Int64? {
-        var sum: Int64?
-        for member in ProcessTree.members(under: pid) {
-            if let bytes = try bytes(of: member) { sum = (sum ?? 0) + bytes }
-        }
-        return sum
-    }
-
     /// Returns the proportional set size in bytes: a page shared by n processes counts as an nth. If we may not read
     /// that, the resident set size. Nil if the process has exited.
     package static func bytes(of pid: Int32) throws(SystemCallError) -> Int64? {

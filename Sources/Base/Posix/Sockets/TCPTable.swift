@@ -195,7 +195,8 @@ package struct TCPSocket: Equatable, Sendable {
 /// The kernel looks single sockets up in microseconds, while its table of all connections takes tens of milliseconds to
 /// read on a machine with much memory.
 package enum AcceptQueue {
-    /// Returns how many connections wait at a loopback address; nil if nobody listens there.
+    /// Returns how many connections wait at a loopback address; nil if nobody listens there. Of several listeners
+    /// with SO_REUSEPORT, only one is asked.
     ///
     /// - Throws: if the kernel cannot tell (before Linux 4.2, and in some sandboxes).
     package static func count(at address: SocketAddress) throws(SystemCallError) -> Int? {
@@ -204,12 +205,12 @@ package enum AcceptQueue {
         return nil
     }
 
-    /// Returns whether a process has accepted the connection from one address to another, and still has it.
-    package static func hasReleased(
+    /// Returns whether the connection from one address to another waits to be accepted.
+    package static func holds(
         connectionFrom client: SocketAddress,
         to address: SocketAddress
     ) throws(SystemCallError) -> Bool {
-        try find(address, client).map { $0.inode != 0 } ?? false
+        try find(address, client)?.inode == 0
     }
 
     /// Whether the kernel can look up TCP sockets. Without its module for that, it reports every socket as missing.

@@ -76,11 +76,15 @@ extension HealthPolicy {
         let usual = HealthPolicy()
         let check = section.value("check", as: .oneOf, default: Check.auto)
         let period = ConfigValueKind<Duration>.duration(ConfigLimits.period)
-        let health = HealthPolicy(
+        var health = HealthPolicy(
             interval: section.value("interval", as: period, default: usual.interval),
             timeout: section.value("timeout", as: period, default: usual.timeout),
             startup: section.value("startup", as: period, default: usual.startup)
         )
+        // `init` and `config` write out every key, so in such a section a default value is not the user's choice.
+        let isComplete = ["check", "interval", "timeout", "startup"].allSatisfy { section.node($0) != nil }
+        health.isTimeoutStrict = isComplete ? health.timeout != usual.timeout : section.node("timeout") != nil
+        health.isStartupStrict = isComplete ? health.startup != usual.startup : section.node("startup") != nil
         if health.timeout < health.interval {
             let (shorter, longer) = (DurationFormat.text(health.timeout), DurationFormat.text(health.interval))
             section.problems.report(

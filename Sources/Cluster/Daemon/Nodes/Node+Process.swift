@@ -91,13 +91,21 @@ extension Node {
                 timeout: timeout,
                 loop: loop,
                 spawn: { request throws(SpawnError) in
-                    try CommandCalls.spawn(request, on: number, cluster.interception.book, loop)
+                    try CommandCalls.spawn(request, on: number, cluster.interception.book, loop, syncs: syncObserver)
                 },
                 report: { DaemonLog.write("\($0)") },
                 done: done
             )
         } catch {
             return NodeCommand(problem: error.message, loop: loop, done: done)
+        }
+    }
+
+    private var syncObserver: CommandCalls.SyncObserver? {
+        guard cluster.pageCache != nil, cluster.interception.isActive else { return nil }
+        return { [unowned cluster] path, done in
+            cluster.pageCache?.synchronised(path, among: cluster.nodes.map(\.name))
+            done()
         }
     }
 
@@ -159,7 +167,6 @@ extension Node {
     }
 
     func killGroup(_ id: SpawnID) {
-        if let process, process.spawn == id, !process.isReaped { place = ProcessActivity.of(pid: process.pid) }
         signalGroup(.kill, id)
         orphans?.kill()
     }

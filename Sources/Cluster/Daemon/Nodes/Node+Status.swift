@@ -29,6 +29,7 @@ extension Node {
         status.lastExit = lastExit
         status.updated = updated
         status.outdated = outdated
+        if let hangWatch { status.reason = hangWatch.remark(after: status.reason) }
         status.reason = failure ?? (isMeantToRun ? status.reason : nil)
         status.nextRestartSeconds = lifecycle.nextRestart.map { max(0, ($0 - now).seconds) }
         status.uptimeSeconds = lifecycle.uptime(at: now)?.seconds

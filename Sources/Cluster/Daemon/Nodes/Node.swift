@@ -29,6 +29,8 @@ final class Node {
     var lost: NodeRecord.Process?
     private(set) lazy var driver = cluster.observer?.makeDriver(for: self) ?? ReportingNode(self)
     private lazy var timer = DeadlineTimer(loop) { [unowned self] in deadlineReached() }
+    /// Nil for the built-in node.
+    private(set) lazy var hangWatch = settings.program.isBuiltIn ? nil : HangWatch(self)
     private(set) lazy var disk = SlowDisk(loop)
     /// How many power cuts are in progress. Until they have put its files back, the node gets no process.
     var powerCuts = 0
@@ -41,8 +43,8 @@ final class Node {
     var lastHung: String?
     /// Whether a client has asked to kill the latest process.
     private var isKilledByRequest = false
-    /// Where in the program or kernel the process was when it was killed.
-    var place: ProcessActivity?
+    /// What the process was doing when it last missed a deadline.
+    var place: String?
     /// Why the latest process has ended, if its driver has found out.
     var explanation: LastExit.Explanation?
     /// Whether the latest process has asked for io_uring, which the wire refuses.
@@ -181,7 +183,7 @@ final class Node {
     private var placeText: String? {
         guard let place else { return nil }
         let said = LogFile(of: name, at: cluster.layout.logPath(of: name)).tail(lines: 1).first
-        return "\(place)" + (said.map { "; its last log line: \($0.text.prefix(Self.maxQuoteLength))" } ?? "")
+        return place + (said.map { "; its last log line: \($0.text.prefix(Self.maxQuoteLength))" } ?? "")
     }
 
     private static let maxQuoteLength = 200
@@ -197,13 +199,20 @@ final class Node {
             case .health: deadline.at.roundedUp(to: Self.healthGrain)
             case .restart, .stop, .groupCheck, .startup: deadline.at
             }
-        timer.set(to: instant)
+        timer.set(to: min(instant, hangWatch?.nextSample?.roundedUp(to: Self.healthGrain) ?? instant))
     }
 
     private static let healthGrain: Duration = .milliseconds(100)
     private static let groupCheckInterval: Duration = .seconds(1)
 
     private func deadlineReached() {
-        handle { $0.deadlineReached(at: loop.now) }
+        if !driver.isHealthChecked { heartbeat() }
+        hangWatch?.sampleIfDue()
+        if let deadline = lifecycle.deadline, loop.now < deadline.at { return arm(deadline) }
+        if let silence = lifecycle.silence, loop.now >= silence.overdueFrom, let process {
+            place = hangWatch?.lastActivity ?? ProcessTree.activity(under: process.pid)
+        }
+        let hungTime = hangWatch?.hungTime
+        handle { $0.deadlineReached(at: loop.now, hungTime: hungTime) }
     }
 }

@@ -44,7 +44,7 @@ final class ProcessCensus {
         return times.isEmpty ? nil : times.reduce(.zero, +)
     }
 
-    private func processes(of node: String, _ pid: Int32) -> Set<Int32> {
+    func processes(of node: String, _ pid: Int32) -> Set<Int32> {
         guard cluster.setup.plan.runsOwnPrograms else { return [pid] }
         return marked[node, default: []].union(ProcessTree.members(under: pid))
     }

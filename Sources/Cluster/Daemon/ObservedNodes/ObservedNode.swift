@@ -13,7 +13,8 @@ import WireCalls
 //     ProgramClient   submits transactions as any client would
 //     MeshObserver    gets the links and messages of all nodes from the wire, or only the links from KernelLinks
 //
-// ObservedNode puts these behind the NodeDriver protocol. OwnProgram explains why a process has ended.
+// ObservedNode puts these behind the NodeDriver protocol. A HangWatch examines a program that fails the check, and
+// OwnProgram explains why a process has ended.
 //
 // A program that speaks Maelstrom's protocol has no port and no pool. Its driver is a PipedNode.
 //
@@ -39,10 +40,12 @@ final class ObservedNode: NodeDriver {
     private(set) var pool: ProgramPool?
     /// Where the program listens instead of on its port, until it is ready or exits by itself.
     private var wrongListener: WrongListener?
-    /// Whether the ports on which the process listens were found.
-    private var hasFoundPorts = false
+    /// Whether the program has shown that ``wrongListener`` is all that it will open. Advice waits for that.
+    private var isListenerFinal = false
     /// Whether the kernel's table has shown that the process has its port for UDP; only without an address book.
     private var hasFoundDatagramPort = false
+    /// Whether the probe has settled for the UDP port.
+    private var servesOnlyDatagrams = false
     /// Why the process, which still runs, has not got its port.
     private var refusal: LastExit.Explanation?
     /// Whether a peer has dialled 127.0.0.1 while the process listened on ::1 only.
@@ -80,15 +83,19 @@ final class ObservedNode: NodeDriver {
     func hung(_ reason: KillReason) {
         let isHarmed = reason.missedDeadline != nil && harm.explainsHang
         if isHarmed, harm.error != nil { isHarmedByProbe = true }
-        program.hung(reason, listener: wrongListener, suspect: isHarmed ? .emptyConnection : nil)
+        program.hung(
+            reason,
+            listener: isListenerFinal ? wrongListener : nil,
+            suspect: isHarmed ? .emptyConnection : nil
+        )
     }
 
     func exited(_ status: ExitStatus) {
         probe.take()?.cancel()
         pool.take()?.cancel()
-        (hasFoundPorts, hasRefusedDial, refusedPeer) = (false, false, nil)
-        (hasFoundDatagramPort, refusal) = (false, nil)
-        if node.missedDeadline == nil { wrongListener = nil }
+        (hasRefusedDial, refusedPeer) = (false, nil)
+        (hasFoundDatagramPort, servesOnlyDatagrams, refusal) = (false, false, nil)
+        if node.missedDeadline == nil { (wrongListener, isListenerFinal) = (nil, false) }
         let isOwnDoing = node.lifecycle.state != .stopping && ![.signal(.kill), .signal(.terminate)].contains(status)
         let isHarmed = isOwnDoing && harm.explainsExit(at: node.loop.now)
         program.exited(status, suspect: isHarmed ? .emptyConnection : nil)
@@ -98,6 +105,11 @@ final class ObservedNode: NodeDriver {
     // MARK: Questions
 
     var complaint: String? { probe?.complaint }
+    var isHealthChecked: Bool { probe != nil }
+    /// A thread that the probe has crashed may have closed the listener, so that no connection can wait.
+    var owesAnswer: Bool {
+        probe?.isKeptWaiting == true || harm.explainsHang && harm.error != nil && node.lifecycle.state == .unready
+    }
 
     func describe(in status: inout NodeStatus) {
         status.peers = observer.peers(of: node)
@@ -106,11 +118,6 @@ final class ObservedNode: NodeDriver {
         let listener = refusedPeer.map(hasNoLink) == true ? ipv6Only : wrongListener
         status.reason = program.portProblem ?? refusal?.summary ?? listener?.text ?? complaint
         if status.reason == nil, probe != nil, harm.explainsHang { status.reason = harmText }
-    }
-
-    /// A program may do its work in child processes.
-    func memoryBytes(of pid: Int32) throws(SystemCallError) -> Int? {
-        try ProcessMemory.bytes(under: pid).map(Int.init)
     }
 
     func sync(request: Int) { pool?.sync(request: request) }
@@ -143,7 +150,11 @@ final class ObservedNode: NodeDriver {
             return ReadinessCheck(
                 interval: health.interval,
                 loop: node.loop,
-                attempt: { [unowned node] in node.run(command, timeout: health.timeout, done: $0) },
+                attempt: { [unowned node] done in
+                    // A command that is slow, or lacks a processor, gets more time with each attempt.
+                    let extra = health.isTimeoutStrict ? nil : node.lifecycle.uptime(at: node.loop.now)
+                    return node.run(command, timeout: max(health.timeout, (extra ?? .zero) * 2), done: done)
+                },
                 report: report
             )
         }
@@ -160,7 +171,10 @@ final class ObservedNode: NodeDriver {
             isIdle: isIdle,
             report: report
         )
-        probe.takesDatagrams = { [unowned self] in takesDatagrams(at: addresses) }
+        probe.takesDatagrams = { [unowned self] in
+            servesOnlyDatagrams = takesDatagrams(at: addresses)
+            return servesOnlyDatagrams
+        }
         probe.mayConnect = !isHarmedByProbe
         probe.isLoading = { [unowned node] time in
             node.lifecycle.state == .starting && time < min(Self.loadingTime, health.startup / 4)
@@ -199,19 +213,30 @@ final class ObservedNode: NodeDriver {
 
     private func probed(isServing: Bool) {
         if isServing {
-            (wrongListener, refusal) = (nil, nil)
+            (wrongListener, isListenerFinal, refusal) = (nil, false, nil)
             harm.served()
         }
         switch (isServing, node.lifecycle.state == .ready) {
-        case (true, true): node.heartbeat()
+        case (true, true): if !isStuckBehindDatagramPort { node.heartbeat() }
         case (false, false): lookForWrongListener()
         case (true, false), (false, true): node.readinessChanged(isServing)
         }
     }
 
+    /// A UDP port stays open while its program is stopped, or while datagrams pile up behind a deadlock.
+    private var isStuckBehindDatagramPort: Bool {
+        guard servesOnlyDatagrams, let pid = node.process?.pid else { return false }
+        let processes = ProcessTree.members(under: pid)
+        var vitals = Vitals()
+        vitals.threads = ProcessTree.threadUse(of: processes)
+        guard vitals.isStuck else { return false }
+        vitals.sockets = try? ProcessTree.socketUse(of: processes)
+        return vitals.hasUnreadDatagrams || vitals.threads.values.contains { $0.state == .stopped }
+    }
+
     /// Warns if a program that does not get ready listens in the wrong place, or has not got its port.
     private func lookForWrongListener() {
-        guard !hasFoundPorts, let pid = node.process?.pid,
+        guard let pid = node.process?.pid,
             node.lifecycle.uptime(at: node.loop.now) ?? .zero >= OwnProgram.timeToListen,
             let sockets = sockets(under: pid)
         else { return }
@@ -219,26 +244,52 @@ final class ObservedNode: NodeDriver {
             refusal = found
             node.warn(found.summary, advice: found.advice ?? "")
         }
-        let host = node.cluster.loopback.hosts == nil ? nil : node.settings.host
-        let found = WrongListener(sockets, host: host, port: port, allowed: node.settings.listeningPorts)
-        hasFoundPorts = !sockets.isEmpty
-        // A program with a readiness command may use its port as it likes.
-        if node.cluster.setup.plan.readiness != nil, sockets.contains(where: { $0.port == port }) { return }
-        if let found, found != wrongListener { node.warn(found.text, advice: found.advice) }
+        // A program that has been ready knows its port.
+        guard node.lifecycle.state == .starting else { return }
+        let others = node.cluster.nodes.filter { $0 !== node }
+        let isOutlier = others.count(where: { $0.lifecycle.state == .ready }) > others.count / 2
+        let found = WrongListener(
+            sockets,
+            host: node.cluster.loopback.hosts == nil ? nil : node.settings.host,
+            port: port,
+            allowed: node.settings.listeningPorts,
+            outlier: isOutlier ? node.name : nil
+        )
+        let isUnchanged = found?.text == wrongListener?.text
         wrongListener = found
+        if isUnchanged, isListenerFinal { return }
+        isListenerFinal = if case .address = found { true } else { found != nil && isUnchanged && hasSettled(pid) }
+        if isListenerFinal, let found { node.warn(found.text, advice: found.advice) }
+    }
+
+    /// Returns whether a program is a single process that only waits for clients. Any other may still be starting.
+    private func hasSettled(_ pid: Int32) -> Bool {
+        let main = ProcessTree.mainProcess(under: pid)
+        let threads = ProcessTree.threadUse(of: [main])
+        return ProcessTree.members(under: main) == [main]
+            && [.awaitsNetwork, .awaitsLock].contains(threads[main]?.state)
+            && !threads.values.contains { $0.state == .runnable || $0.state == .held }
     }
 
     /// Returns the addresses that the program has asked for and still has; nil if the kernel cannot tell.
+    ///
+    /// Leaves out the other ports of helpers: of one in the background, such as Erlang's epmd, and of a child while the
+    /// program is at work.
     private func sockets(under pid: Int32) -> [SocketAddress]? {
+        let members = ProcessTree.members(under: pid)
+        let owners = ProcessTree.isIdle(under: pid) ? members : [ProcessTree.mainProcess(under: pid)]
         if node.cluster.interception.isActive {
+            let held = Set(owners.flatMap(TCPSocket.inodes))
             var open = OpenSockets(node.cluster.interception.book)
-            return open.of(node.number).filter { $0.transport == .tcp || $0.origin == .program }.map(\.asked)
+            return open.of(node.number).filter { $0.transport == .tcp || $0.origin == .program }
+                .filter { $0.asked.port == port || held.contains($0.inode) }.map(\.asked)
         }
-        guard let (tcp, udp) = try? TCPSocket.addressesServed(by: ProcessTree.members(under: pid)) else { return nil }
+        guard let (tcp, udp) = try? TCPSocket.addressesServed(by: members),
+            let owned = owners == members ? tcp : try? TCPSocket.addressesServed(by: owners).tcp
+        else { return nil }
         // The table does not tell which UDP ports the program has chosen.
-        let own = udp.filter { $0.port == port }
-        hasFoundDatagramPort = !own.isEmpty
-        return tcp + own
+        hasFoundDatagramPort = udp.contains { $0.port == port }
+        return owned + (tcp + udp).filter { $0.port == port }
     }
 
     /// Warns if a peer's dial was refused because the program listens on ::1 only: it is then ready, but out of reach.

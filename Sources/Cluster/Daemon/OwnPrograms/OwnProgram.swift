@@ -61,7 +61,7 @@ final class OwnProgram {
     /// - Parameter suspect: what the driver has done to the process that may have made it hang.
     func hung(_ reason: KillReason, listener: WrongListener? = nil, suspect: Interference? = nil) {
         let before = node.explanation?.advice
-        node.explanation = .init(reason, activity: node.driver.complaint ?? node.place?.description, listener: listener)
+        node.explanation = .init(reason, activity: node.driver.complaint ?? node.place, listener: listener)
         if listener == nil {
             let isEarly = if case .startupTimedOut = reason { true } else { false }
             blame(suspect, log: lines(from: logStart), isEarly: isEarly)

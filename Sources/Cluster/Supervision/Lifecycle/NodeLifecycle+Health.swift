@@ -27,7 +27,9 @@ extension NodeLifecycle {
     ///
     /// Does not move the deadline, which is adjusted when it is reached, so that a heartbeat costs almost nothing.
     package mutating func heartbeat(_ id: SpawnID, at now: Instant) {
-        guard case .running(var incarnation) = phase, incarnation.id == id else { return }
+        guard case .running(var incarnation) = phase, incarnation.id == id, incarnation.condition != .starting else {
+            return
+        }
         incarnation.lastHeartbeat = now
         phase = .running(incarnation)
     }
@@ -59,14 +61,35 @@ extension NodeLifecycle {
 
 /// Handles timeouts.
 extension NodeLifecycle {
+    /// The time since a running process has last passed its health check, or since its start.
+    package struct Silence: Equatable, Sendable {
+        package let since: Instant
+        /// When the shell should begin to look for evidence of a hang, so that it has enough soon after ``overdueFrom``.
+        package let suspectFrom: Instant
+        package let overdueFrom: Instant
+    }
+
+    /// Nil unless a process runs, and its health is checked.
+    package var silence: Silence? {
+        guard case .running(let incarnation) = phase, let health = policy.health else { return nil }
+        let isStarting = incarnation.condition == .starting
+        let since = incarnation.lastHeartbeat
+        let allowed = isStarting ? health.startup : health.timeout
+        let calm = max(allowed - health.timeout, health.interval + HangJudge.interval / 2)
+        return Silence(since: since, suspectFrom: since + calm, overdueFrom: since + allowed)
+    }
+
     /// Handles the armed deadline. If called too early, arms it again.
-    package mutating func deadlineReached(at now: Instant) -> [LifecycleAction] {
+    ///
+    /// - Parameter hungTime: for how long a ``HangJudge`` has seen the process hang; nil for the built-in node, whose
+    ///   silence is evidence enough.
+    package mutating func deadlineReached(at now: Instant, hungTime: Duration? = nil) -> [LifecycleAction] {
         guard let reached = deadline else { return [] }
         guard now >= reached.at else { return [.arm(reached)] }
         deadline = nil
         switch phase {
         case .running(let incarnation):
-            return checkHealth(of: incarnation, by: reached, at: now)
+            return checkHealth(of: incarnation, by: reached, hungTime: hungTime, at: now)
         case .stopping(let incarnation, let goal, _):
             return kill(incarnation, then: goal, because: .stopTimedOut(policy.stop.timeout))
         case .cleanup(let cleanup):
@@ -78,8 +101,13 @@ extension NodeLifecycle {
         }
     }
 
-    /// Kills a process that has missed its startup or heartbeat deadline, unless the supervisor itself was suspended.
-    private mutating func checkHealth(of incarnation: Incarnation, by reached: Deadline, at now: Instant)
+    /// Kills a process that has missed its startup or heartbeat deadline, unless evidence of a hang is needed and lacking.
+    private mutating func checkHealth(
+        of incarnation: Incarnation,
+        by reached: Deadline,
+        hungTime: Duration?,
+        at now: Instant
+    )
         -> [LifecycleAction]
     {
         guard let health = policy.health else { return [] }
@@ -93,8 +121,12 @@ extension NodeLifecycle {
             let again = now + max(health.interval, Limits.maxTimerLateness)
             return enter(.running(incarnation), until: Deadline(reached.purpose, at: again))
         }
-        let reason: KillReason =
-            incarnation.condition == .starting ? .startupTimedOut(health.startup) : .silent(silence)
+        let isStarting = incarnation.condition == .starting
+        let evidence = (isStarting ? health.isStartupStrict : health.isTimeoutStrict) ? nil : hungTime
+        if let evidence, evidence < health.timeout {
+            return enter(.running(incarnation), until: Deadline(reached.purpose, at: now + HangJudge.interval))
+        }
+        let reason: KillReason = isStarting ? .startupTimedOut(health.startup) : .silent(evidence ?? silence)
         return kill(incarnation, then: .applyPolicy, because: reason)
     }
 }

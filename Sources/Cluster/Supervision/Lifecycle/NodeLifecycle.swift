@@ -5,6 +5,7 @@ import Basics
 //     +Requests, +Process, +Health   take the events: what users ask for, starts and exits, readiness and timeouts
 //     LifecycleAction                what the shell has to do in return
 //     +Queries                       derives the NodeState that users see, and the LifecycleRecord for the next daemon
+//     ../Hangs                       finds the evidence without which a user's program is not killed
 //     ../Policy                      the settings: when to restart, with which Backoff, and how to stop
 
 /// The lifecycle of one node as a state machine: its process, its deadline and what comes next.
@@ -40,7 +41,7 @@ import Basics
 /// | spawning | spawn failed | → failed if for good or not to be restarted, else → backoff |
 /// | running | ready, unready, heartbeat | stays, with its condition and deadline brought up to date |
 /// | running, paused | exited | → cleanup, then as the restart policy says |
-/// | running | deadline: not ready, or silent | → stopping (killed), then as the restart policy says |
+/// | running | deadline: not ready, or silent | stays without evidence of a hang; else → stopping (killed), then as the restart policy says |
 /// | stopping | exited | → cleanup, then as was asked |
 /// | stopping | deadline: did not end | stays, killed |
 /// | cleanup | group not empty | stays, with a deadline |

@@ -61,10 +61,14 @@ package struct StopPolicy: Hashable, Sendable {
 package struct HealthPolicy: Hashable, Sendable {
     /// The interval between heartbeats: messages over the link, or answers to the shell's probe.
     package let interval: Duration
-    /// A node silent for this long is killed, and the restart policy applies.
+    /// A node that hangs for this long is killed, and the restart policy applies.
     package let timeout: Duration
-    /// A new process that is not ready after this time is killed, and the restart policy applies.
+    /// The time that a new process has to get ready.
     package let startup: Duration
+    /// Whether the user has set ``timeout``. A strict deadline kills without evidence of a hang.
+    package var isTimeoutStrict = false
+    /// Whether the user has set ``startup``.
+    package var isStartupStrict = false
 
     package init(interval: Duration = .seconds(1), timeout: Duration = .seconds(5), startup: Duration = .seconds(30)) {
         self.interval = interval.bounded

@@ -1,6 +1,7 @@
 import Basics
 import ClusterFiles
 import ControlAPI
+import Supervision
 
 /// What keeps a mesh from being formed or converged: nodes that are not ready, missing links, differing pools.
 package struct Shortfall {
@@ -67,7 +68,8 @@ package struct Shortfall {
         if let failed = status.nodes.first(where: { $0.state == .failed }) {
             return "Find out why \(failed.name) failed with: supervisor logs \(failed.name)"
         }
-        if let waiting = status.nodes.first(where: { $0.state != .ready && $0.reason != nil }) {
+        let explained = status.nodes.filter { $0.reason?.hasPrefix(HangJudge.Finding.slowStart) == false }
+        if let waiting = explained.first(where: { $0.state != .ready }) {
             return "Fix this, then type: supervisor restart \(waiting.name) --update\n"
                 + (waiting.host == "localhost"
                     ? "A program finds the port of its node in the variable PORT"

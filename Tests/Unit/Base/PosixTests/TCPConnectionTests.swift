@@ -41,10 +41,10 @@ import Testing
         // Who goes away again waits all the same.
         _ = try StreamSocket.connectBlocking(to: address)
         #expect(try eventually { try AcceptQueue.count(at: address) == 2 })
-        #expect(try !AcceptQueue.hasReleased(connectionFrom: client.localAddress(), to: address))
+        #expect(try AcceptQueue.holds(connectionFrom: client.localAddress(), to: address))
         let accepted = try listener.accept()
         #expect(try AcceptQueue.count(at: address) == 1)
-        #expect(try AcceptQueue.hasReleased(connectionFrom: client.localAddress(), to: address))
+        #expect(try !AcceptQueue.holds(connectionFrom: client.localAddress(), to: address))
         _ = consume accepted
         _ = consume listener
         #expect(try eventually { try AcceptQueue.count(at: address) == nil })

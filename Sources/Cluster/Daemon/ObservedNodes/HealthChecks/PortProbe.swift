@@ -7,6 +7,9 @@ protocol Probe: AnyObject {
     /// The reason why the program is not ready; nil if there is none, or if it is unknown.
     var complaint: String? { get }
 
+    /// Whether a connection waits for the program to accept it.
+    var isKeptWaiting: Bool { get }
+
     /// Tries again soon, because the program has called `listen`.
     func retrySoon()
 
@@ -68,6 +71,7 @@ final class PortProbe: EventSource, Probe {
     private var busySince: Instant?
 
     var complaint: String? { nil }
+    var isKeptWaiting: Bool { isConnected || addresses.contains { (try? AcceptQueue.count(at: $0)) ?? 0 > 0 } }
 
     /// - Parameters:
     ///   - addresses: where the port may be; not empty.
@@ -211,10 +215,8 @@ final class PortProbe: EventSource, Probe {
     /// accepted.
     private var isAccepted: Bool {
         do throws(SystemCallError) {
-            guard try AcceptQueue.count(at: address) ?? 0 > 0, let client = try socket?.localAddress() else {
-                return true
-            }
-            return try AcceptQueue.hasReleased(connectionFrom: client, to: address)
+            guard let client = try socket?.localAddress() else { return true }
+            return try !AcceptQueue.holds(connectionFrom: client, to: address)
         } catch {
             return true
         }

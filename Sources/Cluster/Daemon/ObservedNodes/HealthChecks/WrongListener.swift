@@ -3,15 +3,23 @@ import Posix
 
 /// Where a program listens, if others cannot reach it there.
 enum WrongListener: Equatable {
-    /// - Parameter canDeclare: whether each node has an address of its own, so that all may have the same port.
-    case ports([UInt16], insteadOf: UInt16, canDeclare: Bool = false)
+    /// Where cluster.yaml could name the port.
+    enum Declaration: Equatable {
+        /// Each node has an address of its own, so all may have the same port.
+        case forAll
+        case forNode(String)
+    }
+
+    case ports([UInt16], insteadOf: UInt16, declaration: Declaration? = nil)
     /// The right port at another address, such as 127.0.1.1, which Debian gives to the host's name.
     case address(SocketAddress, insteadOf: String = "127.0.0.1")
 
     /// Judges the sockets of a program; nil if one is right, or if there is none yet.
     ///
-    /// - Parameter allowed: all ports that belong to the node.
-    init?(_ sockets: [SocketAddress], host: String? = nil, port: UInt16, allowed: [Int]) {
+    /// - Parameters:
+    ///   - allowed: all ports that belong to the node.
+    ///   - outlier: the node's name, if it differs from the other nodes.
+    init?(_ sockets: [SocketAddress], host: String? = nil, port: UInt16, allowed: [Int], outlier: String? = nil) {
         let own = sockets.filter { $0.port == port }
         let others = Set(sockets.compactMap(\.port)).filter { !allowed.contains(Int($0)) }
         if own.contains(where: { $0.isAny || $0.isLocalhost || $0.host == host }) {
@@ -19,7 +27,11 @@ enum WrongListener: Equatable {
         } else if let address = own.first {
             self = .address(address, insteadOf: host ?? "127.0.0.1")
         } else if !others.isEmpty {
-            self = .ports(others.sorted(), insteadOf: port, canDeclare: host != nil)
+            self = .ports(
+                others.sorted(),
+                insteadOf: port,
+                declaration: outlier.map(Declaration.forNode) ?? (host == nil ? nil : .forAll)
+            )
         } else {
             return nil
         }
@@ -35,7 +47,9 @@ enum WrongListener: Equatable {
 
     var advice: String {
         switch self {
-        case .ports(let ports, _, canDeclare: true): "Name its port in cluster.yaml, as in: worker: {port: \(ports[0])}"
+        case .ports(let ports, _, .forAll): "Name its port in cluster.yaml, as in: worker: {port: \(ports[0])}"
+        case .ports(let ports, _, .forNode(let name)):
+            "Name its port in cluster.yaml, as in: overrides: {\(name): {port: \(ports[0])}}"
         case .ports: "Listen on the port in the variable PORT"
         case .address(_, let host): "Listen on \(host)"
         }

@@ -1,0 +1,87 @@
+import Basics
+import Testing
+
+@testable import Supervision
+
+struct HangJudgeTests {
+    /// Judges ten intervals of a program that keeps a connection waiting.
+    private func judge(
+        _ states: ThreadUse.State...,
+        every interval: Duration = .seconds(1),
+        change: (inout Vitals, _ step: Int) -> Void = { _, _ in }
+    ) -> HangJudge {
+        var vitals = Vitals()
+        for (id, state) in states.enumerated() { vitals.threads[Int32(id)] = ThreadUse(state) }
+        vitals.sockets = [1: SocketUse(.listener(port: 1), waiting: 1)]
+        vitals.traffic = Vitals.Traffic()
+        vitals.isAwaited = true
+        var judge = HangJudge()
+        for step in 0...10 {
+            change(&vitals, step)
+            judge.sampled(vitals, at: Situation.now + interval * step)
+        }
+        return judge
+    }
+
+    @Test(arguments: [0, 30, 1_000])
+    func aLoopCountsOnlyWhileItHasAProcessor(milliseconds: Int) {
+        let judge = judge(.asleep, .runnable) { $0.processorTime = .milliseconds(milliseconds * $1) }
+        #expect(judge.hungTime == .milliseconds(milliseconds * 10))
+        #expect(judge.finding == (milliseconds == 1_000 ? .hangs : .waitsForProcessor))
+    }
+
+    @Test func aWaitForAProcessorBetweenSamplesDoesNotCount() {
+        #expect(judge(.asleep) { $0.threads[0]?.queueTime = .milliseconds(900 * $1) }.hungTime == .seconds(1))
+    }
+
+    @Test func aLateSupervisorCountsNothing() {
+        #expect(judge(.stopped).hungTime == .seconds(10))
+        #expect(judge(.stopped, every: .seconds(3)).hungTime == .zero)
+    }
+
+    @Test func aThreadThatIsHeldExcusesTheOthers() {
+        #expect(judge(.awaitsLock, .held).finding == .isHeld)
+    }
+
+    @Test(arguments: [ThreadUse.State.stopped, .awaitsLock, .asleep, .runnable, .awaitsNetwork, .awaitsChild])
+    func withoutAWaitingCheckOnlyAStuckProgramHangs(state: ThreadUse.State) {
+        let judge = judge(.awaitsChild, state) { vitals, _ in vitals.isAwaited = false }
+        #expect(judge.finding == (state == .stopped || state == .awaitsLock ? .hangs : .unknown))
+    }
+
+    @Test(arguments: [true, false])
+    func datagramsCountOnceTheyAreRead(areRead: Bool) {
+        let judge = judge(.asleep) {
+            $0.traffic?.deliveredDatagrams = $1
+            $0.sockets?[2] = SocketUse(.datagrams(port: 1), waiting: areRead ? 0 : $1)
+        }
+        #expect(judge.finding == (areRead ? .exchangesMessages : .hangs))
+    }
+
+    @Test func oneMessageStartsTheCountAgain() {
+        #expect(judge(.asleep) { $0.traffic?.sentMessages = $1 / 8 }.hungTime == .seconds(2))
+    }
+
+    @Test(arguments: [1, 2] as [UInt16])
+    func aThreadThatWakesUpMayServeAnotherPort(port: UInt16) {
+        let judge = judge(.awaitsLock, .awaitsNetwork) {
+            $0.sockets?[2] = SocketUse(.listener(port: port))
+            $0.threads[1]?.runTime = .milliseconds($1)
+        }
+        #expect(judge.finding == (port == 1 ? .hangs : .unknown))
+    }
+
+    @Test func whatTheKernelHidesIsNoEvidence() {
+        #expect(judge().finding == .unknown)
+        #expect(judge(.asleep) { vitals, _ in vitals.sockets = nil }.finding == .unknown)
+    }
+
+    @Test(arguments: [Situation.starting, .ready, .unready])
+    func theLifecycleWaitsForEnoughEvidence(_ situation: Situation) throws {
+        var node = situation.node
+        let deadline = try #require(node.deadline)
+        let next = Deadline(deadline.purpose, at: deadline.at + .seconds(1))
+        #expect(node.deadlineReached(at: deadline.at, hungTime: .seconds(4)) == [.arm(next)])
+        #expect(node.deadlineReached(at: next.at, hungTime: .seconds(5)).first == .killGroup(Situation.process))
+    }
+}

@@ -82,7 +82,7 @@ struct Place: Sendable {
     ///
     /// - Parameter index: 0 for the port of the mesh, 1 for the first name in `worker.ports`.
     func port(_ index: Int, of number: Int, _ plan: ClusterPlan) -> Int {
-        let written = index == 0 ? nil : plan.worker.portNumbers[plan.worker.ports[index - 1]]
+        let written = index == 0 ? plan.overrides[number]?.port : plan.worker.portNumbers[plan.worker.ports[index - 1]]
         return written ?? derivedPort(index, of: number, plan)
     }
 

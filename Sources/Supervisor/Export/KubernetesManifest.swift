@@ -102,8 +102,10 @@ struct KubernetesManifest {
             )
         }
         if plan.worker.port == nil {
+            let pods =
+                plan.overrides.values.contains { $0.port != nil } ? "pods without a port in overrides" : "every pod"
             notes.append(
-                "PORT and {{port}} are \(plan.basePort) in every pod, and literal ports stay as they are; "
+                "PORT and {{port}} are \(plan.basePort) in \(pods), and literal ports stay as they are; "
                     + "set worker.port to have the same port here and there"
             )
         }
@@ -168,7 +170,13 @@ struct KubernetesManifest {
             if !ports.contains(where: { $0.name == port.name }) { ports.append(port) }
         }
         // Clients get all ports: those of Redis use the first, those of etcd a named one.
-        let lines = ports.map { "- {name: \($0.kubernetesName), port: \($0.number)}" }.indented(4)
+        let lines = ports.map { port in
+            let differs = deployment.nodes.flatMap(\.ports).contains {
+                $0.name == port.name && $0.number != port.number
+            }
+            let target = differs ? ", targetPort: \(port.kubernetesName)" : ""
+            return "- {name: \(port.kubernetesName), port: \(port.number)\(target)}"
+        }.indented(4)
         return """
             # Gives each pod a name in the DNS, such as \(sets[0].name)-\(sets[0].nodes[0].number).\(name). Nodes need the names before they are ready.
             apiVersion: v1

@@ -59,7 +59,8 @@ struct NodeExporter {
                 ExportedPort(
                     name: name,
                     number: place.port(index, of: number, plan),
-                    local: plan.basePort + number + index * NamedPort.distance
+                    local: index == 0 && plan.hosts == .shared
+                        ? settings.port : plan.basePort + number + index * NamedPort.distance
                 )
             }
         )
@@ -245,7 +246,8 @@ struct NodeExporter {
                 result += (port.isOwn && number == own ? place.shared?.host : nil) ?? host(number)
                 result += ":"
             }
-            result += String(place.derivedPort(port.index, of: number, plan) + port.number - number)
+            let derived = place.derivedPort(port.index, of: number, plan) + port.number - number
+            result += port.isFixed ? String(digits) : String(derived)
         }
         return (replacingHosts(in: result + rest, of: own), lacksHost)
     }
@@ -287,7 +289,8 @@ extension ClusterPlan {
 
 /// A port number in a text, and the node that it belongs to.
 ///
-/// Ports from placeholders carry a mark. Other numbers count as ports of nodes only behind a loopback address.
+/// Ports from placeholders carry a mark, unless an override fixes them. Other numbers count as ports of nodes only behind
+/// a loopback address.
 private struct NodePort {
     /// The mark of a port is this number, plus ``ownMark`` in the texts of the node itself, plus its distance from
     /// `base_port`. Placeholders such as `{{port - 1}}` change it by less than ``reach``.
@@ -301,12 +304,21 @@ private struct NodePort {
     let index: Int
     /// Whether the port was written as the node's own.
     let isOwn: Bool
+    /// Whether the node's override sets the port, so that it is the same in every place.
+    private(set) var isFixed = false
 
     static func marked(_ number: Int, isOwn: Bool) -> Int { mark + (isOwn ? ownMark : 0) + number }
 
     /// Returns nil for a number that is not the port of a node.
     init?(_ digits: Substring, _ plan: ClusterPlan, followsLoopback: Bool) {
         guard let value = Int(digits) else { return nil }
+        if plan.hosts == .shared, let owner = plan.number(withOwnPort: value), owner <= plan.nodes {
+            number = owner
+            index = 0
+            isOwn = false
+            isFixed = true
+            return
+        }
         let isMark = (Self.mark - Self.reach..<Self.mark + Self.ownMark + Self.reach).contains(value)
         guard isMark || followsLoopback else { return nil }
         isOwn = isMark && value >= Self.mark + Self.ownMark - Self.reach
@@ -341,7 +353,10 @@ extension ClusterPlan {
     fileprivate func marked(_ number: Int, isOwn: Bool) -> NodeSettings {
         var settings = node(number)
         settings.host = HostMark(number: isOwn ? nil : number).text
-        if worker.port == nil { settings.port = NodePort.marked(number, isOwn: isOwn) }
+        if worker.port == nil {
+            let mark = NodePort.marked(number, isOwn: isOwn)
+            if settings.usualPort == nil { settings.port = mark } else { settings.usualPort = mark }
+        }
         let host = hosts == .separate ? settings.host : NodeSettings.sharedHost
         settings.address = "\(settings.usesWebSocket ? "ws" : "http")://\(host):\(settings.port)"
         return settings

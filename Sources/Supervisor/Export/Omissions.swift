@@ -29,7 +29,8 @@ extension NodeExporter {
 
     /// Names the ports that the wire lets a node have on a separate host, and that the kernel keeps for root.
     private func privilegedPorts() -> [String] {
-        let ports = ([plan.worker.port].compactMap(\.self) + plan.worker.portNumbers.values).filter { $0 < 1024 }
+        let fixed = [plan.worker.port] + plan.overrides.values.map(\.port)
+        let ports = (fixed.compactMap(\.self) + plan.worker.portNumbers.values).filter { $0 < 1024 }
         guard let lowest = ports.min() else { return [] }
         return [
             "port \(lowest): the nodes do not run as root; choose ports from 1024 on, "

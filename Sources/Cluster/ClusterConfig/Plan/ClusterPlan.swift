@@ -207,6 +207,8 @@ package struct NodeOverride: Equatable, Sendable {
     package var isPublic = true
     /// Whether the node speaks WebSocket; one that does not speaks plain HTTP and must be public.
     package var usesWebSocket = true
+    /// The node's port, in place of the usual one. Its named ports stay where they would be.
+    package var port: Int?
     /// The program and its arguments, if it is not that of ``WorkerPlan``; never empty.
     package var command: [String]?
     /// Environment variables that override the worker's.

@@ -84,13 +84,15 @@ package struct NodeSettings: Equatable, Sendable {
     var portNames: [String] = []
     /// The numbers of those that are the same for all nodes.
     var portNumbers: [String: Int] = [:]
+    /// The port that the node would have without its override; nil unless that sets ``port``.
+    package var usualPort: Int?
 
     package static let sharedHost = "localhost"
 
-    /// The additional ports. Those without a number lie a fixed distance above ``port``, so a node always has the same.
+    /// The additional ports. Those without a number lie a fixed distance above the usual port, so they never change.
     package var namedPorts: [NamedPort] {
         portNames.enumerated().map {
-            NamedPort(name: $1, port: portNumbers[$1] ?? port + ($0 + 1) * NamedPort.distance)
+            NamedPort(name: $1, port: portNumbers[$1] ?? (usualPort ?? port) + ($0 + 1) * NamedPort.distance)
         }
     }
 
@@ -110,9 +112,9 @@ extension ClusterPlan {
     /// - Parameter number: one of ``nodeNumbers``.
     package func node(_ number: Int) -> NodeSettings {
         let override = overrides[number] ?? NodeOverride()
-        let (host, port) = (
-            separateHosts?.host(of: number) ?? NodeSettings.sharedHost, worker.port ?? basePort + number
-        )
+        let host = separateHosts?.host(of: number) ?? NodeSettings.sharedHost
+        let usualPort = worker.port ?? basePort + number
+        let port = override.port ?? usualPort
         return NodeSettings(
             number: number,
             name: NodeName.name(of: number),
@@ -124,8 +126,25 @@ extension ClusterPlan {
             program: program(of: number),
             environment: worker.environment.merging(override.environment) { _, own in own },
             portNames: worker.ports,
-            portNumbers: worker.portNumbers
+            portNumbers: worker.portNumbers,
+            usualPort: override.port == nil ? nil : usualPort
         )
+    }
+
+    /// Returns the number of the node whose override sets this port; nil if there is none.
+    package func number(withOwnPort port: Int) -> Int? { overrides.filter { $0.value.port == port }.keys.min() }
+
+    /// Returns an error message if the port in a node's override has another use; otherwise nil.
+    package func portClash(of node: NodeSettings, among nodes: @autoclosure () -> [NodeSettings]) -> String? {
+        guard node.usualPort != nil else { return nil }
+        let setting = "overrides.\(node.name).port is \(node.port)"
+        if let named = node.namedPorts.first(where: { $0.port == node.port }) {
+            return "\(setting), which is also its port '\(named.name)'; choose another"
+        }
+        guard hosts == .shared else { return nil }
+        if node.port == pagePort { return "\(setting), the port of the page; choose another, or set ui.port" }
+        let other = nodes().first { $0.number != node.number && $0.listeningPorts.contains(node.port) }
+        return other.map { "\(setting), which \($0.name) needs too; choose another, or add: hosts: separate" }
     }
 
     private func program(of number: Int) -> NodeProgram {

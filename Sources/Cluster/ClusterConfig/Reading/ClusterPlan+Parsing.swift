@@ -81,6 +81,7 @@ extension ClusterPlan {
         checkMaelstrom(file)
         checkPorts(file)
         checkHosts(file)
+        checkOwnPorts(file)
         checkKnownPeers(file)
         checkNodeID(file)
         var placeholders = PlaceholderCheck(self, file.problems)
@@ -123,12 +124,21 @@ extension ClusterPlan {
             let message = "hosts: separate needs the wire, which translates the addresses; delete `wire: off`"
             file.problems.report(message, at: file.position(of: "wire"))
         }
-        let ports = node(1).listeningPorts
+        var usual = node(1)
+        usual.port = usual.usualPort ?? usual.port
+        let ports = usual.listeningPorts
         if Set(ports).count < ports.count {
             file.problems.report("worker.ports repeats a port; expected another for each name", at: position("ports"))
         } else if worker.port != nil, let highest = ports.max(), highest > ConfigLimits.port {
             let message = "a port in worker.ports would be \(highest); give each its number, as in {client: 2379}"
             file.problems.report(message, at: position("ports"))
+        }
+    }
+
+    private func checkOwnPorts(_ file: ConfigSection) {
+        for own in overrides.keys.sorted().map(node) {
+            guard let message = portClash(of: own, among: (1...nodes).map(node)) else { continue }
+            file.problems.report(message, at: file.node("overrides")?[own.name]?["port"]?.position ?? file.position)
         }
     }
 
@@ -394,7 +404,7 @@ extension NodeOverride {
         return overrides
     }
 
-    private static let keys = ["public", "websocket", "command", "env"]
+    private static let keys = ["public", "websocket", "command", "env", "port"]
 
     private init(_ entry: YAMLEntry, _ problems: ConfigProblems) {
         self.init()
@@ -402,6 +412,9 @@ extension NodeOverride {
         let section = ConfigSection(entry.value, path: path, keys: Self.keys, problems: problems)
         isPublic = section.value("public", as: .boolean, default: isPublic)
         usesWebSocket = section.value("websocket", as: .boolean, default: usesWebSocket)
+        port = section.node("port").flatMap {
+            ConfigValueKind.integer(1...ConfigLimits.port).read($0, path: "\(path).port", problems)
+        }
         command = section.command()
         environment = section.environment(default: environment)
         if !isPublic, !usesWebSocket {
@@ -416,7 +429,7 @@ extension NodeOverride {
 extension ConfigSection {
     /// Variables that the supervisor sets itself, and what to write instead.
     private static let reserved = [
-        "PORT": "it is always base_port + N",
+        "PORT": "it is base_port + N, unless worker.port or overrides.node-N.port names another",
         "PUBLIC": "write overrides: {node-N: {public: false}}",
         "WEBSOCKET": "write overrides: {node-N: {websocket: false}}",
     ]

@@ -50,7 +50,7 @@ package struct DotEnv: Equatable, Sendable {
     package subscript(key: String) -> String? { values[key] }
 
     /// Returns the decoded file with this value of `key` in place of any other.
-    static func setting(_ key: String, to value: String, in contents: [UInt8]) -> [UInt8] {
+    package static func setting(_ key: String, to value: String, in contents: [UInt8]) -> [UInt8] {
         let text = TextDecoder.decode(contents)
         let setting = "\(key)=\(value)"
         var result: [UInt8] = []

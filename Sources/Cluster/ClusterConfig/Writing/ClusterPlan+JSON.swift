@@ -116,6 +116,7 @@ extension MeshPolicy {
 extension NodeOverride {
     fileprivate var json: JSONValue {
         var members: JSONObject = ["public": .bool(isPublic), "websocket": .bool(usesWebSocket)]
+        members["port"] = port.map { .number(JSONNumber($0)) }
         members["command"] = command.map(JSONValue.strings)
         members["env"] = .variables(environment)
         return .object(members)

@@ -94,10 +94,13 @@ package struct OriginalNode {
                     + "`worker: {command: [java, Node]}`, or give it \(Self.recognised)"
             )
         }
-        if let port, plan.basePort + Self.number != port {
+        let own = plan.overrides[Self.number]?.port
+        let planned = own ?? plan.basePort + Self.number
+        if let port, planned != port {
+            let key = own == nil ? "base_port \(plan.basePort)" : "overrides.\(Self.name).port"
             throw APIError(
                 .configuration,
-                "\(file): base_port \(plan.basePort) gives \(Self.name) port \(plan.basePort + Self.number), but its "
+                "\(file): \(key) gives \(Self.name) port \(planned), but its "
                     + ".env has PORT=\(port); delete one of the two lines"
             )
         }

@@ -10,6 +10,14 @@ extension DotEnv {
         return DotEnv(info == nil || info?.kind == .folder ? [] : try File.read(path, limitInBytes: limitInBytes))
     }
 
+    /// Changes `PORT` in the `.env` of a node's folder, unless the user has written another there.
+    package static func movePort(from old: Int, to new: Int, in folder: String) throws(SystemCallError) {
+        guard try load(from: folder)["PORT"] == String(old) else { return }
+        let path = "\(folder)/.env"
+        let contents = setting("PORT", to: String(new), in: try File.read(path, limitInBytes: limitInBytes))
+        try File.replace(path, with: contents, mode: try FileInfo(at: path, followingLinks: true).mode)
+    }
+
     /// Returns what the user should know about the `.env` of these nodes. A line that several nodes have from their
     /// template is named once.
     package static func notes(about nodes: [String], in layout: Layout) -> [String] {

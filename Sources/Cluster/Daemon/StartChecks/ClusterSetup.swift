@@ -33,10 +33,10 @@ struct ClusterSetup: Sendable {
         settings(node.number, port: node.port, isPrivateByRequest: node.isPrivateByRequest)
     }
 
-    /// Returns a node's settings, with the port it was created with, unless `worker.port` names one.
+    /// Returns a node's settings, with the port it was created with, unless cluster.yaml names one.
     func settings(_ number: Int, port: Int? = nil, isPrivateByRequest: Bool) -> NodeSettings {
         var settings = plan.node(number)
-        if let port, port != settings.port, plan.worker.port == nil {
+        if let port, port != settings.port, plan.worker.port == nil, settings.usualPort == nil {
             settings.port = port
             settings.address = "\(settings.usesWebSocket ? "ws" : "http")://\(settings.host):\(port)"
         }

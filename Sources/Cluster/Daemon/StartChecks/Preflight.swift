@@ -78,6 +78,9 @@ struct Preflight {
         for number in selection.new where kept[number] != nil { try checkPort(ofKept: setup.plan.node(number)) }
         let new = selection.new.map { setup.settings($0, isPrivateByRequest: !request.isPublic) }
         let all = (known.map(setup.settings) + new).sorted { $0.number < $1.number }
+        if let clash = all.lazy.compactMap({ setup.plan.portClash(of: $0, among: all) }).first {
+            throw APIError(.configuration, "\(layout.configFile): \(clash)")
+        }
         let numbersToStart = Set(selection.existing + selection.new)
         let selected = all.filter { numbersToStart.contains($0.number) }
         let programs = try WorkerProgram.find(filled(selected, among: all), in: setup.template)

@@ -24,6 +24,9 @@ final class Restoration {
         for recorded in record.nodes {
             guard try restoreFolder(recorded) else { continue }
             let node = make(recorded)
+            if node.settings.port != recorded.port, node.folder != .original {
+                try DotEnv.movePort(from: recorded.port, to: node.settings.port, in: cluster.layout.nodePath(node.name))
+            }
             cluster.insert(node)
             found.append((node, recorded))
         }

@@ -60,6 +60,9 @@ package struct TemporaryMesh {
         (own.basePort, own.hosts) = (plan.basePort, plan.hosts)
         own.worker = plan.worker
         own.lists = plan.lists
+        for (number, override) in plan.overrides where override.port != nil && override.command == nil {
+            own.overrides[number, default: NodeOverride()].port = override.port
+        }
         own.lifecycle.stop = plan.lifecycle.stop
         let contents = CopyContents(of: layout, plan, copyingWhole: wholes, into: try Self.room(forCopies: 1))
         try self.init(own, .check, from: plan, in: layout, contents)
@@ -120,6 +123,9 @@ package struct TemporaryMesh {
         if let obstacle, plan.hosts == .separate {
             throw Failure(.configuration, "`hosts: separate` needs the wire, which cannot run here: \(obstacle)")
         }
+        var own = own
+        // Without a loopback of its own, the copy would take a fixed port from the user's cluster and from other copies.
+        if obstacle != nil { for number in own.overrides.keys { own.overrides[number]?.port = nil } }
         ports = try obstacle == nil ? PortClaim(offsets: Array(0..<Int(Loopback.Copy.portCount))) : PortClaim(for: own)
         let firstPort = obstacle == nil ? UInt16(ports.basePort) : nil
         let root = try reporting(TemporaryRoot(for: purpose.rawValue))
@@ -246,7 +252,7 @@ package struct TemporaryMesh {
                 let path = "\(source)/\(Self.knownPeersFile)"
                 let text = TextDecoder.decode(try reporting(File.read(path, limitInBytes: Self.maxFileBytes)))
                 original.knownPeers = text
-                knownPeers = moved(text, from: plan.basePort)
+                knownPeers = moved(text, from: plan)
             } else if !rendersPeers, names.contains("\(Self.knownPeersFile).template") {
                 knownPeers = ownKnownPeers
             }
@@ -276,7 +282,7 @@ package struct TemporaryMesh {
     }
 
     /// Returns a list of addresses with the ports of this mesh in place of the user's. Any other text stays as it is.
-    private func moved(_ text: [UInt8], from basePort: Int) -> [UInt8] {
+    private func moved(_ text: [UInt8], from user: ClusterPlan) -> [UInt8] {
         guard plan.hosts == .shared, let addresses = (try? JSONValue(parsing: text))?.array?.map(\.string),
             !addresses.contains(nil)
         else {
@@ -285,10 +291,10 @@ package struct TemporaryMesh {
         var namesNode = false
         let moved = addresses.compactMap(\.self).map { address -> String in
             let start = address.lastIndex { !$0.isNumber }.map(address.index(after:)) ?? address.startIndex
-            let number = Int(address[start...]).map { $0 - basePort }
+            let number = Int(address[start...]).map { user.number(withOwnPort: $0) ?? $0 - user.basePort }
             guard let number, plan.nodeNumbers.contains(number) else { return address }
             namesNode = true
-            return "\(address[..<start])\(plan.basePort + number)"
+            return "\(address[..<start])\(node(number).port)"
         }
         // Addresses of another range of ports would lead out of this mesh.
         return namesNode ? JSONValue.array(moved.map(JSONValue.string)).bytes() : ownKnownPeers

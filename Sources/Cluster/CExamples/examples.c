@@ -63,6 +63,14 @@ static const struct example_file files[] = {
 #include "../Page/CPage/entry.h"
 #define EMBEDDED "../../../../Examples/glomers/node.py"
 #include "../Page/CPage/entry.h"
+#define EMBEDDED "../../../../Examples/ipfs/cluster.yaml"
+#include "../Page/CPage/entry.h"
+#define EMBEDDED "../../../../Examples/bittorrent/cluster.yaml"
+#include "../Page/CPage/entry.h"
+#define EMBEDDED "../../../../Examples/bittorrent/peer.py"
+#include "../Page/CPage/entry.h"
+#define EMBEDDED "../../../../Examples/dht/cluster.yaml"
+#include "../Page/CPage/entry.h"
 };
 
 const struct example_file *example_file(unsigned long index) {

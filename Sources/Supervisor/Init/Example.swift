@@ -17,7 +17,7 @@ struct Example: Sendable {
     var packages: String { comment("Debian packages") ?? "" }
 
     /// The command that installs what it needs without Debian's packages; nil if there is none.
-    var otherInstallation: String? { comment("Or") }
+    var otherInstallation: String? { comment("Or") ?? comment("Install") }
 
     /// The command that builds its program; nil if there is nothing to build.
     var build: String? { comment("Build") }
@@ -39,6 +39,8 @@ struct Example: Sendable {
     /// Returns the example with this name, or the only one whose name begins so: `node` is `node-js`.
     static func named(_ name: String) -> Example? {
         if let example = all.first(where: { $0.name == name }) { return example }
+        // `b` meant `backup` before there was `bittorrent`, and scripts may rely on it.
+        if name == "b" { return named("backup") }
         let matches = all.filter { !name.isEmpty && $0.name.hasPrefix(name) }
         return matches.count == 1 ? matches[0] : nil
     }

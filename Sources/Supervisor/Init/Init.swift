@@ -63,10 +63,13 @@ enum Init {
     private static func advice(_ example: Example?) -> [String] {
         let start = "Start the cluster with: supervisor up"
         guard let example else { return [start] }
-        let installation = example.otherInstallation.map { ", or: \($0)" } ?? ""
+        let other = example.otherInstallation
+        let needs =
+            example.packages.isEmpty
+            ? "Debian has no package for it; install it with: \(other ?? "")"
+            : "It needs the Debian packages \(example.packages)" + (other.map { ", or: \($0)" } ?? "")
         let build = example.build.map { ["Build the program with: \($0)"] } ?? []
-        return ["It needs the Debian packages \(example.packages)" + installation] + build
-            + [start, "Then try: \(example.trial)"]
+        return [needs] + build + [start, "Then try: \(example.trial)"]
     }
 
     private static func chosenExample(_ invocation: Invocation) throws(Failure) -> Example? {

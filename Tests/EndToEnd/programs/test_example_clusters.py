@@ -1,11 +1,12 @@
 """The examples that `supervisor init --example` writes, run as their users do: started, written to, broken and enlarged.
 
-The servers come from Debian; a test whose server is missing is skipped.
+The servers come from Debian and conda-forge; a test whose server is missing is skipped.
 """
 
 from __future__ import annotations
 
 import json
+import os
 import re
 import shlex
 import socket
@@ -28,6 +29,7 @@ BETWEEN_NAMED_PORTS = 1000
 EXAMPLES = {
     "etcd": "etcd", "nats": "nats-server", "redis-cluster": "redis-server", "serf": "serf",
     "node-js": "node", "python": "python3", "go": "go", "backup": "python3", "swim": "python3", "glomers": "python3",
+    "ipfs": "ipfs", "bittorrent": "/usr/bin/python3", "dht": "dhtnode",
 }  # fmt: skip
 #: Datagrams with the old tags of each member of `swim` arrive after those with the new ones.
 LATE_DATAGRAMS = """nodes 3
@@ -306,6 +308,90 @@ def test_serf(take: Callable[[str], Shelf]) -> None:
     eventually_sees(2, 1, 2, 3, 4)
     cluster.do("down")
     assert cluster.leftovers() == []
+
+
+def test_ipfs(network: None, take: Callable[[str], Shelf]) -> None:
+    shelf = take("ipfs")
+    cluster = shelf.cluster
+
+    def ipfs(number: int, *words: str, stdin: str = "") -> str:
+        return cluster.do("exec", number, "ipfs", *words, stdin=stdin).strip()
+
+    def eventually_sees(number: int, *others: int) -> None:
+        ids = {cluster.node(other)["id"] for other in others}
+        eventually(
+            lambda: {peer.split("/")[-1] for peer in ipfs(number, "swarm", "peers").split()} == ids,
+            f"node-{number} has exactly the peers {others}",
+            within=60,
+        )
+
+    cluster.do("up")
+    assert ipfs(2, "id", "-f", "<id>") == cluster.node(2)["id"]
+    eventually_sees(3, 1, 2)
+    assert shelf.try_it() == "hello\n"
+
+    cluster.do("partition", "1,2", "3")
+    eventually_sees(1, 2)
+    eventually_sees(3)
+    file = ipfs(1, "add", "-q", stdin="larger side")
+    assert ipfs(2, "cat", file) == "larger side"
+    assert "deadline exceeded" in cluster.run("exec", 3, "ipfs", "--timeout=1s", "cat", file).stderr
+    cluster.do("heal")
+    cluster.do("add", 1, "--no-wait")
+    cluster.do("wait", "--node", 4)
+    eventually_sees(3, 1, 2, 4)
+    assert ipfs(3, "cat", file) == ipfs(4, "cat", file) == "larger side"
+    assert cluster.restarts() == 0
+
+
+def test_bittorrent(network: None, take: Callable[[str], Shelf]) -> None:
+    cluster = take("bittorrent").cluster
+    if attempt("/usr/bin/python3", "-c", "import libtorrent").returncode != 0:
+        pytest.skip("python3-libtorrent is not installed")
+    film = os.urandom(1_000_000)
+
+    def reports(number: int) -> list[str]:
+        return re.findall(r"film: (.*)", cluster.do("logs", number))
+
+    def eventually_downloads(number: int) -> None:
+        eventually(lambda: any(line.startswith("100%") for line in reports(number)), f"node-{number} is done", within=60)
+        eventually(lambda: (cluster.folder(number) / "downloads/film").read_bytes() == film, "the file is whole")
+
+    cluster.do("up")
+    cluster.do("partition", "1,2", "3")
+    (cluster.folder(1) / "share/film").write_bytes(film)
+    eventually_downloads(2)
+    assert eventually(lambda: reports(3), "node-3 wants the file") == ["0%, peers: 0"]
+    cluster.do("heal")
+    eventually_downloads(3)
+    cluster.do("add", 1)
+    eventually_downloads(4)
+    assert cluster.restarts() == 0
+
+
+def test_dht(network: None, take: Callable[[str], Shelf]) -> None:
+    shelf = take("dht")
+    cluster = shelf.cluster
+    value = "aGVsbG8="
+
+    def request(number: int, key: str, *options: str) -> str:
+        return cluster.run("exec", number, "curl", "-s", "--max-time", 2, *options, f"localhost:8000/key/{key}").stdout
+
+    def eventually_finds(number: int, key: str) -> None:
+        eventually(lambda: value in request(number, key), f"node-{number} finds {key}", within=60)
+
+    cluster.do("up")
+    assert value in shelf.try_it()
+    eventually_finds(3, "greeting")
+    cluster.do("partition", "1,2", "3")
+    request(1, "side", "-d", json.dumps({"data": value}))
+    eventually_finds(2, "side")
+    assert value not in request(3, "side")
+    cluster.do("heal")
+    eventually_finds(3, "side")
+    cluster.do("add", 1)
+    eventually_finds(4, "side")
+    assert cluster.restarts() == 0
 
 
 @pytest.mark.parametrize("name", ["node-js", "python", "go"])

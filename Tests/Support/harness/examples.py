@@ -13,10 +13,10 @@ import pytest
 
 from cluster import REPOSITORY, SUPERVISOR, Cluster
 
-#: Adds what the examples in JavaScript and Python import to what the nodes inherit.
+#: Adds what the examples in JavaScript and Python import, and kubo, to what the nodes inherit.
 ENVIRONMENT = {
     "NODE_PATH": "/usr/share/nodejs",
-    "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
+    "PATH": f"{Path(sys.executable).parent}:{REPOSITORY}/.build/kubo/bin:{os.environ['PATH']}",
 }
 
 

@@ -78,6 +78,13 @@ enum Export {
                 "these nodes cannot be exported: without the supervisor, nothing would carry their messages"
             )
         }
+        if plan.hooks.givesIDs {
+            throw Failure(
+                .configuration,
+                "hooks.init cannot be exported: without the supervisor, nothing would tell a node the ids of the others",
+                advice: "Make the keys beforehand, and write the ids into a cluster.yaml without that hook"
+            )
+        }
         let template: NodeTemplate
         do {
             template = try TemplateFolder.load(plan, layout).template

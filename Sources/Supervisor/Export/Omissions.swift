@@ -53,6 +53,7 @@ extension NodeExporter {
             guard let command = plan.hooks.commands[name] else { continue }
             let time =
                 switch name {
+                case .initialise: "before a node first starts"
                 case .ready: "when all nodes are ready"
                 case .adding: "before you add a node"
                 case .added: "after you have added a node"

@@ -2,6 +2,7 @@ import Basics
 import ClusterFiles
 import CommandKit
 import ControlAPI
+import Posix
 import Supervision
 import WebSocket
 import WireCalls
@@ -54,6 +55,15 @@ struct MeshCheck {
 
     private func startNodes(_ count: Int) throws(Failure) {
         _ = try client.addNodes(AddNodes(.upTo(count)))
+        guard mesh.plan.hooks.givesIDs else { return }
+        // The rules must not blame the program for the time that the hook `init` takes, or for its failure.
+        let limit = MonotonicClock.now() + mesh.plan.hooks.timeout * (count + 1)
+        let (isDone, _) = try ClusterWatch(client).look(until: deadline ?? limit) { status throws(Failure) in
+            guard let node = status.nodes.first(where: { $0.id == nil }) else { return true }
+            if node.state == .failed { throw Failure(.failed, node.reason ?? node.stateText) }
+            return false
+        }
+        if !isDone { throw Failure(.timedOut, "timed out: the hook `init` is still running") }
     }
 
     private func examine(_ count: Int, _ rules: [Rule], _ verdicts: inout [Verdict]) throws(Failure) {

@@ -193,6 +193,7 @@ extension ClusterRecord {
             status.host = hosts?.host(of: node.number) ?? status.host
             status.pid = pid.map { Int($0) }
             status.restarts = node.restarts
+            status.id = try InitRecord(in: status.directory).read()?.id
             statuses.append(status)
         }
         let mesh = MeshStatus(isFormed: false, isConverged: false, links: 0, linksExpected: 0)

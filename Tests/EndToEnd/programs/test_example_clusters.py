@@ -337,8 +337,7 @@ def test_ipfs(network: None, take: Callable[[str], Shelf]) -> None:
     assert ipfs(2, "cat", file) == "larger side"
     assert "deadline exceeded" in cluster.run("exec", 3, "ipfs", "--timeout=1s", "cat", file).stderr
     cluster.do("heal")
-    cluster.do("add", 1, "--no-wait")
-    cluster.do("wait", "--node", 4)
+    cluster.do("add", 1, "--timeout", "50s")
     eventually_sees(3, 1, 2, 4)
     assert ipfs(3, "cat", file) == ipfs(4, "cat", file) == "larger side"
     assert cluster.restarts() == 0

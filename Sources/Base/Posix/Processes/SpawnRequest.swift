@@ -99,9 +99,11 @@ extension SpawnRequest {
     ///
     /// - Parameters:
     ///   - start: starts the request that writes into the pipe.
+    ///   - includingErrors: false to leave standard error at the descriptor that ``output`` names.
     ///   - take: called once with the end of the pipe to read from. Reading does not block.
     package func spawn(
         with start: (SpawnRequest) throws(SpawnError) -> ProcessHandle = SpawnRequest.plainly,
+        includingErrors: Bool = true,
         readingOutput take: (consuming FileDescriptor) -> Void
     ) throws(SpawnError) -> ProcessHandle {
         let pipe: Pipe
@@ -111,7 +113,8 @@ extension SpawnRequest {
             throw .system(error)
         }
         var request = self
-        request.output = .descriptors(output: pipe.writer.rawValue, error: pipe.writer.rawValue)
+        let errors = if !includingErrors, case .descriptors(_, let own) = output { own } else { pipe.writer.rawValue }
+        request.output = .descriptors(output: pipe.writer.rawValue, error: errors)
         let process = try start(request)
         take(pipe.reader)
         return process

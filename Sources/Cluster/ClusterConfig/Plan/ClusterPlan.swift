@@ -107,6 +107,8 @@ package struct WorkerPlan: Equatable, Sendable {
 package struct HookPlan: Equatable, Sendable {
     /// When a command runs, and in which node.
     package enum Name: String, CaseIterable, Sendable {
+        /// Once in each new node, before any of them starts. It prints the node's id.
+        case initialise = "init"
         /// Once, in the first node, when all nodes of a new cluster are ready.
         case ready
         /// In an added node, before it starts.
@@ -122,6 +124,8 @@ package struct HookPlan: Equatable, Sendable {
     package var timeout: Duration = .seconds(30)
 
     package init() {}
+
+    package var givesIDs: Bool { commands[.initialise] != nil }
 }
 
 /// Whether the nodes share the machine's addresses, or each has one of its own.

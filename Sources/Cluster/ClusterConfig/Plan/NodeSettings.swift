@@ -86,8 +86,12 @@ package struct NodeSettings: Equatable, Sendable {
     var portNumbers: [String: Int] = [:]
     /// The port that the node would have without its override; nil unless that sets ``port``.
     package var usualPort: Int?
+    /// What the hook `init` has printed. Empty until the node is initialised, and nil in a cluster without that hook.
+    package var id: String?
 
     package static let sharedHost = "localhost"
+
+    package var awaitsID: Bool { id?.isEmpty == true }
 
     /// The additional ports. Those without a number lie a fixed distance above the usual port, so they never change.
     package var namedPorts: [NamedPort] {
@@ -127,7 +131,8 @@ extension ClusterPlan {
             environment: worker.environment.merging(override.environment) { _, own in own },
             portNames: worker.ports,
             portNumbers: worker.portNumbers,
-            usualPort: override.port == nil ? nil : usualPort
+            usualPort: override.port == nil ? nil : usualPort,
+            id: hooks.givesIDs ? "" : nil
         )
     }
 

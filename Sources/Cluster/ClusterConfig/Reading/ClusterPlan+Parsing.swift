@@ -84,6 +84,7 @@ extension ClusterPlan {
         checkOwnPorts(file)
         checkKnownPeers(file)
         checkNodeID(file)
+        checkInitHook(file)
         var placeholders = PlaceholderCheck(self, file.problems)
         placeholders.check(file)
         warnings = problems.warnings
@@ -151,6 +152,19 @@ extension ClusterPlan {
                 "NODE_ID cannot be set for the built-in node: it is always its name",
                 at: value.position
             )
+        }
+    }
+
+    private func checkInitHook(_ file: ConfigSection) {
+        guard let command = hooks.commands[.initialise] else { return }
+        let position = file.node("hooks")?["init"]?.position ?? file.position
+        if command.contains(where: { values(of: node(1), among: []).usesIDs($0) }) {
+            let message = "hooks.init prints the ids, so it cannot use {{id}}, or a list or variable that contains it; "
+            file.problems.report(message + "use them in worker.command, a template or a later hook", at: position)
+        }
+        if original != nil {
+            let message = "hooks.init cannot run while node-1 is the template, because its clones would get its keys; "
+            file.problems.report(message + "move node-1 to templates/node", at: position)
         }
     }
 

@@ -33,7 +33,7 @@ package enum DefaultConfiguration {
 
         health: {check: auto, interval: 1s, timeout: 5s, startup: 30s}  # hung for `timeout`: restarted
 
-        hooks: {timeout: 30s}       # commands for `ready`, `adding`, `added` and `removed` nodes
+        hooks: {timeout: 30s}       # commands: `init`, `ready`, `adding`, `added`, `removed`
 
         logs: {max_size: 10MiB, keep: 3}
 

@@ -14,6 +14,8 @@ package struct NodeTemplate: Equatable, Sendable {
     package static let idFile = ".supervisor-id"
     /// The file in a node's folder that says what was copied from the template.
     package static let filesRecord = ".supervisor-files"
+    /// The folder in a node's folder that holds the results of the hook `init`.
+    package static let initRecord = ".supervisor-init"
     private static let settingsFile = ".env"
 
     private let files: [TemplateFile]
@@ -39,6 +41,7 @@ package struct NodeTemplate: Equatable, Sendable {
 
     /// Returns the files of one node's folder, and sets `PORT` in its `.env` to the node's port.
     ///
+    /// While the node awaits its id, the files with ids are only checked. Its `.env` is there, with empty ids.
     /// - Throws: if a placeholder is wrong.
     package func render(_ values: TemplateValues) throws(TemplateError) -> [TemplateFile] {
         var output: [TemplateFile] = []
@@ -46,10 +49,21 @@ package struct NodeTemplate: Equatable, Sendable {
             var contents = file.isRendered ? try Self.rendered(file, values: values) : file.contents
             if file.outputPath == Self.settingsFile {
                 contents = DotEnv.setting("PORT", to: String(values.node.port), in: contents)
+            } else if values.node.awaitsID, Self.usesIDs(file, values) {
+                continue
             }
             output.append(TemplateFile(path: file.outputPath, contents: contents))
         }
         return output
+    }
+
+    /// Returns the paths in a node's folder of the files that contain ids.
+    package func pathsWithIDs(_ values: TemplateValues) -> [String] {
+        files.filter { Self.usesIDs($0, values) }.map(\.outputPath)
+    }
+
+    private static func usesIDs(_ file: TemplateFile, _ values: TemplateValues) -> Bool {
+        file.isRendered && values.usesIDs(String(decoding: TextDecoder.decode(file.contents), as: UTF8.self))
     }
 
     private static func rendered(_ file: TemplateFile, values: TemplateValues) throws(TemplateError) -> [UInt8] {
@@ -104,9 +118,9 @@ package struct NodeTemplate: Equatable, Sendable {
         if isLog(file.outputPath) {
             throw TemplateError(file: file.path, message: "is where the node's log goes; choose another name")
         }
-        if file.outputPath == idFile || file.outputPath == filesRecord {
+        if file.outputPath == idFile || file.outputPath == filesRecord || parts[0] == initRecord {
             throw TemplateError(
-                file: file.path,
+                file: parts[0] == initRecord ? initRecord : file.path,
                 message: "belongs to the node that this template was copied from; delete it"
             )
         }

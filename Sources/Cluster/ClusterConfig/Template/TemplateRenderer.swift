@@ -48,6 +48,17 @@ package enum TemplateRenderer {
         return String(decoding: output, as: UTF8.self)
     }
 
+    /// Returns what stands between each pair of double braces.
+    static func placeholders(in text: String, values: TemplateValues) -> [String] {
+        var found: [String] = []
+        // Rendering cannot fail if all braces are copied.
+        _ = try? render(text, values: values, file: "") { inside in
+            if let inside { found.append(inside) }
+            return true
+        }
+        return found
+    }
+
     private static func hasPair(_ brace: Unicode.Scalar, in source: [UInt8], at index: Int) -> Bool {
         index + 1 < source.count && source[index] == UInt8(ascii: brace) && source[index + 1] == UInt8(ascii: brace)
     }

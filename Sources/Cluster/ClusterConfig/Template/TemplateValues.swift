@@ -3,6 +3,7 @@
 /// | placeholder | becomes |
 /// |---|---|
 /// | `{{name}}`, `{{number}}`, `{{host}}`, `{{port}}`, `{{address}}` | the node's own |
+/// | `{{id}}` | what the hook `init` has printed in it |
 /// | `{{port.client}}` | its port of that name |
 /// | `{{known_peers}}` | a JSON array of the addresses that it knows when it starts |
 /// | `{{list.members}}` | a list of nodes |
@@ -49,6 +50,19 @@ package struct TemplateValues: Equatable, Sendable {
             return true
         }
         return foreign.allSatisfy { EnvironmentName.isValid($0) } ? foreign.first.map(values.unknown) : nil
+    }
+
+    /// Whether a text contains the id of any node, directly or through a list or a variable.
+    func usesIDs(_ text: String, in place: Place = .anywhere) -> Bool {
+        TemplateRenderer.placeholders(in: text, values: self).contains { name in
+            if name.hasPrefix("list."), place != .list, let list = lists[String(name.dropFirst(5))] {
+                return usesIDs(list.each, in: .list)
+            }
+            if name.hasPrefix("env."), place == .anywhere, let value = node.environment[String(name.dropFirst(4))] {
+                return usesIDs(value, in: .variable)
+            }
+            return name == "id"
+        }
     }
 
     private func at(_ place: Place) -> TemplateValues {
@@ -105,6 +119,7 @@ package struct TemplateValues: Equatable, Sendable {
         switch placeholder {
         case "name": return node.name
         case "host": return node.host
+        case "id": if let id = node.id { return id }
         case "address": return node.address
         case "known_peers" where place != .list: return NodeList().joined(knownNodes.map(\.address))
         default: break
@@ -169,7 +184,8 @@ package struct TemplateValues: Equatable, Sendable {
             case .earlier: nodes.filter { $0.number < node.number }
             }
         var parts: [String] = []
-        for member in members {
+        // A node may restart while an added one still runs its hook `init`, and must not get a part with an empty id.
+        for member in members where !(member.awaitsID && usesIDs(list.each, in: .list)) {
             let values = TemplateValues(node: member, nodes: [], known: [], lists: [:])
             parts.append(try values.fill(list.each, in: .list))
         }
@@ -188,7 +204,7 @@ package struct TemplateValues: Equatable, Sendable {
 
     /// The placeholders that can be used in a place.
     private var names: [String] {
-        let own = ["port", "port.X", "name", "number", "host", "address"]
+        let own = ["port", "port.X", "name", "number", "host", "address"] + (node.id == nil ? [] : ["id"])
         return switch place {
         case .list: own
         case .variable: own + ["known_peers", "list.X"]
@@ -197,6 +213,11 @@ package struct TemplateValues: Equatable, Sendable {
     }
 
     private func unknown(_ name: String) -> TemplateError {
+        if name == "id" {
+            return TemplateError(
+                "unknown placeholder {{id}}; add hooks.init, a command that prints the node's id, or write {{name}}"
+            )
+        }
         let isKnownElsewhere = name == "known_peers" || name.hasPrefix("list.") || name.hasPrefix("env.")
         guard isKnownElsewhere else {
             return TemplateError(

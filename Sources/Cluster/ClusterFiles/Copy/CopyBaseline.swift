@@ -9,17 +9,34 @@ package struct CopyBaseline {
         var info: FileInfo
         var target: String?
         var children: [Entry] = []
+
+        var files: [Entry] { info.kind == .regular ? [self] : children.flatMap(\.files) }
     }
 
     private let enclosure: Enclosure
     private let directory: String
     private var top: [Entry] = []
+    /// Where the contents of files are that the snapshot lacks, by the file's path.
+    private var sources: [String: String] = [:]
 
     /// Looks at the files as they are now.
     package init(of enclosure: Enclosure, _ layout: Layout) throws(SystemCallError) {
         self.enclosure = enclosure
         directory = layout.directory
         top = [try scan(enclosure.mirror), try scan(enclosure.temporaryFolder)]
+    }
+
+    /// Takes the files as they are now for the baseline. The snapshot stays as it is, because other copies share it.
+    package mutating func keepChanges(copyingTo folder: String) throws(SystemCallError) {
+        let before = Dictionary(top.flatMap(\.files).map { ($0.path, $0.info) }) { first, _ in first }
+        top = try top.map(\.path).map(scan)
+        for file in top.flatMap(\.files) where file.info != before[file.path] {
+            let source = sources[file.path] ?? "\(folder)/\(sources.count)"
+            try Directory.createParents(of: source)
+            try File.remove(source)
+            try File.copy(file.path, to: source)
+            sources[file.path] = source
+        }
     }
 
     /// Deletes new files, and replaces changed and deleted ones by those of the snapshot. No process of the copy may run.
@@ -56,7 +73,8 @@ package struct CopyBaseline {
         if let target = entry.target {
             try Directory.createLink(entry.path, to: target)
         } else {
-            try File.copy(enclosure.snapshot + entry.path.dropFirst(enclosure.mirror.count), to: entry.path)
+            let original = enclosure.snapshot + entry.path.dropFirst(enclosure.mirror.count)
+            try File.copy(sources[entry.path] ?? original, to: entry.path)
         }
         entry.info = try FileInfo(at: entry.path)
     }

@@ -8,6 +8,7 @@ import Posix
 //     TemplateWalk     reads the template's folder
 //     TemplateFolder   has NodeTemplate fill in the placeholders, and writes the resulting NodeFiles
 //     InstalledFiles   records what was written, so that an update replaces no file that the user has edited
+//     InitRecord       keeps the id that the hook `init` has printed, and the files that it has made
 
 /// The template of the nodes, with the permissions of its files.
 package struct TemplateFolder: Sendable {

@@ -131,6 +131,7 @@ final class Cluster {
     func insert(_ node: Node) {
         let place = nodes.firstIndex { $0.number > node.number } ?? nodes.endIndex
         nodes.insert(node, at: place)
+        hooks.initHook.loadID(of: node)
         let settings = node.settings
         names[node.name] = node.name
         if settings.isPublic, let address = try? WebSocketURL(settings.address) { names[address.place] = node.name }

@@ -34,6 +34,8 @@ final class Hooks {
     /// The name of the running hook.
     var running: String? { jobs.first?.hook.rawValue }
 
+    var initHook: InitHook { InitHook(cluster: cluster) }
+
     private var plan: HookPlan { cluster.setup.plan.hooks }
 
     /// Whether the cluster has any members yet.
@@ -55,9 +57,9 @@ final class Hooks {
 
     /// Starts the next hook that is due. Called at the end of each turn in which anything has changed.
     func runDue() {
-        guard jobs.isEmpty, cluster.shutdown == nil, cluster.setup.canStart,
-            let first = cluster.nodes.first(where: { $0.membership != .member })
-        else { return }
+        guard jobs.isEmpty, cluster.shutdown == nil, cluster.setup.canStart else { return }
+        if initHook.isAwaited { initialise() }
+        guard jobs.isEmpty, let first = cluster.nodes.first(where: { $0.membership != .member }) else { return }
         guard hasMembers else {
             guard failures.isEmpty, cluster.formation.readyCount == cluster.nodes.count else { return }
             return admit(cluster.nodes, by: .ready, in: first)
@@ -70,6 +72,22 @@ final class Hooks {
             admit(plan.commands[.added] == nil ? ready : [next], by: .added, in: next)
         } else if !new.contains(where: isPreparedAndComing), let next = new.first(where: isHeldBack) {
             prepare(next)
+        }
+    }
+
+    private func initialise() {
+        do {
+            if let node = try initHook.nextNode() {
+                return run(.initialise, in: node) { [unowned self] problem in
+                    if let problem, cluster.shutdown == nil { initHook.refuseStarts(problem) }
+                }
+            }
+            try initHook.complete()
+            cluster.startGate.releaseWaiting()
+        } catch {
+            let first = cluster.nodes.first(where: \.settings.awaitsID)
+            cluster.events.record(.hookFailed, node: first?.name, message: error.message)
+            initHook.refuseStarts(error.message)
         }
     }
 
@@ -127,7 +145,9 @@ final class Hooks {
     private func startNext() {
         while command == nil, let job = jobs.first {
             if let wanted = wantedCommand(of: job) {
-                command = job.node.run(wanted, timeout: plan.timeout) { [unowned self] in ended($0) }
+                command = job.node.run(wanted, timeout: plan.timeout, splitsOutput: job.hook == .initialise) {
+                    [unowned self] in ended($0)
+                }
                 cluster.meshChanged()
             } else {
                 jobs.removeFirst()
@@ -149,7 +169,9 @@ final class Hooks {
         let omitted = result.lines.count - Self.maxLines
         if omitted > 0 { record("(\(omitted) earlier lines omitted)", of: job) }
         for line in result.lines.suffix(Self.maxLines) { record(line, of: job) }
-        let problem = result.complaint.map { "the hook `\(job.hook.rawValue)` failed in \(job.node.name): \($0)" }
+        var complaint = result.complaint
+        if complaint == nil, job.hook == .initialise { complaint = initHook.accept(result.output, of: job.node) }
+        let problem = complaint.map { "the hook `\(job.hook.rawValue)` failed in \(job.node.name): \($0)" }
         if let problem { cluster.events.record(.hookFailed, node: job.node.name, message: problem) }
         job.done(problem)
         startNext()

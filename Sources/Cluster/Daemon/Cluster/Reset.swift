@@ -32,6 +32,17 @@ struct Reset {
         cluster.isResetting = true
         cluster.options = .afterReset(isTemporaryCopy: cluster.copy != nil)
         cluster.allowsSlowDisks = allowsSlowDisks
+        guard cluster.hooks.initHook.isAwaited else { return stop(beforeRenewingFrom: template) }
+        // A hunt resets its copy right after it has made it. The hook `init` is to run once, so it is not interrupted.
+        wait(timeToInitialise, for: { !cluster.hooks.initHook.isAwaited }) { () throws(APIError) in
+            if let failure = cluster.nodes.filter(\.settings.awaitsID).compactMap(\.failure).first {
+                throw APIError(.conflict, failure)
+            }
+            stop(beforeRenewingFrom: template)
+        }
+    }
+
+    private func stop(beforeRenewingFrom template: TemplateFolder) {
         cluster.hooks.cancel(because: "the cluster is being reset")
         for node in cluster.nodes {
             // A node that gets its stop signal must not wait for the disk until it is killed.
@@ -79,9 +90,10 @@ struct Reset {
         try onDisk(cluster.copy?.restore())
         let all = cluster.nodes.map(\.settings)
         for node in cluster.nodes {
+            try onDisk(cluster.hooks.initHook.prepareReset(of: node))
             let files = try template.render(cluster.setup.plan.values(of: node.settings, among: all))
             cluster.logRotator.forget(cluster.layout.logPath(of: node.name), isToBeDeleted: true)
-            try onDisk(cluster.folders.renew(node.name, files))
+            try onDisk(cluster.folders.renew(node.name, files, keepsInitRecord: node.settings.awaitsID))
             node.resetHistory()
         }
     }
@@ -117,6 +129,8 @@ struct Reset {
     private var areReady: Bool { cluster.formation.readyCount == cluster.nodes.count }
     private var haveJoined: Bool { cluster.nodes.allSatisfy { $0.membership == .member } }
     private var isFormed: Bool { areReady && cluster.meshProgress.mesh.isFormed }
+
+    private var timeToInitialise: Duration { cluster.setup.plan.hooks.timeout * cluster.nodes.count + Self.timeout }
 
     private var timeToStart: Duration {
         let plan = cluster.setup.plan

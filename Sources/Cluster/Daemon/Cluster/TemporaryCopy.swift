@@ -47,6 +47,11 @@ final class TemporaryCopy {
         (held, asked, foreign) = ([], [], SharedMemory.all())
     }
 
+    /// Lets what the hook `init` has written outside the nodes' folders, such as a common certificate, outlast each life.
+    func keepChanges() throws(SystemCallError) {
+        try baseline.keepChanges(copyingTo: "\(root.path)/initialised")
+    }
+
     /// Undoes what a life has left outside the nodes' folders. No process of the copy may run.
     func restore() throws(SystemCallError) {
         try removeSharedMemory()

@@ -77,7 +77,12 @@ extension Node {
     }
 
     /// Runs a hook or a readiness check, with the working directory and the environment of the node's program.
-    func run(_ command: [String], timeout: Duration, done: @escaping (NodeCommand.Result) -> Void) -> NodeCommand {
+    func run(
+        _ command: [String],
+        timeout: Duration,
+        splitsOutput: Bool = false,
+        done: @escaping (NodeCommand.Result) -> Void
+    ) -> NodeCommand {
         do {
             let filled = try cluster.setup.plan.values(of: settings, among: cluster.nodes(visibleTo: self)).fill(
                 command
@@ -89,6 +94,7 @@ extension Node {
                 filled.map { cluster.copy?.enclosure.redirected($0) ?? $0 },
                 like: request,
                 timeout: timeout,
+                splitsOutput: splitsOutput,
                 loop: loop,
                 spawn: { request throws(SpawnError) in
                     try CommandCalls.spawn(request, on: number, cluster.interception.book, loop, syncs: syncObserver)

@@ -21,6 +21,7 @@ extension Node {
             directory: cluster.layout.nodePath(name)
         )
         status.host = settings.host
+        status.id = settings.awaitsID ? nil : settings.id
         status.pid = livePID.map(Int.init)
         status.address = settings.isPublic ? settings.address : nil
         for port in settings.namedPorts { status.ports[port.name] = port.port }

@@ -10,7 +10,8 @@ import WireCalls
 /// Carries out what a node's ``NodeLifecycle`` decides, and tells it what happens.
 final class Node {
     unowned let cluster: Cluster
-    let settings: NodeSettings
+    /// Constant except for the id, which ``InitHook`` sets.
+    var settings: NodeSettings
     /// Whether the node was added with `--private`, whatever the configuration says.
     let isPrivateByRequest: Bool
     let folder: FolderIdentity

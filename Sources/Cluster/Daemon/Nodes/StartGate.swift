@@ -5,7 +5,7 @@ import Supervision
 
 /// Delays the start of a node that depends on a hook, a port or another node.
 ///
-/// - An added node waits for the hook `adding`.
+/// - A new node waits for its id, and an added one also for the hook `adding`.
 /// - A node whose power was cut waits until its files are put back.
 /// - A program that has failed to start waits until old connections have left its port.
 /// - With `mesh: {start: in turn}`, a node starts when the previous one is ready.
@@ -54,6 +54,7 @@ final class StartGate {
 
     /// Whether the node has to wait for a hook, its port or another node.
     private func shouldWait(_ node: Node) -> Bool {
+        if node.settings.awaitsID { return true }
         if cluster.shutdown != nil { return false }
         if node.powerCuts > 0 || cluster.hooks.holdsBack(node) || node.driver.startCondition == .freePort {
             return true

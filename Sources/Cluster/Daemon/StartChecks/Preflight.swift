@@ -180,7 +180,7 @@ struct Preflight {
         return filled
     }
 
-    /// Checks that the programs of hooks and of the readiness check exist. They run only after the nodes have started.
+    /// Checks that the programs of hooks and of the readiness check exist. They run only after the folders are made.
     private func checkCommands(in node: NodeSettings, among all: [NodeSettings]) throws(APIError) {
         for (key, command) in setup.plan.commands {
             var node = node
@@ -193,6 +193,7 @@ struct Preflight {
         var files: [Int: [NodeFile]] = [:]
         for node in new {
             files[node.number] = try setup.template.render(setup.plan.values(of: node, among: all))
+            if node.awaitsID { files[node.number]?.append(InitRecord.empty) }
         }
         return files
     }

@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
 import JSON
 import Posix
 import WebSocket
@@ -193,10 +194,11 @@ enum FolderComparison {
 
     /// Whether the file differs from node to node by its nature: the settings, and what the supervisor writes.
     private static func isIndividual(_ name: String) -> Bool {
-        [".env", NodeTemplate.idFile, NodeTemplate.filesRecord].contains(name) || NodeTemplate.isLog(name)
+        [".env", NodeTemplate.idFile, NodeTemplate.filesRecord, NodeTemplate.initRecord].contains(name)
+            || NodeTemplate.isLog(name)
     }
 
-    /// Returns the paths of the regular files, sorted.
+    /// Returns the paths of the regular files, sorted, except those that the hook `init` has made.
     private static func paths(in root: String) throws(SystemCallError) -> [String] {
         var files: [String] = []
         var folders = [(path: "", level: 0)]
@@ -205,7 +207,7 @@ enum FolderComparison {
                 let path = folder.isEmpty ? name : "\(folder)/\(name)"
                 switch try FileInfo.ifExists(at: "\(root)/\(path)")?.kind {
                 case .folder: if level < maxDepth { folders.append((path, level + 1)) }
-                case .regular: files.append(path)
+                case .regular: if try !InitRecord(in: root).hasFile(path) { files.append(path) }
                 case .symbolicLink, .special, nil: break
                 }
             }

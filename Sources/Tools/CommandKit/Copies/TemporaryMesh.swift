@@ -60,6 +60,8 @@ package struct TemporaryMesh {
         (own.basePort, own.hosts) = (plan.basePort, plan.hosts)
         own.worker = plan.worker
         own.lists = plan.lists
+        own.hooks = plan.hooks
+        own.hooks.commands = plan.hooks.commands.filter { $0.key == .initialise }
         for (number, override) in plan.overrides where override.port != nil && override.command == nil {
             own.overrides[number, default: NodeOverride()].port = override.port
         }

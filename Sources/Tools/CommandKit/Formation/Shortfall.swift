@@ -54,13 +54,24 @@ package struct Shortfall {
     /// - Parameter event: what the mesh had to recover from, if anything.
     package func timeout(after event: String? = nil, includingPools: Bool = false) -> Failure {
         let goal = (includingPools ? "converged" : "formed") + (event.map { " after \($0)" } ?? "")
-        let links = "\(status.mesh.links) of \(ReadableText.count(status.mesh.linksExpected, "link"))"
         let details = (lines(includingPools: includingPools) + status.notes).map { "\n  " + $0 }.joined()
         return Failure(
             .timedOut,
-            "timed out: the mesh has not \(goal); \(links)\(details)",
+            "timed out: the mesh has not \(goal); \(summary)\(details)",
             advice: "Check it with: supervisor status\n" + advice(includingPools: includingPools)
         )
+    }
+
+    /// What the mesh lacks first. Links are expected only between ready nodes, so their count can be complete too early.
+    private var summary: String {
+        let progress = status.progress
+        let links = "\(status.mesh.links) of \(ReadableText.count(status.mesh.linksExpected, "link"))"
+        if status.mesh.links < status.mesh.linksExpected { return links }
+        if progress.ready < progress.nodes || progress.ready == 0 {
+            return "\(progress.ready) of \(ReadableText.count(status.nodes.count, "node")) ready"
+        }
+        if status.mesh.hook != nil { return "it waits for a hook" }
+        return status.mesh.isFormed ? links : "no node can dial another"
     }
 
     private func advice(includingPools: Bool) -> String {

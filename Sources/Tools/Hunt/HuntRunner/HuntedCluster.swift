@@ -106,6 +106,7 @@ final class HuntedCluster {
         control.send(call) { [unowned self] answer in
             let result = Result { () throws(Failure) in
                 let bytes = try answer.get()
+                try reporting(client.learnIDs())
                 return try ControlClient.read(ResetResult(parsing: bytes))
             }
             if case .success(let reset) = result { eventCursor = reset.eventCursor }

@@ -21,7 +21,7 @@ import WireCalls
 /// Each `done` is called once, in a later turn of the loop, and within the request's timeout.
 package final class WorkloadClient {
     let plan: HuntPlan
-    let nodes: [NodeSettings]
+    private(set) var nodes: [NodeSettings]
     let layout: Layout
     private let enclosure: Enclosure?
     let transport: Transport
@@ -58,6 +58,13 @@ package final class WorkloadClient {
 
     /// What the commands have met outside the copy.
     package var remarks: [String] { book.remarks.map(\.text) }
+
+    /// Reads the ids that the hook `init` has printed. They outlast resets, so each is read once.
+    package func learnIDs() throws(SystemCallError) {
+        for (index, node) in nodes.enumerated() where node.awaitsID {
+            if let found = try InitRecord(in: layout.nodePath(node.name)).read() { nodes[index].id = found.id }
+        }
+    }
 
     /// Sends a request to one node. A missing key is acknowledged without values.
     package func ask(_ operation: ClientOperation, key: String, at node: Int, done: @escaping (NodeAnswer) -> Void) {

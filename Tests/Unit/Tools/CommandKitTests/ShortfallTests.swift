@@ -39,6 +39,16 @@ import Testing
         }
     }
 
+    @Test func aTimeoutCountsTheLinksOnlyIfSomeAreMissing() {
+        var status = cluster([node(1, .starting), node(2), node(3)], isFormed: false)
+        #expect(Shortfall(status).timeout().message.contains("not formed; 0 of 1 link\n"))
+        status.mesh.links = 1
+        #expect(Shortfall(status).timeout().message.contains("not formed; 2 of 3 nodes ready\n  node-1 is starting"))
+        status.nodes[0].state = .ready
+        status.mesh.hook = "ready"
+        #expect(Shortfall(status).timeout().message.contains("not formed; it waits for a hook\n"))
+    }
+
     @Test func onlyAFailedNodeMakesAWaitUseless() {
         var nodes = [node(1), node(2, .failed), node(3, .stopped), node(4, .paused)]
         nodes[1].reason = "gave up after 2 restarts in 30 s"

@@ -1,0 +1,95 @@
+import ClusterConfig
+import Posix
+
+/// The results of the hook `init` in a node: its id, and a copy of the files that the hook has made.
+///
+/// The record lies in the node's folder, so it is kept, moved and deleted together with the keys.
+package struct InitRecord {
+    /// How far a node with an id has come. The stage is the name of the id's file, so one rename changes it.
+    package enum Stage: String, CaseIterable, Sendable {
+        /// The template's files that contain ids are still missing.
+        case printed = "id.printed"
+        /// After a reset, the hook's own files are missing, too.
+        case reset = "id.reset"
+        case complete = "id"
+    }
+
+    /// The record of a new node. Its presence allows the hook to run.
+    package static let empty = NodeFile(path: NodeTemplate.initRecord, contents: [], kind: .folder, mode: 0o700)
+
+    private let folder: String
+    package var path: String { "\(folder)/\(NodeTemplate.initRecord)" }
+    private var copies: String { "\(path)/files" }
+
+    package init(in folder: String) {
+        self.folder = folder
+    }
+
+    package func exists() throws(SystemCallError) -> Bool { try FileInfo.ifExists(at: path) != nil }
+
+    /// Returns nil until the hook has succeeded.
+    package func read() throws(SystemCallError) -> (id: String, stage: Stage)? {
+        for stage in Stage.allCases where try FileInfo.ifExists(at: path(of: stage)) != nil {
+            let line = try File.read(path(of: stage), limitInBytes: PrintedID.maxBytes + 1)
+            if case .valid(let id) = PrintedID(lines: [String(decoding: line, as: UTF8.self)]) { return (id, stage) }
+        }
+        return nil
+    }
+
+    /// Records a successful hook: first the files that are not as the template has made them, then the id.
+    package func save(id: String, template: TemplateFolder) throws(SystemCallError) {
+        let installed = InstalledFiles(in: folder)
+        let own = [NodeTemplate.idFile, NodeTemplate.filesRecord, NodeTemplate.initRecord]
+        try Tree.deleteAny(copies)
+        try Directory.create(copies, mode: 0o700)
+        try Self.copy(from: folder, to: copies) { file throws(SystemCallError) in
+            if own.contains(file) || NodeTemplate.isLog(file) { return true }
+            guard try installed.mayReplace(file, in: folder) else { return false }
+            // The hook may have changed only the mode, as of a key or a script.
+            return try FileInfo(at: "\(folder)/\(file)").mode == template.mode(of: file)
+        }
+        try File.replace(path(of: .printed), with: Array("\(id)\n".utf8), isDurable: false)
+    }
+
+    /// Does nothing until the hook has succeeded.
+    package func move(to stage: Stage) throws(SystemCallError) {
+        if let present = try read()?.stage { try File.rename(path(of: present), to: path(of: stage)) }
+    }
+
+    /// Whether the hook has made or changed the file at this path in the node's folder.
+    package func hasFile(_ file: String) throws(SystemCallError) -> Bool {
+        try FileInfo.ifExists(at: "\(copies)/\(file)") != nil
+    }
+
+    /// Puts the hook's files back into the node's folder.
+    package func restoreFiles() throws(SystemCallError) {
+        try Self.copy(from: copies, to: folder) { _ in false }
+    }
+
+    private func path(of stage: Stage) -> String { "\(path)/\(stage.rawValue)" }
+
+    /// Copies a tree over another without following links. Leaves out sockets, pipes and devices.
+    private static func copy(
+        from source: String,
+        to target: String,
+        under prefix: String = "",
+        except isLeftOut: (String) throws(SystemCallError) -> Bool
+    ) throws(SystemCallError) {
+        for file in try Directory.list("\(source)/\(prefix)").map({ prefix + $0 }) where try !isLeftOut(file) {
+            let original = "\(source)/\(file)"
+            let place = "\(target)/\(file)"
+            let info = try FileInfo(at: original)
+            let merges = try FileInfo.ifExists(at: place)?.kind == .folder && info.kind == .folder
+            if merges { Directory.makeWritable(place) } else { try Tree.deleteAny(place) }
+            switch info.kind {
+            case .regular: try File.copy(original, to: place)
+            case .symbolicLink: try Directory.createLink(place, to: try Directory.linkTarget(original))
+            case .special: continue
+            case .folder:
+                if !merges { try Directory.create(place, mode: 0o700) }
+                try copy(from: source, to: target, under: file + "/", except: isLeftOut)
+                try File.setMetadata(of: place, like: info)
+            }
+        }
+    }
+}

@@ -1,0 +1,117 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import Posix
+
+/// Gives new nodes their ids. A node's files and command may name the ids of all others, so this takes two rounds:
+///
+/// 1. ``Hooks`` runs `init` in one node after the other, and each result goes into the node's `InitRecord`.
+/// 2. Each node gets the template's files that contain ids. Then ``StartGate`` lets the nodes start.
+///
+/// Only the records say how far this has come, so the next daemon continues where a killed one has stopped.
+struct InitHook {
+    let cluster: Cluster
+
+    private var pending: [Node] { cluster.nodes.filter(\.settings.awaitsID) }
+
+    /// Whether a node is kept from starting because it has no id.
+    var isAwaited: Bool {
+        cluster.setup.plan.hooks.givesIDs && pending.contains { $0.lifecycle.state == .starting && $0.process == nil }
+    }
+
+    /// Gives a node the id in its folder, if it is initialised.
+    func loadID(of node: Node) {
+        guard node.settings.awaitsID else { return }
+        DaemonLog.noting { () throws(SystemCallError) in
+            if let found = try record(of: node).read(), found.stage == .complete { node.settings.id = found.id }
+        }
+    }
+
+    /// Returns the next node in which the hook has to run; nil if all have printed their ids.
+    func nextNode() throws(APIError) -> Node? {
+        for node in pending {
+            guard try onDisk(node, cluster.folders.isOurs(node.name, node.folder)) else {
+                let advice = "put it back, or type: supervisor remove \(node.number)"
+                throw APIError(
+                    .conflict,
+                    "the hook `init` cannot run, because the folder of \(node.name) is gone; \(advice)"
+                )
+            }
+            if try onDisk(node, record(of: node).read()) != nil { continue }
+            if try onDisk(node, record(of: node).exists()) { return node }
+            let older = pending.map(record).filter { (try? $0.exists()) == false }
+            throw APIError(
+                .conflict,
+                "\(node.name) has no id: it is older than the hook `init`, which might overwrite its keys. Delete the nodes "
+                    + "with `supervisor down`, or let the hook run in them with: mkdir "
+                    + older.map { ReadableText.forShell($0.path) }.joined(separator: " ")
+            )
+        }
+        return nil
+    }
+
+    /// Records the output of a hook that has exited with code 0. Returns what is wrong, or nil.
+    func accept(_ output: [String], of node: Node) -> String? {
+        switch PrintedID(lines: output) {
+        case .invalid(let reason): return reason
+        case .valid(let id):
+            do {
+                try record(of: node).save(id: id, template: cluster.setup.template)
+                return nil
+            } catch {
+                return "cannot keep its id and its files: \(error)"
+            }
+        }
+    }
+
+    /// Completes the folders, and gives the nodes their ids. All hooks must have run.
+    func complete() throws(APIError) {
+        let nodes = pending
+        let template = try cluster.currentTemplate()
+        var found: [Int: (id: String, stage: InitRecord.Stage)] = [:]
+        for node in nodes { found[node.number] = try onDisk(node, record(of: node).read()) }
+        var all = cluster.nodes.map(\.settings)
+        for index in all.indices { all[index].id = found[all[index].number]?.id ?? all[index].id }
+        if let new = nodes.first(where: { found[$0.number]?.stage == .printed }) {
+            try onDisk(new, cluster.copy?.keepChanges())
+        }
+        for (node, settings) in zip(cluster.nodes, all) {
+            guard let stage = found[node.number]?.stage else { continue }
+            let values = cluster.setup.plan.values(of: settings, among: all)
+            let paths = template.template.pathsWithIDs(values)
+            let files = try template.render(values).filter { paths.contains($0.path) }
+            if stage == .reset { try onDisk(node, record(of: node).restoreFiles()) }
+            if stage != .complete { try onDisk(node, cluster.folders.install(files, in: node.name)) }
+            try onDisk(node, record(of: node).move(to: .complete))
+            if stage == .printed, let twin = cluster.nodes.first(where: { $0.settings.id == settings.id }) {
+                node.warn("has the same id as \(twin.name)", advice: "Let the hook `init` make a key for each node")
+            }
+            node.settings.id = settings.id
+        }
+        cluster.syncFoldersToDisk(of: nodes)
+    }
+
+    /// Gives up the start of all nodes without an id.
+    func refuseStarts(_ reason: String) {
+        for node in pending { cluster.startGate.refuse(node, reason) }
+    }
+
+    /// Notes that a reset is about to empty the node's folder. Before its next start, the node gets its files back.
+    func prepareReset(of node: Node) throws(SystemCallError) {
+        guard node.settings.id != nil else { return }
+        if try !record(of: node).exists() { try InitRecord.empty.create(in: cluster.layout.nodePath(node.name)) }
+        try record(of: node).move(to: .reset)
+        node.settings.id = ""
+    }
+
+    private func record(of node: Node) -> InitRecord { InitRecord(in: cluster.layout.nodePath(node.name)) }
+
+    private func onDisk<Value>(_ node: Node, _ work: @autoclosure () throws -> Value) throws(APIError) -> Value {
+        do {
+            return try work()
+        } catch {
+            throw APIError(.internalError, "cannot initialise \(node.name): \(error)")
+        }
+    }
+}

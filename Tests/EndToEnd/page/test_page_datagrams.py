@@ -91,6 +91,18 @@ def test_the_page_names_sockets_messages_and_what_faults_do_not_reach(pair, tmp_
         page.wait("document.getElementById('findings').textContent.includes('Unix socket door')")
 
 
+def test_the_page_shows_who_sends_how_much_and_nothing_of_transactions(pair, tmp_path):
+    with showing(pair.do("ui").strip(), tmp_path / "profile") as page:
+        page.wait("document.querySelectorAll('.flow:not(.idle)').length === 2 && document.querySelectorAll('.flow-label').length === 2")
+        page.wait("document.querySelector('.items small')?.textContent.endsWith('B/s')")
+        page.value("select({ node: 'node-1' })")
+        page.wait("document.querySelector('[data-fact=received]')")
+        shown = page.value("document.body.innerText").lower()
+        assert not [word for word in ("send", "lesson", "pool", "transaction") if word in shown]
+        pair.do("partition", 1, 2)
+        page.wait("!document.querySelector('.flow')")
+
+
 def test_the_controls_of_a_link_keep_and_change_the_faults_of_datagrams(pair, tmp_path):
     def has_faults(*expected):
         def ways():
@@ -123,3 +135,4 @@ def test_a_recording_keeps_hosts_datagrams_and_warnings(pair, tmp_path):
         page.value("select({ node: 'node-2' })")
         shows_fact(page, "host", pair.node(2)["host"])
         assert "Unix socket door" in page.text("#findings")
+        assert page.value("mesh.hasNoPools && mesh.trafficAt(0).flows.length") == 2

@@ -30,6 +30,8 @@ static const struct page_file files[] = {
 #include "entry.h"
 #define EMBEDDED "files/filter.js"
 #include "entry.h"
+#define EMBEDDED "files/flows.js"
+#include "entry.h"
 #define EMBEDDED "files/graph.js"
 #include "entry.h"
 #define EMBEDDED "files/layout.js"

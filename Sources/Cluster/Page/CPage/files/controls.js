@@ -89,11 +89,15 @@ class Controls {
 
     const missed = this.mesh.missedBefore(time, 1000);
     const parts = [count(names.length, 'node'), count(links, 'link') + (links > 0 && names.length > RING_UP_TO ? ' in bundles' : '')];
+    const rate = this.mesh.trafficAt(time).flows.reduce((sum, flow) => sum + flow.rate, 0);
+    if (rate && this.mesh.hasNoPools) parts.push(byteRate(rate));
     if (missed) parts.push(`${count(missed, 'message')} a second not shown`);
     setText(byId('counts'), parts.map((part) => part.replaceAll(' ', '\u00a0')).join('  '));
     this.#speak(verdict.time, time);
     byId('slow-motion').setAttribute('aria-pressed', Boolean(slowMotion));
     byId('heal').disabled = !faulty;
+    document.body.classList.toggle('no-pools', this.mesh.hasNoPools);
+    document.body.classList.toggle('no-send', this.mesh.cannotSend);
   }
 
   // Tells a screen reader how the mesh is, once that has settled.
@@ -103,6 +107,7 @@ class Controls {
 
   // To the selected node or to any, so that waves come from everywhere.
   #send() {
+    if (this.mesh.cannotSend) return;
     const { ready } = this.mesh.health(Infinity);
     this.act('send', { node: this.view.node ?? ready[Math.floor(Math.random() * ready.length)] });
   }

@@ -64,6 +64,7 @@
  * @property {string | null} type
  * @property {string | null} text
  * @property {string} [hex]
+ * @property {string} [readable]
  * @property {number} [bytes] missing if only a fault names the message
  * @property {number} [count]
  * @property {boolean} [datagram]

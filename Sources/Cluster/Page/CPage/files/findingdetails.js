@@ -68,7 +68,7 @@ function factsOf(item) {
     ['fault', item.fault?.text],
     ['match', item.fault && isRecorded && 'inferred: this is the last such message on the link before the fault began'],
     ['size', isRecorded && count(item.bytes, 'byte') + (item.count ? ` in ${count(item.count, 'message')}` : '')],
-    ['text', item.text], ['first bytes', item.hex],
+    ['text', item.hex ? item.readable : item.text], ['first bytes', item.hex],
   ];
 }
 

@@ -27,9 +27,10 @@ class Graph {
     this.bundles = shape('g');
     this.tears = shape('g');
     this.links = shape('g');
+    this.flows = new FlowMap();
     this.nodes = shape('g');
     this.lasso = shape('path', { class: 'lasso' });
-    stage.append(shape('svg', { 'aria-hidden': 'true' }, this.bundles, this.links, this.tears));
+    stage.append(shape('svg', { 'aria-hidden': 'true' }, this.bundles, this.links, this.flows.arrows, this.flows.labels, this.tears));
     this.context = canvasIn(stage);
     stage.append(shape('svg', { role: 'group', 'aria-label': 'Nodes' }, this.nodes, this.lasso));
     this.linkElements = new Map();
@@ -52,10 +53,15 @@ class Graph {
     const { mesh, context } = this;
     const layout = this.#layoutAt(moment);
     const change = `${mesh.revision} ${mesh.changes[lastAt(mesh.changes, moment.time)]?.time}`;
-    if (this.#rests(moment, [layout, change])) return;
+    // Where transactions spread, their waves are the picture.
+    const traffic = mesh.hasNoPools && !moment.wave ? mesh.trafficAt(moment.time) : null;
+    if (this.#rests(moment, [layout, change, traffic?.time])) return;
+    if (change !== this.change || layout !== this.layout || moment.node !== this.selected || traffic !== this.traffic) {
+      this.#showFlows(traffic?.flows ?? [], layout, moment);
+    }
     if (change !== this.change || moment.node !== this.selected) this.#showStates(moment);
     if (change !== this.change || layout !== this.layout) this.#placeElements(layout, moment.time);
-    Object.assign(this, { layout, change, selected: moment.node });
+    Object.assign(this, { layout, change, traffic, selected: moment.node });
 
     context.clearRect(0, 0, this.width, this.height);
     if (moment.wave) this.#paintTree(moment);
@@ -191,6 +197,15 @@ class Graph {
       setAttribute(link, 'data-state', now.state);
       link.toggleAttribute('data-impaired', now.state === 'open' && isImpaired(now));
     }
+  }
+
+  // Of a selected node only its own flows. Short connections carry bytes although their link is mostly closed.
+  #showFlows(flows, layout, { time, node }) {
+    const isDrawn = ({ from, to, rate }) => {
+      const state = this.mesh.linkAt(linkKey(from, to), time)?.state;
+      return (!node || node === from || node === to) && (state === 'open' || (state !== 'cut' && rate > 0));
+    };
+    this.flows.show(flows.filter(isDrawn), layout, this.fontSize);
   }
 
   #createNode(name) {

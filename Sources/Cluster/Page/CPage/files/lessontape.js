@@ -14,13 +14,13 @@ class Tape {
   }
 
   add(event) {
-    if (['log', 'missed'].includes(event.event)) return;
+    if (['log', 'missed', 'traffic'].includes(event.event)) return;
     if (event.event === 'message') {
       if (this.take?.events.length < MOST_TAKE_EVENTS) this.take.events.push({ ...event });
       return;
     }
     const key = `${event.event} ${event.node ?? event.link}`;
-    const gist = (one) => JSON.stringify({ ...one, time: 0, memoryBytes: 0 });
+    const gist = (one) => JSON.stringify({ ...one, time: 0, memoryBytes: 0, sent: 0, received: 0 });
     if (gist(event) !== gist(this.standing.get(key))) this.take?.events.push(event);
     if (event.state === 'closed') this.standing.delete(key); else this.standing.set(key, event);
   }

@@ -28,6 +28,7 @@ class Mesh {
     this.arrangements = [];          // which nodes there are, and the groups a partition makes of them
     this.verdicts = [];              // what the daemon says: formed, converged
     this.missed = [];                // messages that cannot be shown
+    this.traffic = [];               // samples of the bytes between the nodes
     this.log = [];
     this.changes = [];               // moments at which a node, a link or an arrangement changed
     this.revision = 0;               // raised with each of them
@@ -42,6 +43,7 @@ class Mesh {
       case 'link': return this.#addLinkState(event);
       case 'message': return this.#addMessage(event);
       case 'verdict': return this.#addVerdict(event);
+      case 'traffic': insert(this.traffic, event); return;
       case 'missed': return this.#addMissed(event);
       case 'faults':
         return this.#arrange(event.time, { groups: event.partition, slowMotion: event.slowMotion, faulty: event.any });
@@ -73,6 +75,12 @@ class Mesh {
 
   // What is known of a node besides its state.
   factsAt(name, time) { return atOrFirst(this.nodes.get(name).facts, time) ?? {}; }
+
+  trafficAt(time) { return atOrFirst(this.traffic, time) ?? { time: 0, flows: [] }; }
+
+  // What the program is like does not depend on the moment that is shown.
+  get hasNoPools() { return Boolean(this.verdicts.at(-1)?.hasNoPools); }
+  get cannotSend() { return Boolean(this.verdicts.at(-1)?.cannotSend); }
 
   linkAt(key, time) {
     const link = this.links.get(key);
@@ -126,7 +134,7 @@ class Mesh {
     const most = Math.floor(Math.min(KEEP_MESSAGES, KEEP_CHARACTERS / (1 + this.meanLength)));
     const oldest = Math.max(now - KEEP_MS, this.messages.at(-most)?.time ?? 0);
     const drop = (list) => { if (list[1]?.time <= oldest) list.splice(0, Math.max(0, lastAt(list, oldest))); };
-    [this.messages, this.changes, this.arrangements, this.verdicts, this.missed].forEach(drop);
+    [this.messages, this.changes, this.arrangements, this.verdicts, this.missed, this.traffic].forEach(drop);
     this.waves.splice(0, this.waves.length - KEEP_WAVES);
     for (const { states, facts } of this.nodes.values()) { drop(states); drop(facts); }
     for (const { states } of this.links.values()) drop(states);
@@ -171,7 +179,7 @@ class Mesh {
 
   #addFacts(event) {
     const { facts } = this.nodes.get(event.node), last = facts.at(-1);
-    const known = ['pid', 'host', 'port', 'listens', 'restarts', 'transactions', 'memoryBytes', 'reason'];
+    const known = ['pid', 'host', 'port', 'listens', 'restarts', 'transactions', 'memoryBytes', 'reason', 'id', 'sent', 'received'];
     if (!last || known.some((name) => last[name] !== event[name])) insert(facts, event);
   }
 
@@ -223,7 +231,7 @@ class Mesh {
   // Nodes that have converged have every transaction, also those whose way could not be seen.
   #addVerdict(verdict) {
     const last = this.verdicts.at(-1);
-    if (last?.time <= verdict.time && ['formed', 'converged', 'isLinkless'].every((name) => last[name] === verdict[name])) {
+    if (last?.time <= verdict.time && ['formed', 'converged', 'isLinkless', 'hasNoPools', 'cannotSend'].every((name) => last[name] === verdict[name])) {
       last.until = verdict.time;
     } else insert(this.verdicts, verdict);
     if (!verdict.converged) return;

@@ -3,6 +3,7 @@
 // The column beside the graph: the mesh as a whole, or the node, link or message that is selected.
 
 const SHOWN_TRANSACTIONS = 8;
+const SHOWN_FLOWS = 6;
 const SHOWN_LOG_LINES = 40;
 const COLOURS = /\x1b\[[\d;:]*m/g;
 const ERROR_LINE = /^[\w.]*(error|exception|panic)\b/i;
@@ -58,14 +59,15 @@ class Panel {
       (button, [, run]) => { button.onclick = run; button.disabled = !run; });
     list(this.choices, choices, ({ name }) => name, createChoice, updateChoice);
     list(this.items, items, ({ key }) => key,
-      () => element('li', {}, element('button', {}, element('i'), element('span'), element('small'))),
-      (row, { label, value, hue, pressed = false, run }) => {
-        const button = row.firstChild, [mark, name, detail] = button.children;
+      () => element('li', {}, element('button', {}, element('i'), element('span'), element('small'), element('b'))),
+      (row, { label, value, figure = '', hue, pressed = false, run }) => {
+        const button = row.firstChild, [mark, name, detail, bold] = button.children;
         mark.className = hue === undefined ? '' : `wave-${hue}`;
         button.setAttribute('aria-pressed', pressed);
         button.onclick = run;
         setText(name, label);
         setText(detail, value);
+        setText(bold, figure);
       });
     this.#showLog(moment, about);
   }
@@ -79,6 +81,7 @@ class Panel {
   #ofMesh({ time, chosen }) {
     const { waves } = this.mesh, { names } = this.mesh.arrangementAt(time);
     const end = chosen ? waves.indexOf(chosen) + SHOWN_TRANSACTIONS / 2 : lastAt(waves, time, 'start') + 1;
+    if (this.mesh.hasNoPools && waves.length === 0) return this.#ofTraffic(time);
     return {
       heading: end > 0 ? 'Transactions' : '',
       items: waves.slice(Math.max(0, end - SHOWN_TRANSACTIONS), end).reverse().map((one) => ({
@@ -89,9 +92,22 @@ class Panel {
     };
   }
 
+  // A recording has only the counts of its end.
+  #ofTraffic(time) {
+    const { flows, time: counted } = this.mesh.trafficAt(time);
+    const part = flows.length > SHOWN_FLOWS ? `, the top ${SHOWN_FLOWS} of ${flows.length}` : '';
+    return {
+      heading: flows.length ? `Bytes sent${part}` : '',
+      items: flows.slice(0, SHOWN_FLOWS).map(({ from, to, sent, rate }) => ({
+        key: `${from} ${to}`, label: `${from} → ${to}`, value: counted > time ? `by ${clockTime(counted)}` : byteRate(rate), figure: byteCount(sent),
+        run: () => this.select({ link: linkKey(from, to) }),
+      })),
+    };
+  }
+
   #ofNode({ node: name, time }) {
     const { state } = this.mesh.nodeAt(name, time);
-    const { pid, host, port, listens, memoryBytes, restarts, transactions, reason } = this.mesh.factsAt(name, time);
+    const { id, pid, host, port, listens, memoryBytes, restarts, transactions, sent, received, reason } = this.mesh.factsAt(name, time);
     const links = [...this.mesh.links.values()].filter(({ ends }) => ends.includes(name));
     const possible = ACTIONS[state] ?? [], ask = (verb) => this.act(verb, { node: name });
     const run = (verb) => () => (verb === 'remove' ? confirmRemoval(name, () => ask(verb)) : ask(verb));
@@ -101,8 +117,10 @@ class Panel {
       title: name, about: [name], text: reason ?? '',
       facts: [['state', state], ['pid', pid ?? '–'], ['port', port],
         ['memory', memoryBytes ? `${(memoryBytes / 1e6).toFixed(1)} MB` : '–'],
-        ['transactions', transactions], ['restarts', restarts],
-        host && host !== 'localhost' && ['host', host], typeof listens === 'string' && ['listens on', listens || 'nothing']].filter(Boolean),
+        !this.mesh.hasNoPools && ['transactions', transactions], ['restarts', restarts], host && host !== 'localhost' && ['host', host],
+        ...typeof sent === 'number' ? [['sent', byteCount(sent)], ['received', byteCount(received)]] : [],
+        typeof listens === 'string' && ['listens on', listens || 'nothing'],
+        id && ['id', id]].filter(Boolean),
       actions: this.source.isLive ? actions : [],
       heading: links.length ? 'Links' : '',
       items: links.map(({ key, ends }) => ({
@@ -119,8 +137,9 @@ class Panel {
     const ends = key.split(' '), isCut = state === 'cut', { isLive } = this.source;
     const choice = (name, member, value, values, describe) => (
       { name, value, values, describe, choose: (chosen) => impair({ [member]: chosen }) });
+    const bytes = this.mesh.trafficAt(time).flows.filter(({ from, to }) => linkKey(from, to) === key).map(describeFlow).sort();
     return {
-      title: ends.join(' – '), about: ends,
+      title: ends.join(' – '), about: ends, text: bytes.join('\n'),
       facts: isLive ? [['state', state]] : [['state', state], ['delay', `${delayMs} ms`], ['loss', percent(loss)],
         ...ofDatagrams ? [['duplicated', percent(duplicate)], ['reordered', percent(reorder)]] : []],
       actions: isLive ? [[isCut ? 'restore' : 'cut', () => impair({ cut: !isCut })]] : [],
@@ -181,7 +200,7 @@ class Panel {
 
 function confirmRemoval(name, remove) {
   const dialog = element('dialog', { closedby: 'any', onclose: () => dialog.remove(), onkeydown: (event) => event.stopPropagation() },
-    element('h2', {}, `Remove ${name}?`), element('p', {}, 'This deletes its folder, with its transactions and its log.'),
+    element('h2', {}, `Remove ${name}?`), element('p', {}, 'This deletes its folder, with its data and its log.'),
     element('form', { method: 'dialog' }, element('button', { class: 'primary' }, 'Keep'), ' ',
       element('button', { id: 'remove', onclick: remove }, 'Remove')));
   document.body.append(dialog);
@@ -236,6 +255,10 @@ function updateChoice(label, { value, values, describe, choose }) {
 }
 
 const percent = (share) => `${Math.round(100 * share)} %`;
+
+function describeFlow({ from, to, sent, received }) {
+  return `${nodeNumber(from)} → ${nodeNumber(to)}  ${byteCount(sent)} sent${received === null ? '' : `, ${byteCount(received)} received`}`;
+}
 
 function describeLink(link) {
   if (link?.state !== 'open') return link?.state ?? 'closed';

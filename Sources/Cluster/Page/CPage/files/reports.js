@@ -6,13 +6,14 @@
 // Events have `event` and `time`, in milliseconds since the epoch with fractions:
 //
 //   node      node, state, reason
-//   facts     node, pid, host, port, listens, restarts, memoryBytes, transactions; null where unknown
+//   facts     node, id, pid, host, port, listens, restarts, memoryBytes, transactions, sent, received; null where unknown
+//   traffic   flows; see flows.js
 //   link      link ("node-1 node-2"), state (open, closed, cut), delayMs, loss, rate, duplicate, reorder
 //   message   id, from, to, type, bytes, text, transaction, latencyMs, lost, and if true: datagram, duplicated,
 //             reordered; told when it is sent. A message without a type has a name in its place
 //   faults    partition (groups of nodes), slowMotion (every link takes a second longer), any
-//   verdict   formed, converged, isLinkless (no links are required), hasNoPools; what the daemon says about the mesh as
-//             a whole
+//   verdict   formed, converged, isLinkless (no links are required), hasNoPools, cannotSend; what the daemon says about
+//             the mesh as a whole
 //   log       node, level, text, kind, isWarning; lines of one kind can be gathered
 //   missed    count; messages that cannot be shown. With `since`, nobody watched from then on
 
@@ -33,12 +34,14 @@ class Reports {
     this.faults = { partition: [], down: [], links: [] };
     this.apart = () => false;     // whether faults cut the link of two nodes
     this.impaired = new Map();    // "node-1 node-2" → the faults of that direction
-    this.hasNoPools = false;      // whether the nodes take other requests than transactions
+    this.hasNoPools = false;
+    this.cannotSend = false;
+    this.flows = null;            // the latest sample
   }
 
   // Tells what happened up to now. Events before `start` only say how things were then.
   past({ status, events, messages }, start) {
-    this.hasNoPools = Boolean(status.sample);
+    this.#learnProgram(status);
     const known = new Set(events.map(({ node }) => node));
     for (const { name, state } of status.nodes) if (!known.has(name)) this.#setState(name, state, start);
     // Events tell of partitions only, the status of all faults there are now.
@@ -53,8 +56,10 @@ class Reports {
   }
 
   // A status holds from `time` on, its faults perhaps for longer.
-  status({ mesh, nodes, sample }, time, faultsSince = time) {
-    this.hasNoPools = Boolean(sample);
+  status(status, time, faultsSince = time) {
+    const { mesh, nodes } = status;
+    this.#learnProgram(status);
+    this.#tellTraffic(nodes, time);
     // Events come another way and may have overtaken the status.
     const isOld = (name) => this.changed.get(name) >= time;
     for (const { name, state } of nodes) if (!isOld(name)) this.#setState(name, state, time);
@@ -68,6 +73,7 @@ class Reports {
       this.tell({
         event: 'facts', time: isOld(name) ? this.changed.get(name) : time, node: name, pid, host: node.host, port,
         listens: socketsOf(node), restarts, transactions, memoryBytes, reason,
+        id: node.id, sent: node.bytes_sent, received: node.bytes_received,
       });
     }
     this.#learnLinks({ mesh, nodes });
@@ -76,13 +82,26 @@ class Reports {
     this.#tellVerdict(mesh, nodes.filter(({ state }) => state === 'ready').length, time);
   }
 
+  // The status of an earlier release has only `sample`.
+  #learnProgram({ sample, has_pools: hasPools = !sample, takes_submissions: canSend = true }) {
+    this.hasNoPools = !hasPools;
+    this.cannotSend = !canSend;
+  }
+
+  #tellTraffic(nodes, time) {
+    const sample = sampleFlows(nodes, time, this.flows);
+    if (!sample) return;
+    this.flows = sample;
+    this.tell({ event: 'traffic', ...sample });
+  }
+
   // The daemon calls programs without links formed and converged, since scripts have nothing to wait for. That does not
   // mean that a transaction has reached them all.
   #tellVerdict({ formed, converged, links_expected: expected }, ready, time) {
     const isLinkless = formed && expected === 0 && ready > 1;
     this.tell({
       event: 'verdict', time, isLinkless, formed: formed && !isLinkless, converged: isLinkless && converged ? null : converged,
-      hasNoPools: this.hasNoPools,
+      hasNoPools: this.hasNoPools, cannotSend: this.cannotSend,
     });
   }
 
@@ -117,7 +136,8 @@ class Reports {
     const { id: transaction = null, missed = false } = type === 'TRANSACTION' ? this.#identify(text ?? '') : {};
     this.tell({
       event: 'message', id: cursor, time, from, to, type: type ?? nameOf(entry), bytes, lost, transaction, missed,
-      text: text ?? (hex ? firstBytes(entry, Infinity) : ''), latencyMs: 1000 * seconds, delayMs: 1000 * delay,
+      text: hex ? [entry.readable, firstBytes(entry, Infinity)].filter(Boolean).join('\n\n') : text ?? '',
+      latencyMs: 1000 * seconds, delayMs: 1000 * delay,
       datagram, duplicated, reordered,
     });
   }
@@ -208,8 +228,8 @@ class Reports {
 }
 
 // Names a message without a type by the beginning of its text, or by its size and its first bytes.
-function nameOf({ text, hex, bytes }) {
-  const characters = [...(text ?? '').trim().replace(/[\s\p{Cc}]+/gu, ' ')];
+function nameOf({ text, readable, hex, bytes }) {
+  const characters = [...((hex ? readable : text) ?? '').trim().replace(/[\s\p{Cc}]+/gu, ' ')];
   if (characters.length > NAME_CHARACTERS) return `${characters.slice(0, NAME_CHARACTERS).join('')}…`;
   return characters.join('') || (hex ? `${bytes} B: ${firstBytes({ hex, bytes }, NAME_BYTES)}` : count(bytes, 'byte'));
 }

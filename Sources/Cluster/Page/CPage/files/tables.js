@@ -10,15 +10,18 @@ class Tables {
     this.nodes = element('tbody');
     this.messages = element('ul', { 'aria-label': 'Messages on their way' });
     const titles = ['Node', 'State', 'Links', 'Transactions'].map((title) => element('th', { scope: 'col' }, title));
+    this.lastTitle = titles.at(-1);
     const head = element('thead', {}, element('tr', {}, ...titles));
     parent.append(element('table', {}, element('caption', {}, 'All nodes'), head, this.nodes), this.messages);
   }
 
   show(moment, { names, neighbours }) {
+    const { hasNoPools } = this.mesh;
+    setText(this.lastTitle, hasNoPools ? 'Bytes sent' : 'Transactions');
     list(this.nodes, names, (name) => name, () => element('tr', {}, ...Array.from({ length: 4 }, () => element('td'))),
       (row, name) => {
-        const { state } = this.mesh.nodeAt(name, moment.time), { transactions } = this.mesh.factsAt(name, moment.time);
-        const values = [name, state, neighbours.get(name), transactions ?? 'unknown'];
+        const { state } = this.mesh.nodeAt(name, moment.time), { transactions, sent } = this.mesh.factsAt(name, moment.time);
+        const values = [name, state, neighbours.get(name), (hasNoPools ? sent : transactions) ?? 'unknown'];
         values.forEach((value, i) => setText(row.children[i], String(value)));
       });
     const flying = [...this.graph.flying(moment)].slice(0, LISTED_MESSAGES).map(({ message }) => message);

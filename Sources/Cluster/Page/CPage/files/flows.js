@@ -1,0 +1,137 @@
+'use strict';
+
+// Who has sent how many bytes to whom. Of a program without transactions, or one that encrypts, this is all that can be
+// shown: an arrow for each direction of a link, as wide as its bytes, and strong while bytes pass.
+
+/**
+ * @typedef {{x: number, y: number}} FlowPoint
+ * @typedef {{from: FlowPoint, via: FlowPoint, to: FlowPoint}} FlowWay
+ * @typedef {{peer: string, bytes_sent: number, bytes_received: number}} PeerBytes
+ * @typedef {{from: string, to: string, sent: number, received: number | null, rate: number | null}} Flow
+ * @typedef {{time: number, flows: Flow[]}} FlowSample The flows with the most bytes come first.
+ */
+
+const FLOW_SAMPLE_MS = 1_000;            // events cause further statuses, and rates over shorter times would flicker
+const MOST_ARROWS = 120;                 // of more flows, the busiest are drawn
+const MOST_FLOW_LABELS = 12;
+const FLOW_GAP = 2.5;                    // between an arrow and its link, which shows the faults and the messages
+const FLOW_STEPS = 16;                   // straight pieces of a bent arrow
+const LABEL_PLACES = [0.5, 0.32, 0.68];  // shares of an arrow at which its label may stand, the best first
+
+/**
+ * Returns `512 B`, `1.5 kB`, `240 MB`.
+ * @param {number} bytes
+ */
+function byteCount(bytes) {
+  const units = ['B', 'kB', 'MB', 'GB', 'TB'];
+  let power = 0;
+  while (bytes / 1000 ** power >= 999.5 && power < units.length - 1) power += 1;
+  const number = bytes / 1000 ** power;
+  return `${number.toFixed(power > 0 && number < 9.95 ? 1 : 0)} ${units[power]}`;
+}
+
+/**
+ * Returns `1.5 kB/s`; empty for a flow at rest.
+ * @param {number | null} rate
+ */
+const byteRate = (rate) => (rate ? `${byteCount(Math.ceil(rate))}/s` : '');
+
+/**
+ * Returns the flows of a status; null if the last sample is too young to be replaced.
+ * @param {{name: string, traffic?: PeerBytes[] | null}[]} nodes
+ * @param {number} time
+ * @param {FlowSample | null} last
+ * @returns {FlowSample | null}
+ */
+function sampleFlows(nodes, time, last) {
+  if (last && time - last.time < FLOW_SAMPLE_MS) return null;
+  const before = new Map(last?.flows.map(({ from, to, sent }) => [`${from} ${to}`, sent]));
+  const peersOf = new Map(nodes.map(({ name, traffic }) => [name, traffic && new Map(traffic.map((one) => [one.peer, one]))]));
+  const flows = nodes.flatMap(({ name: from, traffic }) => (traffic ?? []).map(({ peer: to, bytes_sent: sent }) => {
+    const theirs = peersOf.get(to), added = Math.max(0, sent - (before.get(`${from} ${to}`) ?? 0));
+    const received = theirs ? theirs.get(from)?.bytes_received ?? 0 : null;
+    return { from, to, sent, received, rate: last && 1000 * added / (time - last.time) };
+  }));
+  return { time, flows: flows.filter(({ to, sent }) => sent > 0 && peersOf.has(to)).sort((a, b) => b.sent - a.sent) };
+}
+
+/** The arrows and their labels, as two groups of SVG elements. */
+class FlowMap {
+  constructor() {
+    this.arrows = shape('g', {});
+    this.labels = shape('g', {});
+  }
+
+  /**
+   * @param {Flow[]} flows the busiest first
+   * @param {{size: number, places: Map<string, FlowPoint>}} layout
+   * @param {number} fontSize
+   */
+  show(flows, layout, fontSize) {
+    const shown = flows.slice(0, MOST_ARROWS);
+    // With the square root, a heartbeat stays visible beside a transfer.
+    const weightOf = (/** @type {Flow} */ { sent }) => Math.sqrt(sent / shown[0].sent);
+    // Many equal arrows get thinner, so that together they leave the picture readable.
+    const widest = layout.size * within(1.8 / shown.reduce((sum, flow) => sum + weightOf(flow), 0), 0.1, 0.36);
+    const arrows = shown.flatMap((flow) => {
+      const way = wayBetween(layout, flow.from, flow.to);
+      if (!way) return [];
+      // A straight way begins under its node. Bent ways meet in one point of its edge, where their heads would pile up.
+      const margin = Math.min(0.3, 1.15 * layout.size / distance(way.from, way.to));
+      return [{ flow, way, width: Math.max(1.5, widest * weightOf(flow)), margin }];
+    });
+    this.arrows.replaceChildren(...arrows.map(({ flow, way, width, margin }) => shape('path', {
+      class: flow.rate === 0 ? 'flow idle' : 'flow', 'data-flow': `${flow.from} ${flow.to}`, d: halfArrow(way, width, margin),
+    })).reverse());
+    this.labels.replaceChildren(...flowLabels(arrows, layout, fontSize));
+  }
+}
+
+/**
+ * Returns the point to the right of a way.
+ * @param {FlowWay} way
+ * @param {number} share
+ * @param {number} offset
+ */
+function rightOf(way, share, offset) {
+  const here = along(way, share), ahead = towards(here, along(way, share + 0.01), offset);
+  return { x: here.x - (ahead.y - here.y), y: here.y + (ahead.x - here.x) };
+}
+
+/**
+ * Returns the outline of an arrow that keeps to the right, with one barb, so that the opposite one fits beside it.
+ * @param {FlowWay} way
+ * @param {number} width
+ * @param {number} margin the share of the way that stays free at each end
+ */
+function halfArrow(way, width, margin) {
+  const tip = 1 - margin, neck = Math.max(0.5, tip - (12 + 1.6 * width) / distance(way.from, way.to));
+  const shares = Array.from({ length: FLOW_STEPS + 1 }, (_, i) => margin + (neck - margin) * i / FLOW_STEPS);
+  const corners = [
+    ...[...shares, tip].map((share) => rightOf(way, share, FLOW_GAP)), rightOf(way, neck, FLOW_GAP + 5 + 1.4 * width),
+    ...shares.map((share) => rightOf(way, share, FLOW_GAP + width)).reverse(),
+  ];
+  return `M${corners.map(({ x, y }) => `${x.toFixed(1)} ${y.toFixed(1)}`).join('L')}Z`;
+}
+
+/**
+ * Returns labels that run along the busiest arrows. A label that would cover a node, a label or another link is left out.
+ * @param {{flow: Flow, way: FlowWay, width: number}[]} arrows
+ * @param {{size: number, places: Map<string, FlowPoint>}} layout
+ * @param {number} fontSize
+ */
+function flowLabels(arrows, { size, places }, fontSize) {
+  const taken = [...places.values()].map((centre) => ({ centre, radius: size })), radius = 0.55 * fontSize;
+  return arrows.slice(0, MOST_FLOW_LABELS).flatMap(({ flow, way, width }) => {
+    const others = arrows.filter((other) => linkKey(other.flow.from, other.flow.to) !== linkKey(flow.from, flow.to));
+    const isFree = (/** @type {FlowPoint} */ point) => taken.every((one) => distance(one.centre, point) > one.radius + radius)
+      && others.every((other) => distanceToWay(point, other.way, 4) > FLOW_GAP + other.width + radius);
+    const step = 0.7 * fontSize / distance(way.from, way.to), offset = FLOW_GAP + width + 0.85 * fontSize;
+    const spots = LABEL_PLACES.map((share) => [-2, -1, 0, 1, 2].map((i) => rightOf(way, share + i * step, offset)));
+    const spot = spots.find((points) => points.every(isFree));
+    if (!spot) return [];
+    taken.push(...spot.map((centre) => ({ centre, radius })));
+    const [first, , { x, y }, , last] = spot, degrees = Math.atan((last.y - first.y) / (last.x - first.x)) * 180 / Math.PI;
+    return [shape('text', { class: 'flow-label', dy: '.35em', transform: `translate(${x} ${y}) rotate(${degrees})` }, byteCount(flow.sent))];
+  });
+}

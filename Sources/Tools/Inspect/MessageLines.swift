@@ -85,7 +85,7 @@ struct MessageLines {
     /// Returns the beginning of the message's data, or of its whole text without the type, which has a column of its
     /// own.
     private static func data(of message: NodeMessage, limit: Int) -> String {
-        guard let text = message.text else { return message.readable ?? message.firstBytes }
+        guard let text = message.text, message.hex == nil else { return message.readable ?? message.firstBytes }
         let start = "{\"type\":\"\(message.type ?? "")\","
         guard text.hasPrefix(start) else { return String(text.prefix(limit)) }
         let rest = text.dropFirst(start.count)
@@ -112,7 +112,7 @@ extension NodeMessage {
     /// How many of the first bytes the shown data stands for.
     fileprivate var coveredBytes: Int {
         if readable != nil { return MessageBatch.maxBinaryBytes }
-        return text?.utf8.count ?? hex.map { $0.utf8.count / 2 } ?? .max
+        return hex.map { $0.utf8.count / 2 } ?? text?.utf8.count ?? .max
     }
 
     /// `0c 8a 01`; empty for text.

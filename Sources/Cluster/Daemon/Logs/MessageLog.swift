@@ -17,6 +17,9 @@ final class MessageLog: FollowedLog {
     /// How much text a client gets at a time; the last message may exceed it.
     private static let portionBytes = 64 << 10
 
+    /// A text with more bytes that are not UTF-8 is shown like a binary message.
+    private static let maxInvalidBytes = 2
+
     /// Consecutive messages, encoded as a ``MessageBatch``; or a time without any, which has a cursor of its own.
     private struct Block {
         /// The cursor of the first message.
@@ -131,11 +134,13 @@ final class MessageLog: FollowedLog {
             count: header.count
         )
         message.marks = header.marks.subtracting(.binary)
-        guard isBinary else { return message }
+        // A protocol of text may carry bytes, as HTTP does in its bodies. Decoding makes three of each invalid one.
+        let invalidCount = ((message.text?.utf8.count ?? 0) - entry.text.count) / 2
+        guard isBinary || invalidCount > Self.maxInvalidBytes else { return message }
         let first = entry.text.prefix(NodeMessage.maxHexBytes)
         // The leading 1 keeps a zero behind it.
         message.hex = first.map { String(0x100 + Int($0), radix: 16).dropFirst() }.joined()
-        message.readable = EmbeddedText.find(in: entry.text)
+        message.readable = EmbeddedText.find(in: .init(rebasing: entry.text.prefix(MessageBatch.maxBinaryBytes)))
         return message
     }
 

@@ -25,8 +25,8 @@ package enum EmbeddedText {
     /// Returns the pieces of text with a separator between them; nil if there are none.
     package static func find(in bytes: UnsafeRawBufferPointer) -> String? {
         let pieces = pieces(of: bytes)
-        var shown = pieces.filter { $0.score > chance }
-        if !isPlain(bytes) {
+        var shown = pieces.contains { $0.score > chance } ? pieces : []
+        if !isPlain(bytes, around: pieces) {
             let passages = passages(of: pieces).filter { $0.score >= minPassageScore }
             guard passages.reduce(0, { $0 + $1.score - chance }) >= minEvidence else { return nil }
             shown = pieces.filter { piece in passages.contains { $0.range.contains(piece.range.lowerBound) } }
@@ -37,8 +37,12 @@ package enum EmbeddedText {
 
     /// Whether the message cannot contain ciphertext, half of whose bytes have the highest bit set. Then a short word is
     /// enough.
-    private static func isPlain(_ bytes: UnsafeRawBufferPointer) -> Bool {
-        bytes.count { (0x80..<0xFF).contains($0) } <= 1
+    private static func isPlain(_ bytes: UnsafeRawBufferPointer, around pieces: [Piece]) -> Bool {
+        // MessagePack sets that bit in the length before each string.
+        let lengths = pieces.count {
+            $0.range.lowerBound > 0 && bytes[$0.range.lowerBound - 1] == 0xA0 + $0.range.count
+        }
+        return bytes.count { (0x80..<0xFF).contains($0) } - lengths <= 1
     }
 
     private static func passages(of pieces: [Piece]) -> [Piece] {
@@ -63,9 +67,7 @@ package enum EmbeddedText {
         var pieces: [Piece] = []
         var start = 0
         while start < bytes.count {
-            var piece = run(in: bytes, from: start, upTo: bytes.count)
-            if let counted = countedString(in: bytes, at: start), counted.score >= piece.score { piece = counted }
-            if piece.score >= lengthGain {
+            if let piece = piece(of: bytes, at: start) {
                 pieces.append(piece)
                 start = piece.range.upperBound
             } else {
@@ -75,9 +77,21 @@ package enum EmbeddedText {
         return pieces
     }
 
+    private static func piece(of bytes: UnsafeRawBufferPointer, at start: Int) -> Piece? {
+        let run = run(in: bytes, from: start, upTo: bytes.count)
+        if let counted = countedString(in: bytes, at: start) {
+            // In MessagePack, `true` and the length of the next string read as a letter in UTF-8.
+            if counted.score >= run.score || bytes[counted.range.upperBound] >= 0x80 { return counted }
+        }
+        guard run.score > chance else { return nil }
+        // The tag and the length of a string may happen to be printable.
+        let isBeforeString = (1...3).contains { countedString(in: bytes, at: start + $0)?.score ?? 0 > run.score }
+        return isBeforeString ? nil : run
+    }
+
     /// Returns the text that begins here if the byte before it is its length: by itself, or as in MessagePack.
     private static func countedString(in bytes: UnsafeRawBufferPointer, at start: Int) -> Piece? {
-        guard start > 0 else { return nil }
+        guard start > 0, start < bytes.count else { return nil }
         let length = Int(bytes[start - 1] & 0xE0 == 0xA0 ? bytes[start - 1] & 0x1F : bytes[start - 1])
         guard length > 0, start + length <= bytes.count else { return nil }
         let piece = run(in: bytes, from: start, upTo: start + length)

@@ -1,5 +1,4 @@
 import Basics
-import ControlAPI
 
 // Makes the ``TrappedMessage/summary`` of a message from its size and its beginning.
 
@@ -16,9 +15,6 @@ extension UnsafeRawBufferPointer {
         let size = "\(noun) of \(ReadableText.count(byteCount, "byte"))"
         if isEmpty { return size }
         guard isText else {
-            if let words = EmbeddedText.find(in: Self(rebasing: prefix(MessageBatch.maxBinaryBytes))) {
-                return "\(size) (with \"\(words.prefix(2 * Self.maxSummarisedCharacters))\")"
-            }
             let shown = prefix(Self.maxSummarisedBytes).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }
             return "\(size) (\(shown.joined(separator: " "))\(shown.count < byteCount ? " …" : ""))"
         }

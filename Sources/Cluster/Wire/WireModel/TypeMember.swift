@@ -7,12 +7,12 @@ import JSON
 enum TypeMember {
     private enum Rank: Comparable {
         case none
-        /// `op`, `cmd`: often the type, but also the payload of a replicated log.
-        case operation
-        /// `packet_type`, `eventType`.
-        case suffixed
         /// `body`, `header`: an object that may hold the type.
         case envelope
+        /// `packet_type`, but also `node_type`.
+        case suffixed
+        /// `op`, `cmd`: often the type, but also the payload of a replicated log.
+        case operation
         /// `kind`, `method`.
         case synonym
         /// `msg_type`, `@type`.
@@ -40,7 +40,8 @@ enum TypeMember {
             guard rank > best.rank else { continue }
             if rank == .envelope {
                 if !isNested, let type = find(among: members.inner, isNested: true) { best = (rank, type) }
-            } else if let type = members.string ?? (rank > .operation ? members.value.flatMap(code) : nil), isName(type)
+            } else if let type = members.string ?? (rank != .operation ? members.value.flatMap(code) : nil),
+                isName(type)
             {
                 best = (rank, type)
             }

@@ -39,7 +39,7 @@ private struct Datagrams {
 @Suite struct DatagramQueueTests {
     @Test func eachDatagramIsReportedAsTextOrByItsFirstBytes() throws {
         var way = Datagrams()
-        let binary = String(repeating: "\u{1}", count: 20)
+        let binary = String(repeating: "\u{1}", count: 200)
         #expect(
             [way.send(#"{"type":"PING"}"#), way.send("grüß"), way.send(binary), way.send("")] == [
                 .passes, .passes, .passes, .passes,
@@ -47,7 +47,7 @@ private struct Datagrams {
         )
         #expect(way.send("cut", isCut: true) == .isLost)
         let expected = [
-            #"1>2 PING 15 {"type":"PING"}"#, "1>2  6 grüß", "1>2  20 \(binary.prefix(16))", "1>2  0 ", "!1>2  3 cut",
+            #"1>2 PING 15 {"type":"PING"}"#, "1>2  6 grüß", "1>2  200 \(binary.prefix(192))", "1>2  0 ", "!1>2  3 cut",
         ]
         #expect(try way.recorder.lines(now: way.now) == expected)
     }

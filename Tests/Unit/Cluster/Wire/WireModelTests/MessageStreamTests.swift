@@ -245,11 +245,11 @@ private func frame(
         var talk = Talk()
         talk.say([0x16, 3, 1, 0], .dialler)
         talk.say([UInt8](repeating: 0x41, count: 8), .dialler)
-        talk.say([UInt8](repeating: 0, count: 20), .accepter)
+        talk.say([UInt8](repeating: 0, count: 200), .accepter)
         #expect(talk.dialler.form == .bytes)
         #expect(
             try talk.reported() == [
-                "1>2  12 \u{16}\u{3}\u{1}\0AAAAAAAA", "2>1  20 " + String(repeating: "\0", count: 16),
+                "1>2  12 \u{16}\u{3}\u{1}\0AAAAAAAA", "2>1  200 " + String(repeating: "\0", count: 192),
             ]
         )
     }

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import select
 import signal
 import sys
 
@@ -167,9 +168,14 @@ def test_text_within_bytes_is_shown_and_can_be_searched(hosts):
     assert [message.get("readable") for message in hosts.messages()] == ["d1:ad2:id20:·e1:q9:find_node1:y1:qe", None]
     assert [message["hex"] for message in hosts.messages("--grep", "find_node")] == [query[:16].hex()]
     assert "9:find_node" in hosts.do("messages")
+    two("server = socket.create_server((HOST, 7104))")
+    request = b"POST /raft HTTP/1.1\r\nHost: x\r\nContent-Length: 50\r\n\r\n" + bytes(range(200, 240)) + b"\x09heartbeat"
+    one(f"out = socket.create_connection(({two.host!r}, 7104)); out.sendall({request})")
+    two("server.accept()[0].recv(1)")
+    assert "POST /raft ·heartbeat" in hosts.do("messages")
 
 
-def test_a_type_in_another_member_is_named_filtered_and_dropped(hosts):
+def test_a_type_in_another_member_is_named_filtered_dropped_and_trapped(hosts):
     one, two = hosts
     vote, ping = '{"term": 1, "msg_type": "Vote"}', '{"msg_type": "Ping"}'
     one.send(two, vote)
@@ -180,3 +186,7 @@ def test_a_type_in_another_member_is_named_filtered_and_dropped(hosts):
     one(f"out = socket.create_connection(({two.host!r}, 7103)); out.sendall(b'{vote}\\n{ping}\\n')")
     assert two("server.accept()[0].makefile().readline().strip()") == ping
     assert [message.get("lost", False) for message in hosts.messages("--type", "Vote")] == [False, True, True]
+    with Control(hosts.cluster.directory) as control:
+        control.request("POST", "/v1/traps/mine?type=Ping")
+        eventually(lambda: one.send(two, ping) or select.select([control.sock], [], [], 0)[0], "the trap springs")
+        assert json.load(control.getresponse())["type"] == "Ping"

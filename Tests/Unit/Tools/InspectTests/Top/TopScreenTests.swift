@@ -22,7 +22,7 @@ import Testing
 
     @Test(arguments: [1, 10, 200], [1, 2, 3, 9, 10, 24, 60])
     func everyWindowIsFilledAndNeverExceeded(nodes: Int, rows: Int) {
-        for key in [Key.end, .character("l"), .character("m"), .character("?"), .character("/")] {
+        for key in [Key.end, .character("l"), .character("b"), .character("m"), .character("?"), .character("/")] {
             for columns in [20, 40, 80, 200] {
                 let lines = lines(state(nodes: nodes, key), columns, rows)
                 #expect(lines.count == rows)
@@ -45,12 +45,32 @@ import Testing
         #expect(lines[23].hasSuffix("? help  q quit"))
     }
 
-    @Test func nodesThatTakeOtherRequestsHaveNoColumnOfTransactions() {
+    @Test func nodesWithoutPoolsHaveNoColumnOfTransactions() {
         var status = clusterStatus(of: 3)
-        status.sample = ["type": "read"]
+        status.hasPools = false
         for index in status.nodes.indices { status.nodes[index].transactions = nil }
         let headings = lines(TopState(status, at: .origin), 120, 24)[1]
         #expect(headings.contains("PEERS") && !headings.contains("TRANSACTIONS"))
+    }
+
+    @Test func linksShowTheirBytesAndRatesTheBusiestFirst() {
+        func status(at seconds: Double, sent: Int) -> ClusterStatus {
+            var status = clusterStatus(of: 2)
+            status.hasPools = false
+            status.supervisor = .init(pid: 1, version: Version.current, uptimeSeconds: seconds)
+            for index in status.nodes.indices { status.nodes[index].traffic = PeerTraffic() }
+            status.nodes[0].traffic?["node-2"] = ByteCounts(sent: 5, received: 700)
+            status.nodes[1].traffic?["node-1"] = ByteCounts(sent: sent, received: 5)
+            return status
+        }
+        var state = TopState(status(at: 1, sent: 100), at: .origin)
+        state.take(status(at: 3, sent: 900))
+        _ = state.press(.character("b"))
+        let lines = lines(state, 80, 24).map { $0.split(separator: " ").joined(separator: " ") }
+        #expect(lines[0].hasPrefix("mesh ● formed 2 nodes ready"))
+        #expect(lines[1].contains("RECEIVED SENT") && lines[2].contains("700 B 5 B"))
+        #expect(lines[6].hasPrefix("node-2 node-1 400 B 900 B 700 B ■"))
+        #expect(lines[7] == "node-1 node-2 0 B 5 B 5 B")
     }
 
     @Test func digestsTakeOnlyTheRowsThatAreLeft() {

@@ -81,7 +81,8 @@ final class ObservedNode: NodeDriver {
     }
 
     func hung(_ reason: KillReason) {
-        let isHarmed = reason.missedDeadline != nil && harm.explainsHang
+        let isStopped = node.place == ProcessActivity(state: "T", waitsIn: nil).description
+        let isHarmed = reason.missedDeadline != nil && !isStopped && harm.explainsHang
         if isHarmed, harm.error != nil { isHarmedByProbe = true }
         program.hung(
             reason,
@@ -152,8 +153,8 @@ final class ObservedNode: NodeDriver {
                 loop: node.loop,
                 attempt: { [unowned node] done in
                     // A command that is slow, or lacks a processor, gets more time with each attempt.
-                    let extra = health.isTimeoutStrict ? nil : node.lifecycle.uptime(at: node.loop.now)
-                    return node.run(command, timeout: max(health.timeout, (extra ?? .zero) * 2), done: done)
+                    let waited = health.isTimeoutStrict ? nil : node.lifecycle.silence.map { node.loop.now - $0.since }
+                    return node.run(command, timeout: max(health.timeout, (waited ?? .zero) * 2), done: done)
                 },
                 report: report
             )

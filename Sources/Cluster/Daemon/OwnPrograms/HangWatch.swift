@@ -60,7 +60,7 @@ final class HangWatch {
         vitals.processorTime = processes.compactMap(ProcessorTime.usedWithReapedChildren).reduce(.zero, +)
         vitals.logEnd = OwnProgram(node).logEnd
         // A program may listen long before it has loaded.
-        vitals.isAwaited = node.lifecycle.state != .starting && node.driver.owesAnswer
+        vitals.isAwaited = node.lifecycle.silence?.isLoading == false && node.driver.owesAnswer
         // The sockets are costly to read, and matter only then. If they are unknown, the judge spares the program.
         if vitals.isAwaited { vitals.sockets = try? ProcessTree.socketUse(of: processes) }
         if node.cluster.observer != nil, node.cluster.wire.isActive { vitals.traffic = traffic }

@@ -67,6 +67,8 @@ extension NodeLifecycle {
         /// When the shell should begin to look for evidence of a hang, so that it has enough soon after ``overdueFrom``.
         package let suspectFrom: Instant
         package let overdueFrom: Instant
+        /// Whether the process is new and has never been ready. An adopted one is `starting` until it passes a check, too.
+        package let isLoading: Bool
     }
 
     /// Nil unless a process runs, and its health is checked.
@@ -76,7 +78,12 @@ extension NodeLifecycle {
         let since = incarnation.lastHeartbeat
         let allowed = isStarting ? health.startup : health.timeout
         let calm = max(allowed - health.timeout, health.interval + HangJudge.interval / 2)
-        return Silence(since: since, suspectFrom: since + calm, overdueFrom: since + allowed)
+        return Silence(
+            since: since,
+            suspectFrom: since + calm,
+            overdueFrom: since + allowed,
+            isLoading: isStarting && !incarnation.isAdopted
+        )
     }
 
     /// Handles the armed deadline. If called too early, arms it again.

@@ -46,7 +46,8 @@ extension NodeLifecycle {
     ) -> [LifecycleAction] {
         guard isAtRest, !isRemoved else { return [] }
         lastSpawn = max(lastSpawn, id)
-        let incarnation = Incarnation(id, startedAt: startedAt, at: now)
+        var incarnation = Incarnation(id, startedAt: startedAt, at: now)
+        incarnation.isAdopted = true
         return (paused ? enter(.paused(incarnation)) : enterRunning(incarnation, from: now)) + [.report(.adopted(id))]
     }
 

@@ -120,6 +120,7 @@ extension NodeLifecycle {
         let id: SpawnID
         let startedAt: Instant
         var condition = Condition.starting
+        var isAdopted = false
         /// The beginning of the current period of readiness.
         var readySince: Instant?
         /// The time of the last heartbeat.

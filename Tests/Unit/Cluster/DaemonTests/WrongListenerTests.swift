@@ -13,6 +13,11 @@ import Testing
         #expect(judge([.ipv4(0x7F00_0101, port: 4001), .ipv4(0, port: 80), address]) == nil)
     }
 
+    @Test func aNodeThatDiffersIsAdvisedToNameItsOwnPort() {
+        let found = WrongListener([.ipv4(0, port: 8468)], port: 4001, allowed: [], outlier: "node-1")
+        #expect(found?.advice.hasSuffix("overrides: {node-1: {port: 8468}}") == true)
+    }
+
     @Test func namedPortsAreNoMistake() {
         #expect(judge([.loopbackIPv4(port: 5001)]) == nil)
     }

@@ -76,6 +76,13 @@ struct HangJudgeTests {
         #expect(judge(.asleep) { vitals, _ in vitals.sockets = nil }.finding == .unknown)
     }
 
+    @Test func anAdoptedProcessIsNotExcusedAsLoading() {
+        var node = NodeLifecycle(policy: LifecyclePolicy())
+        _ = node.adopted(Situation.process, startedAt: Situation.now, at: Situation.now)
+        #expect(node.state == .starting && node.silence?.isLoading == false)
+        #expect(Situation.starting.node.silence?.isLoading == true)
+    }
+
     @Test(arguments: [Situation.starting, .ready, .unready])
     func theLifecycleWaitsForEnoughEvidence(_ situation: Situation) throws {
         var node = situation.node

@@ -133,7 +133,8 @@ extension NodeLifecycle {
         if let evidence, evidence < health.timeout {
             return enter(.running(incarnation), until: Deadline(reached.purpose, at: now + HangJudge.interval))
         }
-        let reason: KillReason = isStarting ? .startupTimedOut(health.startup) : .silent(evidence ?? silence)
+        let isLateStart = isStarting && (evidence == nil || !incarnation.isAdopted)
+        let reason: KillReason = isLateStart ? .startupTimedOut(health.startup) : .silent(evidence ?? silence)
         return kill(incarnation, then: .applyPolicy, because: reason)
     }
 }

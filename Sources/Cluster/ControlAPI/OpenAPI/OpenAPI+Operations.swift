@@ -62,6 +62,8 @@ extension Route.Operation {
                 OpenAPI.parameter("for", in: "query", "For how many seconds the nodes have no process.", seconds),
                 OpenAPI.parameter("torn", in: "query", "The share of unsynchronised appends that stays.", share),
             ]
+        case .writeBack:
+            return [OpenAPI.parameter("file", in: "query", "The only file to write back.", ["type": "string"])]
         case .clock:
             let summary = "The offset from the machine's clock; 0 restores it."
             return [OpenAPI.parameter("seconds", in: "query", summary, ["type": "integer", "default": 0])]
@@ -108,7 +110,7 @@ extension Route.Operation {
                 OpenAPI.parameter("follow", in: "query", "Whether to go on with what happens.", follow),
             ] + (self == .events ? [OpenAPI.parameter("messages", in: "query", summary, cursor)] : [])
         case .node, .stop, .pause, .resume, .setFaults, .heal, .releaseTrap, .metrics, .openAPI, .link, .page, .nodes,
-            .faults, .environment, .writeBack:
+            .faults, .environment:
             return []
         }
     }

@@ -32,17 +32,18 @@ static int fetch(pid_t process, const void *place, void *buffer, size_t bytes) {
     return gather(process, &(struct iovec){(void *)place, bytes}, 1, buffer, bytes);
 }
 
-// Returns the size into which a control message has the kernel split the payload (UDP_SEGMENT); 0 if there is none.
-static uint16_t segment_bytes(void *control, size_t bytes) {
-    struct msghdr message = {.msg_control = control, .msg_controllen = bytes};
+int linux_control_message(const struct linux_datagram *datagram, int level, int type, void *value, size_t bytes) {
+    struct msghdr message = {.msg_control = (void *)datagram->control, .msg_controllen = datagram->control_bytes};
+    int is_found = 0;
     for (struct cmsghdr *header = CMSG_FIRSTHDR(&message); header; header = CMSG_NXTHDR(&message, header)) {
-        uint16_t size;
-        if (header->cmsg_level != SOL_UDP || header->cmsg_type != UDP_SEGMENT) continue;
-        if ((char *)CMSG_DATA(header) + sizeof size > (char *)control + bytes) break;
-        memcpy(&size, CMSG_DATA(header), sizeof size);
-        return size;
+        size_t room = (size_t)((char *)message.msg_control + message.msg_controllen - (char *)header);
+        if (header->cmsg_len < CMSG_LEN(0) || header->cmsg_len > room) break;
+        if (header->cmsg_level != level || header->cmsg_type != type) continue;
+        size_t length = header->cmsg_len - CMSG_LEN(0);
+        memcpy(value, CMSG_DATA(header), length < bytes ? length : bytes);
+        is_found = 1;
     }
-    return 0;
+    return is_found;
 }
 
 int linux_datagram_count(const struct linux_call *call) {
@@ -97,7 +98,6 @@ int linux_read_datagram(const struct linux_call *call, int index, void *buffer, 
     memcpy(&datagram->address, (char *)buffer + message.msg_controllen, address_bytes);
     datagram->address_bytes = (socklen_t)address_bytes;
     datagram->payload = (char *)buffer + head;
-    datagram->segment_bytes = segment_bytes(buffer, message.msg_controllen);
     return 0;
 }
 
@@ -106,6 +106,19 @@ int linux_is_batch(const struct linux_call *call) { return call->number == __NR_
 int linux_note_sent_bytes(const struct linux_call *call, int index, unsigned bytes) {
     uint64_t place = call->arguments[1] + index * sizeof(struct mmsghdr) + offsetof(struct mmsghdr, msg_len);
     return linux_write_memory(call->thread, place, &bytes, sizeof bytes) < 0 ? -1 : 0;
+}
+
+// Writes the control message that chooses a datagram's source address.
+static void write_source(struct cmsghdr *header, const struct sockaddr *source) {
+    if (source->sa_family == AF_INET) {
+        struct in_pktinfo origin = {.ipi_spec_dst = ((const struct sockaddr_in *)source)->sin_addr};
+        *header = (struct cmsghdr){CMSG_LEN(sizeof origin), IPPROTO_IP, IP_PKTINFO};
+        memcpy(CMSG_DATA(header), &origin, sizeof origin);
+    } else {
+        struct in6_pktinfo origin = {.ipi6_addr = ((const struct sockaddr_in6 *)source)->sin6_addr};
+        *header = (struct cmsghdr){CMSG_LEN(sizeof origin), IPPROTO_IPV6, IPV6_PKTINFO};
+        memcpy(CMSG_DATA(header), &origin, sizeof origin);
+    }
 }
 
 ssize_t linux_send_datagram(int socket, const struct linux_datagram *datagram, const struct sockaddr *source) {
@@ -118,22 +131,19 @@ ssize_t linux_send_datagram(int socket, const struct linux_datagram *datagram, c
         .msg_control = (void *)datagram->control,
         .msg_controllen = datagram->control_bytes,
     };
-    union {
-        struct cmsghdr header;
-        char bytes[CMSG_SPACE(sizeof(struct in6_pktinfo))];
-    } control = {0};
-    if (source && source->sa_family == AF_INET) {
-        struct in_pktinfo origin = {.ipi_spec_dst = ((const struct sockaddr_in *)source)->sin_addr};
-        control.header = (struct cmsghdr){CMSG_LEN(sizeof origin), IPPROTO_IP, IP_PKTINFO};
-        memcpy(CMSG_DATA(&control.header), &origin, sizeof origin);
-    } else if (source) {
-        struct in6_pktinfo origin = {.ipi6_addr = ((const struct sockaddr_in6 *)source)->sin6_addr};
-        control.header = (struct cmsghdr){CMSG_LEN(sizeof origin), IPPROTO_IPV6, IPV6_PKTINFO};
-        memcpy(CMSG_DATA(&control.header), &origin, sizeof origin);
-    }
+    _Alignas(struct cmsghdr) char control[LINUX_DATAGRAM_CONTROL_BYTES + CMSG_SPACE(sizeof(struct in6_pktinfo))];
     if (source) {
-        message.msg_control = &control;
-        message.msg_controllen = control.header.cmsg_len;
+        // The source goes behind the sender's own control messages, because the last one of a kind counts.
+        size_t used = 0;
+        for (struct cmsghdr *header = CMSG_FIRSTHDR(&message); header; header = CMSG_NXTHDR(&message, header)) {
+            if (header->cmsg_len < CMSG_LEN(0) || header->cmsg_len > datagram->control_bytes - used) return fail(EINVAL);
+            memcpy(control + used, header, header->cmsg_len);
+            used += CMSG_ALIGN(header->cmsg_len);
+        }
+        struct cmsghdr *last = (struct cmsghdr *)(control + used);
+        write_source(last, source);
+        message.msg_control = control;
+        message.msg_controllen = used + last->cmsg_len;
     }
     return sendmsg(socket, &message, datagram->flags | MSG_DONTWAIT | MSG_NOSIGNAL);
 }

@@ -72,6 +72,7 @@ static const struct rule {
     {__NR_bind, LINUX_CALL_BIND, ALWAYS},
     {__NR_listen, LINUX_CALL_LISTEN, ALWAYS},
     {__NR_getsockname, LINUX_CALL_OWN_ADDRESS, ALWAYS},
+    {__NR_getpeername, LINUX_CALL_PEER_ADDRESS, ALWAYS},
     {__NR_fsync, LINUX_CALL_SYNC, ALWAYS},
     {__NR_fdatasync, LINUX_CALL_SYNC, ALWAYS},
     {__NR_sync, LINUX_CALL_SYNC, ALWAYS},

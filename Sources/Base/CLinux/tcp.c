@@ -106,6 +106,16 @@ int linux_find_tcp_socket(const struct sockaddr *local, const struct sockaddr *r
     return 0;
 }
 
+int linux_find_udp_socket(const struct sockaddr *source, const struct sockaddr *destination) {
+    struct inet_diag_req_v2 wanted = {.sdiag_family = source->sa_family, .sdiag_protocol = IPPROTO_UDP, .idiag_states = ~0u};
+    // For UDP the kernel reads the two ends as those of a packet, and not as those of a socket.
+    set_end(source, &wanted.id.idiag_sport, wanted.id.idiag_src);
+    set_end(destination, &wanted.id.idiag_dport, wanted.id.idiag_dst);
+    wanted.id.idiag_if = device_of(destination->sa_family, wanted.id.idiag_dst);
+    wanted.id.idiag_cookie[0] = wanted.id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
+    return ask(wanted, 0, copy_message, &(struct inet_diag_msg){0});
+}
+
 int linux_tcp_user(const struct sockaddr *own, const struct sockaddr *other, uid_t *uid) {
     struct inet_diag_msg message = {0};
     if (find(own, other, &message) < 0) return -1;

@@ -32,6 +32,10 @@ package struct SystemCallError: Error, Equatable, Sendable {
     /// Returns the error for a file of ours that cannot be read as what it should be.
     package static func damaged(_ path: String) -> SystemCallError { SystemCallError("read", path, code: EBADMSG) }
 
+    package static func noFreePort(in range: Range<Int>) -> SystemCallError {
+        SystemCallError("bind", "a port from \(range.lowerBound) to \(range.upperBound)", code: EADDRINUSE)
+    }
+
     /// Returns the same failure with a subject that users recognise: a URL instead of a descriptor.
     package func about(_ subject: String) -> SystemCallError {
         SystemCallError(call, subject, code: code)

@@ -118,8 +118,8 @@ struct MeshCheck {
             do {
                 let address = try WebSocketURL(node.address)
                 let (folder, loopback) = (mesh.layout.nodePath(node.name), mesh.loopback)
-                let actual = loopback.isPlain ? nil : loopback.actualAddresses(of: number, port: address.port).first
-                return CheckedNode(name: node.name, address: address, folder: folder, actualAddress: actual)
+                let actual = loopback.isPlain ? nil : loopback.actualAddresses(of: number, port: address.port)
+                return CheckedNode(name: node.name, address: address, folder: folder, actualAddresses: actual)
             } catch {
                 throw .control("\(node.name) has no WebSocket address: \(error)")
             }

@@ -236,15 +236,6 @@ def test_nodes_find_each_other_by_name_and_names_by_address(hosts):
         socket.gethostbyname("node-2")
 
 
-def test_a_resolver_that_repeats_its_question_is_named(hosts):
-    _, two, _ = hosts
-    question = b"\7\7\1\0\0\1\0\0\0\0\0\0\6node-1\0\0\1\0\1"
-    two(f"s = udp(); s.connect(('127.0.0.1', 53)); s.send({question}); len(s.recv(512))")
-    assert not any("node-2 cannot look up" in note for note in hosts.synced_status()["caveats"])
-    two(f"s.send({question})")
-    assert any("node-2 cannot look up nodes by name" in note for note in hosts.synced_status()["caveats"])
-
-
 def test_broken_questions_do_not_stop_the_answers(hosts):
     one, two, _ = hosts
     question = b"\1\2\1\0\0\1\0\0\0\0\0\0\6node-2\0\0\1\0\1"

@@ -149,6 +149,7 @@ enum linux_call_kind {
     LINUX_CALL_CONNECT,
     LINUX_CALL_SEND,
     LINUX_CALL_OWN_ADDRESS,
+    LINUX_CALL_PEER_ADDRESS,
     LINUX_CALL_SYNC,
     LINUX_CALL_FILE,
     LINUX_CALL_RING_SETUP,
@@ -271,6 +272,9 @@ struct linux_socket_use {
 /// Fills in those of the sockets, given by their inodes, that are of this family and protocol. 0, or -1 and errno.
 int linux_survey_sockets(int family, int protocol, struct linux_socket_use *sockets, size_t count);
 
+/// Looks for the socket that would receive a datagram: 0, or -1 and errno, as from linux_find_tcp_socket.
+int linux_find_udp_socket(const struct sockaddr *source, const struct sockaddr *destination);
+
 // Datagrams.
 
 enum {
@@ -294,9 +298,10 @@ struct linux_datagram {
     size_t payload_bytes;
     const void *control;
     size_t control_bytes;
-    /// The size of the datagrams into which a control message splits the payload; 0 if none does.
-    uint16_t segment_bytes;
 };
+
+/// Copies the first bytes of the datagram's last control message of a kind, and returns whether it has one.
+int linux_control_message(const struct linux_datagram *datagram, int level, int type, void *value, size_t bytes);
 
 /// Returns how many datagrams a call of the kind LINUX_CALL_SEND has.
 int linux_datagram_count(const struct linux_call *call);
@@ -311,7 +316,7 @@ int linux_is_batch(const struct linux_call *call);
 int linux_note_sent_bytes(const struct linux_call *call, int index, unsigned bytes);
 
 /// Sends a datagram without waiting: its size, or -1 and errno. With a `source`, the datagram comes from that address of
-/// this machine, and its control messages are left out.
+/// this machine, whatever its control messages say.
 ssize_t linux_send_datagram(int socket, const struct linux_datagram *datagram, const struct sockaddr *source);
 
 // Packets with descriptors, over Unix sockets.

@@ -18,6 +18,8 @@ package struct InterceptedCall {
         case send
         /// `getsockname`.
         case ownAddress
+        /// `getpeername`.
+        case peerAddress
         /// Waits for the disk, as `fsync` does.
         case sync
         /// Opens a file for writing, gives one a new name, or sets up asynchronous I/O.
@@ -101,17 +103,17 @@ package struct InterceptedCall {
 
     // MARK: Addresses
 
-    /// Returns the address of `bind` or `connect`; nil if it is of an unknown family.
+    /// Returns the address of `bind` or `connect`; nil if it is of an unknown family, or too short.
     package func address() throws(SystemCallError) -> SocketAddress? {
         var storage = sockaddr_storage()
         let count = min(Int(UInt32(truncatingIfNeeded: raw.arguments.2)), MemoryLayout<sockaddr_storage>.size)
         try withUnsafeMutableBytes(of: &storage) { bytes throws(SystemCallError) in
             try read(raw.arguments.1, into: UnsafeMutableRawBufferPointer(rebasing: bytes[..<count]))
         }
-        return SocketAddress(storage)
+        return SocketAddress(storage, length: count)
     }
 
-    /// Stores the result of `getsockname` in the caller's memory.
+    /// Stores the result of `getsockname` or `getpeername` in the caller's memory.
     package func store(_ address: SocketAddress) throws(SystemCallError) {
         var room: socklen_t = 0
         try withUnsafeMutableBytes(of: &room) { bytes throws(SystemCallError) in try read(raw.arguments.2, into: bytes)

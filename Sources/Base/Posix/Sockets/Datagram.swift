@@ -3,7 +3,20 @@ import Glibc
 
 /// A UDP datagram that is about to be sent. It borrows its bytes.
 package struct Datagram {
-    /// Where the sockets of ``send(as:)`` are bound. Nobody sends to these addresses, so such a socket takes no
+    /// The fields of the IP header that a sender can choose and a receiver can read.
+    package struct Header: Equatable, Sendable {
+        /// The TTL of IPv4.
+        package let hopLimit: Int32
+        /// The TOS of IPv4, with the two bits of ECN.
+        package let trafficClass: Int32
+
+        package init(hopLimit: Int32, trafficClass: Int32) {
+            self.hopLimit = hopLimit
+            self.trafficClass = trafficClass
+        }
+    }
+
+    /// Where the sockets of ``socket(borrowing:)`` are bound. Nobody sends to these addresses, so such a socket takes no
     /// datagram from the one whose port it borrows. The second is from the block for discarding (RFC 6666).
     private static let unusedIPv4 = SocketAddress.ipv4(0x7FFF_FFFE, port: 0)
     private static let unusedIPv6 = SocketAddress.ipv6(high: 0x0100 << 48, low: 1, port: 0)
@@ -28,11 +41,63 @@ package struct Datagram {
     /// Whether these are the first bytes for a TCP socket, which the call also connects (TCP Fast Open).
     package var opensConnection: Bool { raw.flags & Int32(MSG_FASTOPEN) != 0 }
 
-    /// Nil if there is none, or if it is of an unknown family.
-    package var address: SocketAddress? { SocketAddress(raw.address) }
+    /// Whether the sender's next call adds to this datagram (MSG_MORE).
+    package var isUnfinished: Bool { raw.flags & Int32(MSG_MORE) != 0 }
 
-    /// The size of the datagrams into which a control message splits the payload; 0 if none does.
-    package var segmentBytes: Int { Int(raw.segment_bytes) }
+    /// Whether the kernel may still read the payload after the call, and tells the sender when it has finished.
+    package var isZeroCopy: Bool { raw.flags & Int32(MSG_ZEROCOPY) != 0 }
+
+    /// Nil if there is none, or if it is of an unknown family.
+    package var address: SocketAddress? { SocketAddress(raw.address, length: Int(raw.address_bytes)) }
+
+    // MARK: Control messages
+
+    /// The size of the datagrams into which a control message splits the payload; nil without such a message.
+    package var segmentBytes: Int? { control(Int32(IPPROTO_UDP), LINUX_UDP_SEGMENT, UInt16(0)).map(Int.init) }
+
+    /// Returns the datagrams into which UDP_SEGMENT splits the payload; without it, only the payload.
+    package func segments(from socket: borrowing FileDescriptor) -> [UnsafeRawBufferPointer] {
+        let size = segmentBytes ?? socket.segmentBytes
+        guard size > 0, payload.count > size else { return [payload] }
+        return stride(from: 0, to: payload.count, by: size).map { .init(rebasing: payload.dropFirst($0).prefix(size)) }
+    }
+
+    /// The source address that the sender has chosen with IP_PKTINFO or IPV6_PKTINFO, with port 0.
+    package var chosenSource: SocketAddress? {
+        let four = control(SOL_IP, IP_PKTINFO, in_pktinfo()).map { UInt32(bigEndian: $0.ipi_spec_dst.s_addr) }
+        let six = control(SOL_IPV6, IPV6_PKTINFO, in6_addr()).map { SocketAddress.ipv6($0, port: 0).unmapped }
+        let chosen = six ?? four.map { .ipv4($0, port: 0) }
+        return chosen?.isAny == true ? nil : chosen
+    }
+
+    /// Returns the header that the datagram gets from its control messages, or else from the socket's options.
+    package func header(
+        from socket: borrowing FileDescriptor,
+        over family: SocketAddress.IPFamily,
+        isMulticast: Bool = false
+    ) -> Header {
+        let names = HeaderNames(family)
+        let hopLimit = control(names.level, names.hopLimitMessage, Int32(0))
+        let trafficClass = control(names.level, names.trafficClass, Int32(0))
+        let usual = socket.option(names.level, isMulticast ? names.multicastHopLimit : names.hopLimit)
+        return Header(
+            // A multicast that stays on its host has the limit 0, which no other datagram may have.
+            hopLimit: hopLimit ?? max(1, usual ?? 1),
+            trafficClass: trafficClass ?? socket.option(names.level, names.trafficClass) ?? 0
+        )
+    }
+
+    private func control<Value>(_ level: Int32, _ type: Int32, _ zero: Value) -> Value? {
+        if raw.control_bytes == 0 { return nil }
+        var raw = raw
+        var value = zero
+        let isFound = withUnsafeMutableBytes(of: &value) {
+            linux_control_message(&raw, level, type, $0.baseAddress, $0.count)
+        }
+        return isFound == 0 ? nil : value
+    }
+
+    // MARK: Sending
 
     /// Changes the destination.
     package mutating func send(to address: SocketAddress) {
@@ -62,17 +127,69 @@ package struct Datagram {
 
     /// Sends the datagram from an address and a port of this machine, without the socket that may be bound there.
     ///
-    /// - Throws: EADDRINUSE if a socket has the port on all addresses and does not share it; EACCES for a privileged port.
-    package func send(as source: SocketAddress) throws(SystemCallError) {
-        let socket = try Self.socket(for: source)
-        try socket.allowSharingPort()
-        if source.ipFamily == .ipv6 { try socket.set(Int32(IPPROTO_IP), IP_FREEBIND, 1, "IP_FREEBIND") }
-        try socket.bind(to: (source.ipFamily == .ipv4 ? Self.unusedIPv4 : Self.unusedIPv6).with(port: source.port ?? 0))
+    /// - Throws: as ``socket(borrowing:)`` does.
+    package func send(as source: SocketAddress, with header: Header?) throws(SystemCallError) {
+        let socket = try Self.socket(borrowing: source)
+        if let header {
+            let names = HeaderNames(source.ipFamily)
+            try socket.set(names.level, names.hopLimit, header.hopLimit, "hop limit")
+            try socket.set(names.level, names.trafficClass, header.trafficClass, "traffic class")
+        }
         try send(from: socket, as: source)
+    }
+
+    /// Creates a socket that can send from an address's port, and receives nothing.
+    ///
+    /// - Throws: EADDRINUSE if a socket has the port on all addresses and does not share it; EACCES for a privileged port.
+    package static func socket(borrowing source: SocketAddress) throws(SystemCallError) -> FileDescriptor {
+        let socket = try socket(for: source)
+        try socket.allowSharingPort()
+        if source.ipFamily == .ipv6 { try socket.set(SOL_IP, IP_FREEBIND, 1, "IP_FREEBIND") }
+        try socket.bind(to: (source.ipFamily == .ipv4 ? unusedIPv4 : unusedIPv6).with(port: source.port ?? 0))
+        return socket
+    }
+
+    package static func canBorrow(_ source: SocketAddress) -> Bool { (try? socket(borrowing: source)) != nil }
+
+    /// Returns whether a socket of this machine would receive a datagram; nil if the kernel cannot tell.
+    package static func hasReceiver(at destination: SocketAddress, from source: SocketAddress) -> Bool? {
+        canFindReceivers ? findsReceiver(at: destination, from: source) : nil
+    }
+
+    /// Whether the kernel can look up UDP sockets. Without its module for that, it reports every socket as missing.
+    package static let canFindReceivers: Bool = {
+        let place = SocketAddress.loopbacks(port: 0)[0]
+        guard let own = try? socket(for: place), (try? own.bind(to: place)) != nil,
+            let address = try? own.localAddress()
+        else { return false }
+        return findsReceiver(at: address, from: address)
+    }()
+
+    private static func findsReceiver(at destination: SocketAddress, from source: SocketAddress) -> Bool {
+        let result = try? source.withSystemAddress { source, _ throws(SystemCallError) in
+            try destination.withSystemAddress { destination, _ in linux_find_udp_socket(source, destination) }
+        }
+        return result == 0
     }
 
     /// Creates a nonblocking UDP socket of the address's family.
     package static func socket(for address: SocketAddress) throws(SystemCallError) -> FileDescriptor {
         try StreamSocket.make(for: address, flags: SOCK_NONBLOCK.rawValue, type: SOCK_DGRAM)
+    }
+}
+
+/// The options and control messages for a ``Datagram/Header`` (ip(7), RFC 3542).
+private struct HeaderNames {
+    let level: Int32
+    let hopLimit: Int32
+    let multicastHopLimit: Int32
+    let hopLimitMessage: Int32
+    let trafficClass: Int32
+
+    init(_ family: SocketAddress.IPFamily) {
+        (level, hopLimit, multicastHopLimit, hopLimitMessage, trafficClass) =
+            family == .ipv4
+            ? (SOL_IP, IP_TTL, IP_MULTICAST_TTL, IP_TTL, IP_TOS)
+            : (SOL_IPV6, IPV6_UNICAST_HOPS, IPV6_MULTICAST_HOPS, IPV6_HOPLIMIT, IPV6_TCLASS)
     }
 }

@@ -10,6 +10,8 @@ package enum IPProtocol: String, Sendable {
 extension FileDescriptor {
     /// Multipath TCP, with which Go listens from version 1.24 on. Older headers lack the number.
     private static let multipathTCP: Int32 = 262
+    /// IP_LOCAL_PORT_RANGE, since Linux 6.3.
+    private static let localPortRange: Int32 = 51
 
     /// Nil for any other socket, and for what is no socket.
     package var ipProtocol: IPProtocol? {
@@ -24,7 +26,12 @@ extension FileDescriptor {
     package var isUnusedTCP: Bool { linux_is_unused_tcp(rawValue) != 0 }
 
     /// Whether the socket has asked to share its port with others.
-    package var sharesPort: Bool { option(SOL_SOCKET, SO_REUSEADDR) == 1 || option(SOL_SOCKET, SO_REUSEPORT) == 1 }
+    package var sharesPort: Bool { reusesAddress || option(SOL_SOCKET, SO_REUSEPORT) == 1 }
+
+    package var reusesAddress: Bool { option(SOL_SOCKET, SO_REUSEADDR) == 1 }
+
+    /// Whether the socket has asked for the errors of ICMP, which otherwise only a connected one gets.
+    package var receivesErrors: Bool { option(SOL_IP, IP_RECVERR) == 1 || option(SOL_IPV6, IPV6_RECVERR) == 1 }
 
     package var mayBroadcast: Bool { option(SOL_SOCKET, SO_BROADCAST) == 1 }
 
@@ -33,6 +40,13 @@ extension FileDescriptor {
 
     /// The size of the datagrams into which the kernel splits what this socket sends; 0 if it does not.
     package var segmentBytes: Int { Int(option(Int32(IPPROTO_UDP), LINUX_UDP_SEGMENT) ?? 0) }
+
+    package var isBlocking: Bool { fcntl(rawValue, F_GETFL) & O_NONBLOCK == 0 }
+
+    /// Returns whether the family of a TCP socket allows it to dial an address.
+    package func canReach(_ address: SocketAddress, from local: SocketAddress) -> Bool {
+        address.family == local.family && (address == address.unmapped || option(SOL_IPV6, IPV6_V6ONLY) == 0)
+    }
 
     package func bind(to address: SocketAddress) throws(SystemCallError) {
         try address.withSystemAddress { pointer, length throws(SystemCallError) in
@@ -43,9 +57,57 @@ extension FileDescriptor {
     /// Gives a TCP socket the address from which it will connect. The kernel chooses the port only then, so that the
     /// ports last as long as without this call.
     package func bind(source: SocketAddress) throws(SystemCallError) {
-        try set(Int32(IPPROTO_IP), IP_BIND_ADDRESS_NO_PORT, 1, "IP_BIND_ADDRESS_NO_PORT")
-        try bind(to: source.with(port: 0))
+        try with(SOL_IP, IP_BIND_ADDRESS_NO_PORT, 1) { () throws(SystemCallError) in try bind(to: source.with(port: 0))
+        }
     }
+
+    /// Binds as if the socket lacked SO_REUSEADDR.
+    package func bindExclusively(to address: SocketAddress) throws(SystemCallError) {
+        try with(SOL_SOCKET, SO_REUSEADDR, 0) { () throws(SystemCallError) in try bind(to: address) }
+    }
+
+    /// Lets ``StreamSocket/make(sharing:)`` have the port of this socket for the time of `body`.
+    package func sharingPort(
+        if isNeeded: Bool,
+        _ body: () throws(SystemCallError) -> FileDescriptor
+    ) throws(SystemCallError) -> FileDescriptor {
+        try isNeeded ? with(SOL_SOCKET, SO_REUSEADDR, 1, body) : body()
+    }
+
+    /// Lets `connect` give an unbound TCP socket this port, if the kernel can. Binding the port instead would keep it
+    /// from all other connections of the machine for a minute.
+    package func preferring<Result>(
+        port: UInt16?,
+        _ connect: () throws(SystemCallError) -> Result
+    ) throws(SystemCallError) -> Result {
+        guard let port = port.map(UInt32.init) else { return try connect() }
+        do {
+            return try with(SOL_IP, Self.localPortRange, Int32(bitPattern: port << 16 | port), connect)
+        } catch let error where error.code == EADDRNOTAVAIL {
+            return try connect()
+        }
+    }
+
+    /// Changes the peer of a UDP socket for a moment. A socket without a peer stays as it is.
+    package func withPeer(_ other: SocketAddress, _ body: () throws(SystemCallError) -> Void) throws(SystemCallError) {
+        guard let peer = try? peerAddress(), peer.unmapped != other else { return try body() }
+        do {
+            _ = try connect(to: other.mapped(like: peer))
+        } catch let error where error.code == ENETUNREACH {
+            // The kernel needs no route if the socket names a device. The loopback is always the first.
+            _ = try with(SOL_IP, IP_UNICAST_IF, Int32(1).bigEndian) { () throws(SystemCallError) in
+                try connect(to: other.mapped(like: peer))
+            }
+        }
+        // The socket was connected there a moment ago, so this fails only if the route has just gone.
+        defer { _ = try? connect(to: peer) }
+        try body()
+    }
+
+    /// Lets the socket send from the address of another machine.
+    ///
+    /// - Throws: EPERM without CAP_NET_RAW or CAP_NET_ADMIN.
+    package func allowForeignSource() throws(SystemCallError) { try set(SOL_IP, IP_TRANSPARENT, 1, "IP_TRANSPARENT") }
 
     package func listen(backlog: Int32) throws(SystemCallError) {
         _ = try systemCall("listen", "descriptor \(rawValue)") { Glibc.listen(rawValue, backlog) }
@@ -61,7 +123,21 @@ extension FileDescriptor {
         try? set(Int32(IPPROTO_IPV6), IPV6_V6ONLY, 0, "IPV6_V6ONLY")
     }
 
-    private func option(_ level: Int32, _ name: Int32) -> Int32? {
+    /// Sets an option for the time of `body`, unless the kernel lacks it.
+    private func with<Result: ~Copyable>(
+        _ level: Int32,
+        _ name: Int32,
+        _ value: Int32,
+        _ body: () throws(SystemCallError) -> Result
+    ) throws(SystemCallError) -> Result {
+        guard let old = option(level, name), old != value else { return try body() }
+        try set(level, name, value, "a passing option")
+        // The kernel takes back any value that it has returned.
+        defer { try? set(level, name, old, "a passing option") }
+        return try body()
+    }
+
+    func option(_ level: Int32, _ name: Int32) -> Int32? {
         var value: Int32 = 0
         var length = socklen_t(MemoryLayout<Int32>.size)
         return getsockopt(rawValue, level, name, &value, &length) == 0 ? value : nil

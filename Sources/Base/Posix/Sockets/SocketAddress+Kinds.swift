@@ -42,6 +42,15 @@ extension SocketAddress {
         return .ipv4(UInt32(truncatingIfNeeded: low), port: port)
     }
 
+    /// The peer of a socket that has dialled this address, in IPv4 form if it has one. The wildcard means `localhost`.
+    package var asPeer: SocketAddress { isAny ? ipFamily.loopback.with(port: port ?? 0) : unmapped }
+
+    /// Returns where the packets of a socket with this address come from, on their way to one of this machine.
+    package func asSource(towards target: SocketAddress) -> SocketAddress {
+        if !isAny, !isGroup, ipFamily == target.ipFamily { return self }
+        return (target.isLoopback ? target.ipFamily.loopback : target).with(port: port ?? 0)
+    }
+
     package func with(port: UInt16) -> SocketAddress {
         switch self {
         case .ipv4(let number, _): .ipv4(number, port: port)

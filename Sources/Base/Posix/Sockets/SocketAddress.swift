@@ -149,14 +149,15 @@ extension SocketAddress {
         }
     }
 
-    /// Reads a `sockaddr`; nil for any other family.
-    init?(_ storage: sockaddr_storage) {
+    /// Reads a `sockaddr`; nil for any other family, or if the kernel would refuse its length.
+    init?(_ storage: sockaddr_storage, length: Int = .max) {
         let parsed = withUnsafeBytes(of: storage) { bytes -> SocketAddress? in
             switch Int32(storage.ss_family) {
-            case AF_INET:
+            case AF_INET where length >= MemoryLayout<sockaddr_in>.size:
                 let address = bytes.loadUnaligned(as: sockaddr_in.self)
                 return .ipv4(UInt32(bigEndian: address.sin_addr.s_addr), port: UInt16(bigEndian: address.sin_port))
-            case AF_INET6:
+            // The last member, the scope, is optional (RFC 2133).
+            case AF_INET6 where length >= MemoryLayout<sockaddr_in6>.size - MemoryLayout<UInt32>.size:
                 let address = bytes.loadUnaligned(as: sockaddr_in6.self)
                 return .ipv6(address.sin6_addr, port: UInt16(bigEndian: address.sin6_port))
             case AF_UNIX:

@@ -15,6 +15,15 @@ package enum StreamSocket {
         try make(for: address, flags: SOCK_NONBLOCK.rawValue)
     }
 
+    /// Creates a nonblocking socket at an address that others with SO_REUSEADDR or SO_REUSEPORT may have too.
+    package static func make(sharing address: SocketAddress) throws(SystemCallError) -> FileDescriptor {
+        let socket = try make(for: address)
+        try socket.allowSharingPort()
+        try socket.set(SOL_SOCKET, SO_REUSEPORT, 1, "SO_REUSEPORT")
+        try socket.bind(to: address)
+        return socket
+    }
+
     /// Creates a nonblocking listener. A TCP port in TIME_WAIT can be bound again. An IPv6 listener accepts no IPv4
     /// connections, so that 127.0.0.1 and ::1 can have one listener each on the same port.
     ///
@@ -277,10 +286,18 @@ extension FileDescriptor {
     }
 
     /// Makes closing the socket reset the connection, as when a program crashes, instead of ending it.
-    package func resetWhenClosed() throws(SystemCallError) {
-        var option = linger(l_onoff: 1, l_linger: 0)
+    package func resetWhenClosed(_ resets: Bool = true) throws(SystemCallError) {
+        var option = linger(l_onoff: resets ? 1 : 0, l_linger: 0)
         let size = socklen_t(MemoryLayout<linger>.size)
         _ = try systemCall("setsockopt", "SO_LINGER") { setsockopt(rawValue, SOL_SOCKET, SO_LINGER, &option, size) }
+    }
+
+    /// Resets the connection now. Every process that has the socket gets ECONNRESET, and so does the peer.
+    func abort() throws(SystemCallError) {
+        var nowhere = sockaddr()
+        if Glibc.connect(rawValue, &nowhere, socklen_t(MemoryLayout<sockaddr>.size)) == 0 { return }
+        // Some kernels refuse that while a thread waits on the socket.
+        _ = try systemCall("shutdown", "descriptor \(rawValue)") { shutdown(rawValue, Int32(SHUT_RDWR)) }
     }
 
     /// Resets a connection within this machine if no process holds its other end, and returns whether it did.

@@ -60,13 +60,13 @@ package struct TCPSocket: Equatable, Sendable {
     /// user.
     package static func inodes(heldBy pid: Int32) -> Set<UInt64> { Set(sockets(heldBy: pid).map(\.inode)) }
 
-    /// Ends those of the connections that a process holds, in both directions, and returns how many there were.
+    /// Resets those of the connections that a process holds, and returns how many there were.
     package static func end(_ inodes: Set<UInt64>, heldBy pid: Int32) -> Int {
         sockets(heldBy: pid).count { number, inode in
             guard inodes.contains(inode), let socket = try? FileDescriptor.taken(number, from: pid) else {
                 return false
             }
-            return shutdown(socket.rawValue, Int32(SHUT_RDWR)) == 0
+            return (try? socket.abort()) != nil
         }
     }
 

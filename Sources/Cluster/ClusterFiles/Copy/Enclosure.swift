@@ -26,7 +26,7 @@ package struct Enclosure: Sendable {
     private let aliases: [String: String]
     /// Nil if this system offers no protection.
     package private(set) var barrier: WriteBarrier?
-    /// The first of the ports behind the copy's own loopback; nil if it has none.
+    /// A port of the machine that stays closed for the copy's own loopback; nil if it has none.
     package let loopbackPort: UInt16?
 
     /// The folder that stands for `/` in the copy.

@@ -90,7 +90,7 @@ final class Cluster {
         loop = transport.loop
         copy = try TemporaryCopy(of: layout)
         let plan = setup.plan
-        let ownLoopback = copy?.enclosure.loopbackPort.map { Loopback.Copy(firstPort: $0, directory: layout.directory) }
+        let ownLoopback = copy.flatMap { Loopback.Copy(in: $0.enclosure, directory: layout.directory) }
         loopback = Loopback(hosts: plan.separateHosts, copy: ownLoopback)
         formation = ClusterFormation(isPartial: plan.mesh.topology == .partial || plan.expectedLinks == .connected)
         messages = MessageLog(loop)

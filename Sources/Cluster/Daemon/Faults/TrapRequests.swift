@@ -22,6 +22,8 @@ final class TrapRequests {
         self.process = process
     }
 
+    var isEmpty: Bool { requests.isEmpty }
+
     func makeID() -> Int {
         lastID += 1
         return lastID

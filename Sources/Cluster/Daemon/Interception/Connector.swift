@@ -17,10 +17,10 @@ final class Connector {
     private var held: [ObjectIdentifier: HeldConnection] = [:]
     private var hasExplainedHolding = false
 
-    init(_ cluster: Cluster, _ links: RelayedLinks) {
+    init(_ cluster: Cluster, _ links: RelayedLinks, _ book: AddressBook) {
         self.cluster = cluster
         self.links = links
-        redirection = Redirection(cluster.loop)
+        redirection = Redirection(cluster.loop, book)
         rules = ConnectRules(start: cluster.setup.plan.mesh.start)
     }
 
@@ -28,7 +28,7 @@ final class Connector {
     ///
     /// - Parameter answer: called once with the result of the program's call; nil if the kernel has to finish it.
     func connect(
-        _ socket: consuming FileDescriptor,
+        _ socket: borrowing FileDescriptor,
         _ dial: Dial,
         answer: (InterceptedCall.Result?) -> Void
     ) throws(SystemCallError) {
@@ -37,7 +37,7 @@ final class Connector {
         let cut = cluster.faults.cut(from, to)
         if cut != nil { cluster.interception.contacts.cut(from: from, to: to) }
         switch rules.connectCalled(from: from, to: to, cut: cut, isStarting: isStarting) {
-        case .refuse: answer(.refused)
+        case .refuse: answer(dial.refuse(socket))
         case .hang:
             hanging.add(socket: try TCPSocket.inode(of: socket), from: from, to: to)
             try redirection.hang(socket, insteadOf: dial.dialled, answer: answer)
@@ -46,17 +46,19 @@ final class Connector {
     }
 
     private func relayOrHold(
-        _ socket: consuming FileDescriptor,
+        _ socket: borrowing FileDescriptor,
         _ dial: Dial,
         answer: (InterceptedCall.Result?) -> Void
     ) throws(SystemCallError) {
         let (from, to) = dial.names
         let target: FileDescriptor?
         do {
-            target = try Self.reachTarget(of: dial)
+            target = try Self.reachTarget(of: dial, for: socket)
         } catch let error where error.isConnectionRefused {
             cluster.observer?[to]?.refusedDial(at: dial.target, from: from)
-            guard stepAfterRefusal(from: from, to: to, at: dial.target) == .hold else { return answer(.refused) }
+            guard stepAfterRefusal(from: from, to: to, at: dial.target) == .hold else {
+                return answer(dial.refuse(socket))
+            }
             target = nil
             explainHolding(from: from, to: to)
         }
@@ -65,17 +67,22 @@ final class Connector {
                 self?.hold(program, dial)
             }
         }
+        // Both programs see the same port as the source of the connection.
+        let port = dial.source.port == 0 ? try target.localAddress().port : nil
         let box = DescriptorBox(target)
-        try redirection.redirect(socket, insteadOf: dial.dialled, answer: answer) { [weak self] program in
+        try redirection.redirect(socket, insteadOf: dial.dialled, from: port, answer: answer) { [weak self] program in
             guard let self, let target = box.take() else { return }
             relay(program, target, from: from, to: to)
         }
     }
 
     /// Connects to the target; nil if the connection is not established at once, as is usual on the loopback.
-    private static func reachTarget(of dial: Dial) throws(SystemCallError) -> FileDescriptor? {
-        let socket = try dial.makeSocket(for: dial.target)
-        if try socket.connect(to: dial.target) == .connected { return socket }
+    private static func reachTarget(of dial: Dial, for program: borrowing FileDescriptor) throws(SystemCallError)
+        -> FileDescriptor?
+    {
+        let socket = try program.sharingPort(if: dial.source.port != 0) { () throws(SystemCallError) in
+            try dial.beginConnecting(to: dial.target)
+        }
         if (try? socket.peerAddress()) != nil { return socket }
         if let error = try socket.pendingError(about: "\(dial.target)") { throw error }
         return nil
@@ -149,10 +156,24 @@ final class Connector {
 extension Dial {
     var names: (from: String, to: String) { (NodeName.name(of: from), NodeName.name(of: to)) }
 
-    /// Returns a socket for the daemon's half of the connection, which comes from the dialling node's address.
-    func makeSocket(for address: SocketAddress) throws(SystemCallError) -> FileDescriptor {
+    /// Begins the daemon's half of the connection, from the address and the port that the program has bound.
+    ///
+    /// - Parameter port: the port to prefer if the program has bound none, or if that one cannot be shared.
+    func beginConnecting(to address: SocketAddress, from port: UInt16? = nil) throws(SystemCallError) -> FileDescriptor
+    {
+        if source.port != 0 {
+            do throws(SystemCallError) {
+                let socket = try StreamSocket.make(sharing: source.asSource(towards: address))
+                _ = try socket.connect(to: address)
+                return socket
+            } catch let error where error.isAddressInUse || error.isMissingAddress || error.isPermissionDenied {
+                // The relay of an earlier connection may still have these two ports. Any port serves the program
+                // better than an error that it would not have had.
+            }
+        }
         let socket = try StreamSocket.make(for: address)
-        if let source, source.ipFamily == address.ipFamily { try socket.bind(source: source) }
+        if !source.isAny, source.ipFamily == address.ipFamily { try socket.bind(source: source) }
+        _ = try socket.preferring(port: port) { () throws(SystemCallError) in try socket.connect(to: address) }
         return socket
     }
 }

@@ -45,6 +45,8 @@ final class HeldConnection: EventSource {
         loop: EventLoop,
         done: @escaping (HeldConnection, consuming ConnectionEnds?) -> Void
     ) {
+        // If the target never listens, the program must not think that it has answered with nothing. This cannot fail.
+        try? program.resetWhenClosed()
         self.program = consume program
         self.call = call
         to = call.names.to
@@ -73,14 +75,10 @@ final class HeldConnection: EventSource {
         if untried.isEmpty { untried = addresses[...] }
         let address = untried.removeFirst()
         do throws(SystemCallError) {
-            let socket = try call.makeSocket(for: address)
-            switch try socket.connect(to: address) {
-            case .connected: finish(socket)
-            case .inProgress:
-                let number = socket.rawValue
-                attempt = consume socket
-                try loop.register(number, source: self, interest: .writable)
-            }
+            let socket = try call.beginConnecting(to: address, from: try? program?.peerAddress().port)
+            let number = socket.rawValue
+            attempt = consume socket
+            try loop.register(number, source: self, interest: .writable)
         } catch {
             refused()
         }
@@ -99,7 +97,7 @@ final class HeldConnection: EventSource {
         if pause < Self.maxPause { tryAgain() }
     }
 
-    /// Stops dialling, and closes the connection to the program.
+    /// Stops dialling, and resets the connection to the program.
     func cancel() { finish(nil) }
 
     private func finish(_ socket: consuming FileDescriptor?) {

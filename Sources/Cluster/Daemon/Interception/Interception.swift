@@ -34,7 +34,7 @@ final class Interception {
         book = AddressBook(cluster.loopback)
         nodes = InterceptedNodes(cluster)
         links = RelayedLinks(cluster)
-        connector = Connector(cluster, links)
+        connector = Connector(cluster, links, book)
         traps = TrapRequests(cluster.wire.process)
         transactionLoop = TransactionLoop(cluster)
         book.changed = { [unowned cluster] in cluster.wire.share($0) }

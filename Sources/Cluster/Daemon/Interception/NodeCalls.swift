@@ -169,12 +169,17 @@ final class NodeCalls: EventSource {
 
 extension NodeCalls: NodeTraffic {
     func connect(
-        _ socket: consuming FileDescriptor,
+        _ socket: borrowing FileDescriptor,
         _ dial: Dial,
         answer: (InterceptedCall.Result?) -> Void
     ) throws(SystemCallError) {
         guard cluster.wire.isActive else { return answer(dial.connectDirectly(socket)) }
         try cluster.interception.connector.connect(socket, dial, answer: answer)
+    }
+
+    /// Only the wire process knows which datagrams wait, but none do without faults and traps.
+    func isClear(_ route: DatagramRoute) -> Bool {
+        cluster.faults.isEmpty && cluster.interception.traps.isEmpty && cluster.wire.process.knowsSentDatagrams
     }
 
     func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {

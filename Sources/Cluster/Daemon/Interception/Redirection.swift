@@ -1,6 +1,7 @@
 import Basics
 import EventLoop
 import Posix
+import WireCalls
 
 /// Connects the sockets of programs to the daemon, instead of to the address that they have dialled.
 final class Redirection {
@@ -67,35 +68,42 @@ final class Redirection {
     }
 
     private let loop: EventLoop
+    private let book: AddressBook
     /// One for each address that is dialled. Some programs dial all peers from the port at which they listen themselves,
     /// and can do so only if the peers' addresses differ.
     private var listeners: [SocketAddress: RedirectListener] = [:]
     /// Where connections hang, by the address that the program wanted to connect to.
     private var blackholes: [SocketAddress: Blackhole] = [:]
 
-    init(_ loop: EventLoop) {
+    init(_ loop: EventLoop, _ book: AddressBook) {
         self.loop = loop
+        self.book = book
     }
 
     /// Connects the program's socket to this process.
     ///
     /// - Parameters:
     ///   - wanted: where the program wanted to connect.
+    ///   - port: the port from which an unbound socket should connect.
     ///   - answer: called with the result of the program's own call.
     ///   - accepted: called with this process's end of the connection.
     func redirect(
-        _ socket: consuming FileDescriptor,
+        _ socket: borrowing FileDescriptor,
         insteadOf wanted: SocketAddress,
+        from port: UInt16? = nil,
         answer: (InterceptedCall.Result?) -> Void,
         accepted: @escaping (consuming FileDescriptor) -> Void
     ) throws(SystemCallError) {
         let listener = try listener(for: wanted)
-        let result = try socket.connectInstead(to: listener.address.mapped(like: wanted))
+        let result = try socket.preferring(port: port) { () throws(SystemCallError) in
+            try socket.connectInstead(to: listener.address.mapped(like: wanted))
+        }
         let source = try socket.localAddress().unmapped
         answer(result)
         // The kernel wakes the program on this processor. Yielding lets it run before the daemon's remaining work.
         CurrentProcess.yieldProcessor()
         listener.accept(from: source, accepted)
+        try book.note(socket, dialled: wanted, actual: listener.address)
     }
 
     private func listener(for wanted: SocketAddress) throws(SystemCallError) -> RedirectListener {
@@ -104,8 +112,8 @@ final class Redirection {
             for idle in listeners.values where idle.expected.isEmpty { loop.deregister(idle) }
             listeners = listeners.filter(\.value.isRegistered)
         }
-        // The program may ask for the address of its peer, so only the port differs from the one that it has dialled.
-        let place = wanted.isLoopback ? wanted.unmapped.with(port: 0) : wanted.ipFamily.loopback
+        // Only the port differs from what the program has dialled, so the kernel chooses the same source address.
+        let place = wanted.asPeer.with(port: 0)
         let listener = try RedirectListener(at: place, loop: loop)
         listeners[wanted.unmapped] = listener
         return listener
@@ -115,7 +123,7 @@ final class Redirection {
 
     /// Lets the program wait for a connection that never comes, as behind a cut cable.
     func hang(
-        _ socket: consuming FileDescriptor,
+        _ socket: borrowing FileDescriptor,
         insteadOf wanted: SocketAddress,
         answer: (InterceptedCall.Result?) -> Void
     ) throws(SystemCallError) {

@@ -24,6 +24,8 @@ final class WireHandle {
     private(set) var revision = WireReport.revision
     var carriesDatagrams: Bool { revision >= 2 }
     var knowsHeldSyncs: Bool { revision >= 3 }
+    var knowsDetours: Bool { revision >= 7 }
+    var knowsSentDatagrams: Bool { revision >= 7 }
     var countsBytes: Bool { revision >= 7 }
 
     /// - Parameter exited: called when the process has exited, except through ``end()``.

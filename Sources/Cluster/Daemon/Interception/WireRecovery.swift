@@ -69,7 +69,11 @@ struct WireRecovery {
         if intercepted.isEmpty { return }
         let book = cluster.interception.book
         DaemonLog.noting { () throws(SystemCallError) in
-            let dialled = try TCPSocket.connected().compactMap { socket in
+            let connected = try TCPSocket.connected()
+            // A relayed connection may come from the port at which its dialler listens. The wire has its other end.
+            let ofNodes = Set(intercepted.flatMap { ProcessTree.members(under: $0.pid) }.flatMap(TCPSocket.inodes))
+            let relayed = Set(connected.filter { !ofNodes.contains($0.inode) }.map { [$0.remote, $0.local] })
+            let dialled = connected.filter { !relayed.contains([$0.local, $0.remote]) }.compactMap { socket in
                 book.node(listeningAt: socket.remote).map { (target: NodeName.name(of: $0), inode: socket.inode) }
             }
             if dialled.isEmpty { return }

@@ -104,6 +104,7 @@ final class WireSupervisor {
 
     /// Keeps the address book of the wire process equal to the daemon's.
     func share(_ change: BookChange) {
+        if case .connected = change, !process.knowsDetours { return }
         if sharesBook { process.send(.book(change.json)) }
     }
 

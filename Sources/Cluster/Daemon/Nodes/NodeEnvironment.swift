@@ -1,5 +1,6 @@
 import ClusterConfig
 import ClusterFiles
+import WireCalls
 
 /// Builds the environment of a node's process.
 struct NodeEnvironment {
@@ -31,7 +32,10 @@ struct NodeEnvironment {
     func variables(of settings: NodeSettings, with additions: Additions, marker: String) -> [String: String] {
         var variables = inherited.filter { !Self.workerSettings.contains($0.key) }
         variables.merge(additions.defaults) { own, _ in own }
-        if plan.hosts == .separate { variables["HOST"] = settings.host }
+        if plan.hosts == .separate {
+            variables["HOST"] = settings.host
+            variables.merge(NameService.environment) { own, _ in own }
+        }
         for port in settings.namedPorts { variables[port.variable] = String(port.port) }
         // The built-in node would tell its peers to dial `localhost`.
         if plan.hosts == .separate, settings.program.isBuiltIn { variables["ADVERTISE"] = settings.address }

@@ -72,7 +72,7 @@ package final class ArmedTraps {
 
     package init() {}
 
-    var isEmpty: Bool { traps.isEmpty }
+    package var isEmpty: Bool { traps.isEmpty }
 
     package func arm(_ trap: Trap) { traps.append(trap) }
 

@@ -24,6 +24,9 @@ final class DatagramLink {
         isCut = faults.isCut(link.from, link.to)
     }
 
+    /// Whether the next datagram will pass untouched.
+    var isClear: Bool { !isCut && link.conditions == nil && wire.traps.isEmpty && queue.isEmpty }
+
     /// Takes a datagram, and returns true if the caller is to send it at once.
     func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {
         let passes = carry(

@@ -108,12 +108,14 @@ final class KeptCalls: EventSource {
 
 extension KeptCalls: NodeTraffic {
     /// Without a daemon, connections are not relayed. The next daemon closes them, so that the programs dial again.
-    func connect(_ socket: consuming FileDescriptor, _ dial: Dial, answer: (InterceptedCall.Result?) -> Void) {
+    func connect(_ socket: borrowing FileDescriptor, _ dial: Dial, answer: (InterceptedCall.Result?) -> Void) {
         let to = NodeName.name(of: dial.to)
         guard wire.isCut(node, to) else { return answer(dial.connectDirectly(socket)) }
         wire.link(from: node, to: to).note(.cut)
-        answer(.refused)
+        answer(dial.refuse(socket))
     }
+
+    func isClear(_ route: DatagramRoute) -> Bool { wire.datagrams(from: route.from, to: route.to).isClear }
 
     func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {
         wire.datagrams(from: route.from, to: route.to).carry(payload, route)

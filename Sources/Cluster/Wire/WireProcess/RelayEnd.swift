@@ -60,6 +60,8 @@ final class RelayEnd: EventSource {
         self.connection = connection
         self.peer = peer
         try socket.setNoDelay()
+        // If this process is killed, the program must not think that the other one has finished.
+        try socket.resetWhenClosed()
         try loop.register(socket.rawValue, source: self, interest: interest)
     }
 
@@ -82,16 +84,14 @@ final class RelayEnd: EventSource {
         switch try? socket.receive(into: wire.input) {
         case .bytes(let count):
             link.bytes.sent += count
-            if !connection.isCut { forward(.init(rebasing: wire.input[..<count]), to: peer, over: connection) }
+            forward(.init(rebasing: wire.input[..<count]), to: peer, over: connection)
         case .wouldBlock: break
         case .endOfFile:
             hasEnded = true
             updateInterest()
             if stream.side == .accepter, !hasFinished { freePortSoon() }
-            if !connection.isCut {
-                stream.end(context) { pass($0, to: peer, at: $1, $2) }
-                connection.report()
-            }
+            stream.end(context) { pass($0, to: peer, at: $1, $2) }
+            connection.report()
             peer.finish()
             connection.closeIfDone()
         case nil:
@@ -125,7 +125,7 @@ final class RelayEnd: EventSource {
         wire.report(caught, on: link)
     }
 
-    func resume() {
+    private func resume() {
         guard isPaused else { return }
         isPaused = false
         updateInterest()
@@ -168,14 +168,14 @@ final class RelayEnd: EventSource {
     }
 
     /// Ends the connection for this program after what still waits, in order or as if the other one had crashed.
-    func finish(byReset: Bool = false) {
+    private func finish(byReset: Bool = false) {
         isFinishing = true
         endsByReset = endsByReset || byReset
         finishIfWritten()
     }
 
     /// Drops what waits for the program.
-    func discard() {
+    private func discard() {
         output = FIFOQueue()
         (outputBytes, writtenBytes) = (0, 0)
         awaitOutput()
@@ -248,13 +248,12 @@ final class RelayEnd: EventSource {
         }
     }
 
-    /// Makes ``close()`` look like a crash to the program, which is what the other program saw.
-    func reset() {
-        try? socket.resetWhenClosed()
-    }
-
     /// Closes the socket at the end of its last use.
-    func close() {
+    ///
+    /// - Parameter inOrder: false to reset the connection.
+    func close(inOrder: Bool) {
+        // Cannot fail for a TCP socket.
+        if inOrder { try? socket.resetWhenClosed(false) }
         if let timer { loop.cancel(timer) }
         timer = nil
         loop.deregister(self)

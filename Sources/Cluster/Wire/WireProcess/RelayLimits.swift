@@ -10,8 +10,6 @@ enum RelayLimits {
     static let delayedBytes = 8 << 20
     /// How long the first daemon may take to connect.
     static let daemonTimeout: Duration = .seconds(10)
-    /// How long a program may take to close a connection that was cut.
-    static let cutTimeout: Duration = .seconds(2)
     /// How often to look whether a loop of transactions has ended.
     static let loopCheckInterval: Duration = .seconds(1)
     /// How long to wait after the end of a stream before checking whether the program has closed its socket.

@@ -12,8 +12,6 @@ final class RelayedConnection {
     let accepter: RelayEnd
     /// The protocol that the daemon was told.
     private(set) var knownForm: StreamProtocol?
-    /// Whether a fault has cut the link: nothing passes any more, and both programs see the end of the connection.
-    private(set) var isCut = false
 
     init(_ id: Int, _ wire: WireProcess, dialler: RelayEnd, accepter: RelayEnd) {
         self.id = id
@@ -29,7 +27,7 @@ final class RelayedConnection {
             try dialler.begin(self, peer: accepter)
             try accepter.begin(self, peer: dialler)
         } catch {
-            close()
+            reset()
             throw error
         }
     }
@@ -46,18 +44,15 @@ final class RelayedConnection {
 
     /// Resets the connection for both programs.
     func reset() {
-        dialler.reset()
-        accepter.reset()
-        close()
+        dialler.close(inOrder: false)
+        accepter.close(inOrder: false)
+        wire.closed(self)
     }
 
     func closeIfDone() {
-        if dialler.isDone, accepter.isDone { close() }
-    }
-
-    private func close() {
-        dialler.close()
-        accepter.close()
+        guard dialler.isDone, accepter.isDone else { return }
+        dialler.close(inOrder: true)
+        accepter.close(inOrder: true)
         wire.closed(self)
     }
 
@@ -68,20 +63,11 @@ final class RelayedConnection {
         dialler.hasten(accepter.link)
     }
 
-    /// Ends the connection for both programs, in order, because a fault has cut the link.
+    /// Resets the connection because a fault has cut the link. After an orderly end, a program would take half of a
+    /// stream for the whole.
     private func cut() {
-        guard !isCut else { return }
-        isCut = true
         // The cut does not affect a connection that one side has closed and that has no data left to deliver.
         if !ends.contains(where: \.isGone) || ends.contains(where: \.hasOutput) { dialler.link.note(.cut) }
-        for end in ends {
-            end.discard()
-            end.resume()
-            end.finish()
-        }
-        // Report the end of the link now, because the programs may take a while to close their connections.
-        wire.report(.closed(id: id))
-        wire.loop.schedule(after: RelayLimits.cutTimeout) { [weak self] in self?.reset() }
-        closeIfDone()
+        reset()
     }
 }

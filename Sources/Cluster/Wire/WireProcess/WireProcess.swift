@@ -107,7 +107,6 @@ package final class WireProcess: EventSource {
             let link = connection.dialler.link
             report(.relaying(id: connection.id, from: link.from, to: link.to))
             if let form = connection.knownForm { report(.speaks(id: connection.id, form)) }
-            if connection.isCut { report(.closed(id: connection.id)) }
         }
         for change in book.contents { report(.book(change.json)) }
         for link in datagramLinks.values { link.reportLink() }
@@ -275,7 +274,7 @@ package final class WireProcess: EventSource {
 
     func closed(_ connection: RelayedConnection) {
         if repeating.removeValue(forKey: connection.id) != nil { findLoop() }
-        guard connections.removeValue(forKey: connection.id) != nil, !connection.isCut else { return }
+        guard connections.removeValue(forKey: connection.id) != nil else { return }
         report(.closed(id: connection.id))
     }
 

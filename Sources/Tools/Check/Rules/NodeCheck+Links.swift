@@ -18,7 +18,7 @@ extension NodeCheck {
         let held = TCPSocket.inodes(heldBy: process.pid)
         let toItself = try checking(TCPSocket.connected()).filter { socket in
             held.contains(socket.inode)
-                && (node.actualAddress.map { socket.remote == $0 } ?? (socket.remote.port == port))
+                && (node.actualAddresses?.contains(socket.remote) ?? (socket.remote.port == port))
         }
         guard toItself.isEmpty else {
             throw broken(
@@ -31,8 +31,10 @@ extension NodeCheck {
     }
 
     private func holderOfPort() throws(SystemCallError) -> PortHolder? {
-        if let actual = node.actualAddress {
-            return try TCPSocket.inode(serving: actual, .tcp).flatMap(PortHolder.find)
+        if let actual = node.actualAddresses {
+            let inodes = try actual.map { address throws(SystemCallError) in try TCPSocket.inode(serving: address, .tcp)
+            }
+            return try inodes.compactMap(\.self).first.flatMap(PortHolder.find)
         }
         guard case .process(let process) = try PortHolder.find(port: node.address.port) else { return nil }
         return process

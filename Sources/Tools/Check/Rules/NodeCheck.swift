@@ -17,10 +17,10 @@ package struct CheckedNode: Sendable {
     /// Its folder; nil if somebody else has started it.
     package let folder: String?
     /// Where it is in a copy with a loopback of its own; nil if its address tells.
-    let actualAddress: SocketAddress?
+    let actualAddresses: [SocketAddress]?
 
-    package init(name: String, address: WebSocketURL, folder: String? = nil, actualAddress: SocketAddress? = nil) {
-        self.actualAddress = actualAddress
+    package init(name: String, address: WebSocketURL, folder: String? = nil, actualAddresses: [SocketAddress]? = nil) {
+        self.actualAddresses = actualAddresses
         self.name = name
         self.address = address
         self.folder = folder

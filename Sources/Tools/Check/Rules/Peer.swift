@@ -11,7 +11,7 @@ final class Peer {
     let address: String
     let port: UInt16
     /// Where it listens for a copy with a loopback of its own; nil if its address tells.
-    let actualAddress: SocketAddress?
+    let actualAddresses: [SocketAddress]?
     let listener: Listener
     /// Whether it leaves the opening handshake unanswered, like a program that hangs.
     var stallsHandshake = false
@@ -22,9 +22,9 @@ final class Peer {
     /// How often each transaction of the check has arrived.
     var copies: [Int: Int] = [:]
 
-    init(host: String = "localhost", port: UInt16, actualAddress: SocketAddress? = nil, listener: Listener) {
+    init(host: String = "localhost", port: UInt16, actualAddresses: [SocketAddress]? = nil, listener: Listener) {
         address = "ws://\(host):\(port)"
-        self.actualAddress = actualAddress
+        self.actualAddresses = actualAddresses
         self.port = port
         self.listener = listener
     }
@@ -76,8 +76,8 @@ extension NodeCheck {
         for _ in 0..<Self.maxAttempts {
             let port = loopback.isPlain ? 0 : UInt16.random(in: Self.portsInCopy)
             do throws(SystemCallError) {
-                let actual = loopback.isPlain ? nil : loopback.actual(.loopbackIPv4(port: port))
-                return try listen(host: "localhost", port: port, actualAddress: actual)
+                let actual = loopback.isPlain ? nil : loopback.actualAddresses(of: nil, port: port)
+                return try listen(host: "localhost", port: port, actualAddresses: actual)
             } catch {
                 guard error.isAddressInUse else { throw .system(error) }
             }
@@ -87,27 +87,28 @@ extension NodeCheck {
 
     /// Starts a peer in the place of a node that does not run.
     func listen(as other: CheckedNode) throws(CheckError) -> Peer {
-        try checking(listen(host: other.address.host, port: other.address.port, actualAddress: other.actualAddress))
+        try checking(listen(host: other.address.host, port: other.address.port, actualAddresses: other.actualAddresses))
     }
 
-    private func listen(host: String, port: UInt16, actualAddress: SocketAddress?) throws(SystemCallError) -> Peer {
+    private func listen(host: String, port: UInt16, actualAddresses: [SocketAddress]?) throws(SystemCallError) -> Peer {
         let listener = Listener(maxConnections: 64)
-        let bound = try open(listener, port: port, actualAddress)
-        let peer = Peer(host: host, port: bound, actualAddress: actualAddress, listener: listener)
+        let bound = try open(listener, port: port, actualAddresses)
+        let peer = Peer(host: host, port: bound, actualAddresses: actualAddresses, listener: listener)
         peers.append(peer)
         return peer
     }
 
     /// Returns the port that nodes have to dial.
-    private func open(_ listener: Listener, port: UInt16, _ actual: SocketAddress?) throws(SystemCallError) -> UInt16 {
+    private func open(_ listener: Listener, port: UInt16, _ actual: [SocketAddress]?) throws(SystemCallError) -> UInt16
+    {
         guard let actual else { return try transport.listen(onLoopbacks: port, at: listener) }
-        try transport.listen(on: actual, at: listener)
+        for address in actual { try transport.listen(on: address, at: listener) }
         return port
     }
 
     /// Listens at the address of a peer that has gone away.
     func resume(_ peer: Peer) throws(CheckError) {
-        _ = try checking(open(peer.listener, port: peer.port, peer.actualAddress))
+        _ = try checking(open(peer.listener, port: peer.port, peer.actualAddresses))
     }
 
     /// Has a peer stop listening and close its connections.
@@ -145,7 +146,7 @@ extension NodeCheck {
     }
 
     func dial(_ node: CheckedNode) -> Client {
-        let connection = transport.dial(node.address, via: node.actualAddress.map { [$0] })
+        let connection = transport.dial(node.address, via: node.actualAddresses)
         let client = Client(connection)
         clients[connection.id] = client
         return client

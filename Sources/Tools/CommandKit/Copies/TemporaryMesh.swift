@@ -128,12 +128,12 @@ package struct TemporaryMesh {
         var own = own
         // Without a loopback of its own, the copy would take a fixed port from the user's cluster and from other copies.
         if obstacle != nil { for number in own.overrides.keys { own.overrides[number]?.port = nil } }
-        ports = try obstacle == nil ? PortClaim(offsets: Array(0..<Int(Loopback.Copy.portCount))) : PortClaim(for: own)
-        let firstPort = obstacle == nil ? UInt16(ports.basePort) : nil
+        ports = try obstacle == nil ? PortClaim(offsets: [0]) : PortClaim(for: own)
+        let closedPort = obstacle == nil ? UInt16(ports.basePort) : nil
         let root = try reporting(TemporaryRoot(for: purpose.rawValue))
         self.root = root
         do {
-            enclosure = try Enclosure(in: root.path, around: contents, loopbackPort: firstPort)
+            enclosure = try Enclosure(in: root.path, around: contents, loopbackPort: closedPort)
         } catch {
             try reporting(root.delete())
             throw Failure(error)
@@ -143,12 +143,13 @@ package struct TemporaryMesh {
         // links.
         let template = "\(root.path)/\(plan.original == nil ? "template" : "node-1")"
         self.plan = Self.plan(for: own, basePort: obstacle == nil ? own.basePort : ports.basePort, template: template)
-        let copy = firstPort.map { [directory = self.layout.directory] in
-            Loopback.Copy(firstPort: $0, directory: directory)
-        }
-        loopback = Loopback(hosts: own.separateHosts, copy: copy)
+        loopback = Loopback(
+            hosts: own.separateHosts,
+            copy: Loopback.Copy(in: enclosure, directory: self.layout.directory)
+        )
         original = Original(port: plan.node(1).port, knownPeers: nil)
         do {
+            try reporting(loopback.reserve((1...own.nodes).flatMap { own.node($0).listeningPorts }))
             try copyFiles(of: layout, like: snapshot)
             try reporting(File.create(self.layout.configFile, with: Array(self.plan.yaml.utf8)))
             try copyTemplate(of: plan, in: layout)

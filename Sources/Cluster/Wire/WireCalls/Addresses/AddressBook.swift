@@ -10,11 +10,15 @@ package final class AddressBook {
         package let address: SocketAddress
         /// The socket there; nil if the node has none, or if it is not a node's.
         let binding: Binding?
+        /// Whether a socket is there that belongs to the copy, although the book lacks it.
+        var isInCopy = false
     }
 
     private struct Key: Hashable {
         let transport: IPProtocol
         let address: SocketAddress
+        /// Whether the port is one of a copy's own, whose numbers may also be in use as actual ones.
+        var isOfCopy = false
     }
 
     private struct Member {
@@ -39,8 +43,12 @@ package final class AddressBook {
     private var index: [Key: Binding] = [:]
     /// The nodes that are expected at published addresses. The wildcard stands for all addresses of this machine.
     private var expected: [SocketAddress: Int] = [:]
+    /// The port of a copy that each actual one has last stood for.
+    private var askedPorts: [UInt16: UInt16] = [:]
     private var unixSockets: [String: Int] = [:]
     private var services = MachineServices()
+    var detours = Detours()
+    var sinks = DatagramSinks()
 
     package init(_ loopback: Loopback = Loopback()) {
         self.loopback = loopback
@@ -61,9 +69,14 @@ package final class AddressBook {
         members[node]?.sockets[Key(transport: transport, address: address)]
     }
 
-    /// Returns the socket that gets what is sent to a published or actual address.
+    /// Returns the socket that gets what is sent to an actual address.
     package func socket(_ transport: IPProtocol, at address: SocketAddress) -> Binding? {
         Self.find(address) { index[Key(transport: transport, address: $0)] }
+    }
+
+    /// Returns whether the kernel has chosen this port for a socket of a node.
+    func isChosenByKernel(_ port: UInt16) -> Bool {
+        index.values.contains { $0.actual.port == port && $0.asked.port == port }
     }
 
     /// Returns the UDP sockets that would receive a broadcast or a multicast to this port.
@@ -86,31 +99,48 @@ package final class AddressBook {
     /// - Parameter caller: the node whose `localhost` the program has; nil for a program outside all nodes.
     package func destination(_ dialled: SocketAddress, _ transport: IPProtocol, from caller: Int?) -> Destination {
         let port = dialled.port ?? 0
-        var wanted = dialled.isAny ? dialled.ipFamily.loopback.with(port: port) : dialled.unmapped
+        var wanted = dialled.asPeer
         if let caller, loopback.hosts != nil, wanted.isLocalhost {
             let own = loopback.address(of: caller, port: port)
-            if index[Key(transport: transport, address: own)] != nil || expected[own] != nil { wanted = own }
+            if index[key(transport, published: own)] != nil || expected[own] != nil { wanted = own }
         }
-        if let binding = socket(transport, at: wanted) {
-            return Destination(
-                node: binding.node,
-                address: binding.actual.isAny ? wanted : binding.actual,
-                binding: binding
-            )
+        if let binding = Self.find(wanted, { index[key(transport, published: $0)] }) {
+            let address = binding.actual.isAny ? wanted.with(port: binding.actual.port ?? 0) : binding.actual
+            return Destination(node: binding.node, address: address, binding: binding)
         }
-        let (node, actual) = (expectedNode(at: wanted), loopback.actual(wanted))
-        guard let copy = loopback.copy else { return Destination(node: node, address: actual, binding: nil) }
-        guard wanted.isOfThisMachine, !loopback.isActualInCopy(wanted) else {
-            return Destination(node: nil, address: wanted, binding: nil)
+        guard let copy = loopback.copy else {
+            return Destination(node: expectedNode(at: wanted), address: loopback.actual(wanted), binding: nil)
         }
-        // In a copy, 127.0.0.1, ::1 and the machine's other addresses have one actual address.
-        if let binding = index[Key(transport: transport, address: actual)] {
-            return Destination(node: binding.node, address: actual, binding: binding)
+        guard port != 0, wanted.isOfThisMachine else { return Destination(node: nil, address: wanted, binding: nil) }
+        return destination(wanted, transport, in: copy)
+    }
+
+    /// Finds where an address of this machine leads in a copy, if no node has published it.
+    private func destination(_ wanted: SocketAddress, _ transport: IPProtocol, in copy: Loopback.Copy) -> Destination {
+        let port = wanted.port ?? 0
+        let node = expectedNode(at: wanted)
+        var assigned = copy.ports.actual(of: port)
+        // A socket that the wire has connected has an actual address as its peer.
+        if assigned == nil,
+            port == copy.closedPort || copy.ports.port(at: port) != nil || socket(transport, at: wanted) != nil
+        {
+            let binding = socket(transport, at: wanted)
+            return Destination(node: binding?.node ?? node, address: wanted, binding: binding)
         }
-        guard node == nil else { return Destination(node: node, address: actual, binding: nil) }
-        let access = services.access(to: wanted, transport, insteadOf: actual, from: copy)
-        if let text = access.remark { remark(text, on: [], limitsFaults: false) }
-        return Destination(node: nil, address: access.isAllowed ? wanted : actual, binding: nil)
+        // A connection may be held until the node listens. If no port can be assigned, the node's `bind` says so.
+        if assigned == nil, node != nil, transport == .tcp { assigned = try? copy.ports.assign(port) }
+        let actual = wanted.with(port: assigned ?? copy.closedPort)
+        if assigned != nil, node != nil || (try? TCPSocket.inode(serving: actual, transport)) != nil {
+            return Destination(node: node, address: actual, binding: nil, isInCopy: node == nil)
+        }
+        let access = services.access(to: wanted, transport, from: copy)
+        if let text = access.remark, access.isAllowed || node == nil { remark(text, on: [], limitsFaults: false) }
+        return Destination(
+            node: node,
+            address: access.isAllowed ? wanted : actual,
+            binding: nil,
+            isInCopy: access.isInCopy
+        )
     }
 
     private func expectedNode(at address: SocketAddress) -> Int? {
@@ -153,6 +183,7 @@ package final class AddressBook {
         case .expected(let node, let address):
             if has(node: node), expected.count < Self.maxOthers { expected[address] = node }
         case .bound(let binding): insert(binding)
+        case .connected(let detour): detours.insert(detour)
         case .boundUnixSocket(let node, let path): if unixSockets.count < Self.maxOthers { unixSockets[path] = node }
         case .remark(let remark): if !remarks.contains(remark) { remarks.append(remark) }
         case .exited(let node): closeSockets(of: node)
@@ -168,21 +199,29 @@ package final class AddressBook {
         [.loopback(loopback)] + members.map { .added(node: $0.key, ports: $0.value.ports) }
             + expected.map { .expected(node: $0.value, $0.key) } + members.keys.flatMap(sockets).map(BookChange.bound)
             + unixSockets.map { .boundUnixSocket(node: $0.value, path: $0.key) } + remarks.map(BookChange.remark)
+            + detours.all.map(BookChange.connected)
+    }
+
+    private func key(_ transport: IPProtocol, published address: SocketAddress) -> Key {
+        Key(transport: transport, address: address, isOfCopy: loopback.copy != nil)
     }
 
     private func keys(of binding: Binding) -> (published: Key, actual: Key) {
         let published = loopback.published(binding.asked, by: binding.node)
         return (
-            Key(transport: binding.transport, address: published),
+            key(binding.transport, published: published),
             Key(transport: binding.transport, address: binding.actual)
         )
     }
 
     private func insert(_ binding: Binding) {
         guard has(node: binding.node) else { return }
+        if loopback.copy != nil { forgetEarlierUse(ofPortOf: binding) }
         let (published, actual) = keys(of: binding)
         // A socket that will dial from a port can share it with a listener, and two nodes can reserve the same port.
-        if binding.origin == .reserved, members[binding.node]?.sockets[actual]?.asked == binding.asked { return }
+        if binding.origin == .reserved, let known = members[binding.node]?.sockets[actual], known.origin != .reserved {
+            return
+        }
         if let replaced = members[binding.node]?.sockets.updateValue(binding, forKey: actual) {
             removeFromIndex(replaced)
         } else {
@@ -194,7 +233,8 @@ package final class AddressBook {
         if binding.actual.isAny { forgetClosedSockets(behind: binding) }
         // Of a node's two sockets for IPv4 and IPv6, the first gets what is sent to its host.
         let first = index[published].flatMap { $0.node == binding.node && $0.asked != binding.asked ? $0 : nil }
-        let isSecond = first?.actual == loopback.actual(published.address) && binding.actual != first?.actual
+        let isSecond =
+            first.map { $0.actual == loopback.actual(published.address) && $0.actual != binding.actual } ?? false
         if !isSecond, !binding.asked.isGroup { index[published] = binding }
     }
 
@@ -209,11 +249,25 @@ package final class AddressBook {
         }
     }
 
+    /// A copy gives an actual port a new meaning only when all its sockets are closed.
+    private func forgetEarlierUse(ofPortOf binding: Binding) {
+        guard let actual = binding.actual.port, let asked = binding.asked.port, actual != asked,
+            let earlier = askedPorts.updateValue(asked, forKey: actual), earlier != asked
+        else { return }
+        for node in nodes {
+            forget(sockets(of: node).filter { $0.actual.port == actual && $0.asked.port == earlier }, of: node)
+        }
+    }
+
     /// Forgets a quarter of a node's sockets; first those that have only sent.
     private func forgetOldSockets(of node: Int) {
         let all = sockets(of: node)
         let byWorth = all.filter { $0.origin == .sending } + all.filter { $0.origin != .sending }
-        for binding in byWorth.prefix(Self.maxSockets / 4) {
+        forget(Array(byWorth.prefix(Self.maxSockets / 4)), of: node)
+    }
+
+    private func forget(_ bindings: [Binding], of node: Int) {
+        for binding in bindings {
             members[node]?.sockets[keys(of: binding).actual] = nil
             removeFromIndex(binding)
         }

@@ -25,6 +25,8 @@ package struct Binding: Equatable, Sendable {
     package let inode: UInt64
     /// The actual address to which a UDP socket is connected. It receives from no other.
     var peer: SocketAddress?
+    /// Whether a UDP socket has SO_REUSEADDR only because the wire has set it.
+    var isExclusive = false
 
     package init(
         node: Int,
@@ -43,6 +45,13 @@ package struct Binding: Equatable, Sendable {
     }
 }
 
+/// A socket that is connected to another address than its program has dialled.
+package struct Detour: Equatable, Sendable {
+    let inode: UInt64
+    let dialled: SocketAddress
+    let actual: SocketAddress
+}
+
 /// Something that users have to know about the traffic of some nodes.
 package struct Remark: Hashable, Sendable {
     package let text: String
@@ -53,13 +62,14 @@ package struct Remark: Hashable, Sendable {
 }
 
 /// A change of the ``AddressBook``. The daemon and the wire process send these to each other to keep their books equal.
-package enum BookChange: Equatable, Sendable {
+package enum BookChange: Equatable {
     case loopback(Loopback)
     /// The node exists, and is expected at the ports that cluster.yaml declares.
     case added(node: Int, ports: [Int])
     /// A node has had a socket at this published address, and is expected there again.
     case expected(node: Int, SocketAddress)
     case bound(Binding)
+    case connected(Detour)
     case boundUnixSocket(node: Int, path: String)
     case remark(Remark)
     /// The node's sockets are closed.
@@ -75,6 +85,9 @@ extension BookChange {
         case "added": self = .added(node: try fields.integer("node"), ports: try fields.integers("ports"))
         case "expected": self = .expected(node: try fields.integer("node"), try fields.address("at"))
         case "bound": self = .bound(try Binding(fields))
+        case "connected":
+            let (dialled, actual) = (try fields.address("dialled"), try fields.address("actual"))
+            self = .connected(Detour(inode: try fields.unsigned("inode"), dialled: dialled, actual: actual))
         case "unix": self = .boundUnixSocket(node: try fields.integer("node"), path: try fields.string("path"))
         case "remark":
             let (text, nodes) = (try fields.string("text"), try fields.integers("nodes"))
@@ -90,7 +103,8 @@ extension BookChange {
         case .loopback(let loopback):
             [
                 "change": "loopback", "hosts": .optional(loopback.hosts?.base, JSONValue.integer),
-                "port": .optional(loopback.copy?.firstPort, JSONValue.integer),
+                "port": .optional(loopback.copy?.closedPort, JSONValue.integer),
+                "ports": .optional(loopback.copy?.ports.folder, JSONValue.string),
                 "directory": .optional(loopback.copy?.directory, JSONValue.string),
             ]
         case .added(let node, let ports):
@@ -101,7 +115,12 @@ extension BookChange {
                 "change": "bound", "node": .integer(binding.node), "protocol": .string(binding.transport.rawValue),
                 "asked": .address(binding.asked), "actual": .address(binding.actual),
                 "origin": .string(binding.origin.rawValue), "inode": .integer(binding.inode),
-                "peer": .optional(binding.peer, JSONValue.address),
+                "peer": .optional(binding.peer, JSONValue.address), "exclusive": .bool(binding.isExclusive),
+            ]
+        case .connected(let detour):
+            [
+                "change": "connected", "inode": .integer(detour.inode), "dialled": .address(detour.dialled),
+                "actual": .address(detour.actual),
             ]
         case .boundUnixSocket(let node, let path): ["change": "unix", "node": .integer(node), "path": .string(path)]
         case .remark(let remark):
@@ -120,8 +139,11 @@ extension Loopback {
         var (hosts, copy): (HostBlock?, Copy?)
         if fields.has("hosts") { hosts = HostBlock(base: UInt32(try fields.integer("hosts"))) }
         if fields.has("port") {
-            let port = try fields.integer("port", in: 1...Int(.max - Copy.portCount))
-            copy = Copy(firstPort: UInt16(port), directory: try fields.string("directory"))
+            copy = Copy(
+                ports: PortMap(in: try fields.string("ports")),
+                closedPort: UInt16(try fields.integer("port", in: 1...65_535)),
+                directory: try fields.string("directory")
+            )
         }
         self.init(hosts: hosts, copy: copy)
     }
@@ -141,6 +163,7 @@ extension Binding {
             inode: try fields.unsigned("inode")
         )
         peer = try fields.optional("peer", fields.address)
+        isExclusive = try fields.optional("exclusive", fields.bool) ?? false
     }
 }
 

@@ -1,4 +1,5 @@
 import ClusterConfig
+import ClusterFiles
 import Posix
 
 /// How the programs of a cluster see the loopback.
@@ -11,23 +12,16 @@ import Posix
 /// | published | what other nodes dial | 127.77.4.1:80 |
 /// | actual | where the kernel has the socket | 127.77.4.1:61080, for a user who may not have port 80 |
 ///
-/// A copy claims a few ports of the machine, and encodes each published port in the address: 127.0.0.1:4001 is actually
-/// 127.1.15.161:P, because 4001 is 15 × 256 + 161. So a copy never meets a socket of the user's cluster, not even one that
-/// listens on all addresses.
-package struct Loopback: Equatable, Sendable {
+/// A copy has the same addresses as its cluster would, but other actual ports, from its ``PortMap``. So the kernel treats
+/// wildcards and families as it would in the cluster, and the copy never meets the cluster's sockets.
+package struct Loopback: Equatable {
     /// A temporary copy of a cluster.
-    package struct Copy: Equatable, Sendable {
-        /// How many ports a copy claims.
-        package static let portCount: UInt16 = 16
-
-        let firstPort: UInt16
+    package struct Copy: Equatable {
+        let ports: PortMap
+        /// A port of the machine that stays closed. Ports that nobody has in the copy lead there.
+        let closedPort: UInt16
         /// The cluster's directory, by which its processes are recognised.
         let directory: String
-
-        package init(firstPort: UInt16, directory: String) {
-            self.firstPort = firstPort
-            self.directory = directory
-        }
     }
 
     /// What is added to a port that the user may not bind. The results lie above the ports that Linux hands out.
@@ -63,7 +57,7 @@ package struct Loopback: Equatable, Sendable {
 
     /// The calls that have to be intercepted in a program that sees this loopback.
     package var interceptedCalls: [InterceptedCall.Kind] {
-        [.socket, .duplicate, .renumber, .bind, .listen, .connect, .send, .ringSetup]
+        [.socket, .duplicate, .renumber, .bind, .listen, .connect, .send, .peerAddress, .ringSetup]
             + (copy == nil ? [] : [.ownAddress])
     }
 
@@ -72,9 +66,19 @@ package struct Loopback: Equatable, Sendable {
         hosts.map { .ipv4($0.address(of: node), port: port) } ?? .loopbackIPv4(port: port)
     }
 
-    /// Returns where a program from outside finds a node's port, in the order in which it should try.
-    package func actualAddresses(of node: Int, port: UInt16) -> [SocketAddress] {
-        isPlain ? SocketAddress.loopbacks(port: port) : [actual(address(of: node, port: port))]
+    /// Gives these ports of a copy their actual ones, which stay reserved as long as this value lives.
+    package func reserve(_ ports: [Int]) throws(SystemCallError) {
+        for port in ports { _ = try copy?.ports.assign(UInt16(clamping: port), forGood: true) }
+    }
+
+    /// Returns where a program from outside finds a port, in the order in which it should try.
+    ///
+    /// - Parameter node: nil for a port of `localhost` that belongs to no node.
+    package func actualAddresses(of node: Int?, port: UInt16) -> [SocketAddress] {
+        let own = hosts == nil ? nil : node.map { [address(of: $0, port: port)] }
+        // If no port can be assigned, nobody can bind it either, and `bind` reports the error.
+        try? reserve([Int(port)])
+        return (own ?? SocketAddress.loopbacks(port: port)).map(actual)
     }
 
     /// Returns the address under which other nodes know a socket.
@@ -83,29 +87,26 @@ package struct Loopback: Equatable, Sendable {
         return hosts != nil && meansOwnHost ? address(of: node, port: asked.port ?? 0) : asked
     }
 
-    /// Returns where the first socket with a published address is. A further one gets any port there.
-    package func actual(_ published: SocketAddress) -> SocketAddress {
+    /// Returns where the first socket with a published address is. On separate hosts, a further one gets any port there.
+    func actual(_ published: SocketAddress) -> SocketAddress {
         let port = published.port ?? 0
-        guard let copy else {
-            let isPrivileged = port < Self.firstOpenPort && node(at: published) != nil
-            return isPrivileged ? published.with(port: port + Self.privilegedOffset) : published
-        }
-        var host: UInt32 = 1
-        if case .ipv4(let number, _) = published, published.isLoopback, !published.isBroadcast { host = number }
-        let offset = UInt16((host >> 16 & 0xFF) + (host >> 8 & 0xFF)) % Copy.portCount
-        return .ipv4(0x7F00_0000 | (host & 0xFF) << 16 | UInt32(port), port: copy.firstPort + offset)
-    }
-
-    /// Whether this is one of the addresses at which a copy keeps its sockets.
-    func isActualInCopy(_ address: SocketAddress) -> Bool {
-        guard let copy, let port = address.port else { return false }
-        return address.isLoopback && !address.isLocalhost && port &- copy.firstPort < Copy.portCount
+        if let copy { return published.with(port: copy.ports.actual(of: port) ?? copy.closedPort) }
+        let isPrivileged = port > 0 && port < Self.firstOpenPort && node(at: published) != nil
+        return isPrivileged ? published.with(port: port + Self.privilegedOffset) : published
     }
 
     /// Returns the node whose own address this is, whether that node exists or not.
     func node(at address: SocketAddress) -> Int? {
         guard case .ipv4(let number, _) = address else { return nil }
         return hosts?.node(at: number)
+    }
+}
+
+extension Loopback.Copy {
+    /// Returns nil if the copy has no loopback of its own.
+    package init?(in enclosure: Enclosure, directory: String) {
+        guard let closedPort = enclosure.loopbackPort else { return nil }
+        self.init(ports: PortMap(in: enclosure.root), closedPort: closedPort, directory: directory)
     }
 }
 

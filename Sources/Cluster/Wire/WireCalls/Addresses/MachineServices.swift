@@ -7,6 +7,8 @@ import Posix
 struct MachineServices {
     struct Access {
         let isAllowed: Bool
+        /// Whether a process of the copy itself has the socket.
+        var isInCopy = false
         /// What the user has to know about it.
         var remark: String?
     }
@@ -17,16 +19,12 @@ struct MachineServices {
     /// By the inode of the socket. Finding its process means reading the descriptors of all processes.
     private var known: [UInt64: Access] = [:]
 
-    /// - Parameter inCopy: the actual address that `address` has in the copy. A socket there comes first.
     mutating func access(
         to address: SocketAddress,
         _ transport: IPProtocol,
-        insteadOf inCopy: SocketAddress,
         from copy: Loopback.Copy
     ) -> Access {
-        guard (try? TCPSocket.inode(serving: inCopy, transport)) == nil,
-            let inode = try? TCPSocket.inode(serving: address, transport)
-        else { return Access(isAllowed: false) }
+        guard let inode = try? TCPSocket.inode(serving: address, transport) else { return Access(isAllowed: false) }
         if let access = known[inode] { return access }
         let access = Self.judge(try? PortHolder.find(inode: inode), at: address, transport, from: copy)
         if known.count == Self.maxKnown { known = [:] }
@@ -57,7 +55,8 @@ struct MachineServices {
         from copy: Loopback.Copy
     ) -> Access {
         let cluster = holder.flatMap { Self.cluster(of: $0.pid) }
-        if cluster == copy.directory || address.port == NameService.port { return Access(isAllowed: true) }
+        if cluster == copy.directory { return Access(isAllowed: true, isInCopy: true) }
+        if address.port == NameService.port { return Access(isAllowed: true) }
         let port = "\(transport.rawValue.uppercased()) port \(address.port ?? 0)"
         guard let cluster else {
             let name = holder.map { ReadableText.harmless($0.command) } ?? "a process of another user"

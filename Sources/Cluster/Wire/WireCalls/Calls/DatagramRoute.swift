@@ -14,23 +14,52 @@ package struct DatagramRoute: Equatable, Sendable {
     let destination: SocketAddress
     /// Whether the receiver has a socket there.
     package let hasReceiver: Bool
+    /// Whether the sender's own socket has sent the datagram, so that it only has to be reported.
+    var isSent = false
+    /// Nil if the datagram is sent, or if an earlier release has read it.
+    var header: Datagram.Header?
 
     /// Sends a datagram without the sender's socket, which may be closed by now. Keeping a duplicate of that socket
     /// instead would keep its port from the node's next process.
     package func send(_ payload: UnsafeRawBufferPointer, noting book: AddressBook) throws(SystemCallError) {
+        if isSent { return }
         let datagram = Datagram(payload, to: destination)
         do {
-            return try datagram.send(as: source)
+            return try datagram.send(as: source, with: header)
         } catch let error where error.isAddressInUse || error.isPermissionDenied {
             let reason = error.isAddressInUse ? "another program has it on all addresses" : "only root may use it"
             let text = "datagrams from UDP port \(source.port ?? 0) arrive from another port, because \(reason)"
             book.remark(text, on: [from], limitsFaults: false)
         }
-        try datagram.send(as: actualSource == source ? source.with(port: 0) : actualSource)
+        try datagram.send(as: actualSource == source ? source.with(port: 0) : actualSource, with: header)
     }
 }
 
 extension DatagramRoute {
+    /// - Parameter chosen: the source address that the sender has chosen for this datagram.
+    init(from sender: Binding, as chosen: SocketAddress?, to destination: AddressBook.Destination, _ loopback: Loopback)
+    {
+        let target = destination.address
+        let actual = (chosen?.with(port: sender.actual.port ?? 0) ?? sender.actual).asSource(towards: target)
+        var source = actual
+        if !loopback.isPlain {
+            let asked = chosen?.with(port: sender.asked.port ?? 0) ?? sender.asked
+            source = loopback.published(asked, by: sender.node).asSource(towards: target)
+            // A socket that is connected to the sender's actual port receives from no other.
+            if let peer = destination.binding?.peer, peer == actual || peer == source.with(port: actual.port ?? 0) {
+                source = peer
+            }
+        }
+        self.init(
+            from: sender.node,
+            to: destination.node ?? sender.node,
+            source: source,
+            actualSource: actual,
+            destination: target,
+            hasReceiver: destination.binding != nil
+        )
+    }
+
     package init(_ json: JSONValue) throws(DocumentError) {
         let fields = try FieldReader(json)
         self.init(
@@ -39,14 +68,22 @@ extension DatagramRoute {
             source: try fields.address("source"),
             actualSource: try fields.address("actual"),
             destination: try fields.address("destination"),
-            hasReceiver: try fields.bool("received")
+            hasReceiver: try fields.bool("received"),
+            isSent: try fields.optional("sent", fields.bool) ?? false
+        )
+        guard fields.has("hops") else { return }
+        header = Datagram.Header(
+            hopLimit: Int32(try fields.integer("hops", in: -1...255)),
+            trafficClass: Int32(try fields.integer("class", in: -1...255))
         )
     }
 
     package var json: JSONValue {
         [
             "from": .integer(from), "to": .integer(to), "source": .address(source), "actual": .address(actualSource),
-            "destination": .address(destination), "received": .bool(hasReceiver),
+            "destination": .address(destination), "received": .bool(hasReceiver), "sent": .bool(isSent),
+            "hops": .optional(header?.hopLimit, JSONValue.integer),
+            "class": .optional(header?.trafficClass, JSONValue.integer),
         ]
     }
 }

@@ -7,69 +7,119 @@ import WireModel
 ///
 /// No socket listens for these questions. They are found among the datagrams that a program sends, so only programs of
 /// the cluster can ask.
-struct NameService {
+package struct NameService {
     static let port: UInt16 = 53
 
     /// The sockets of local services that glibc asks before any name server, and whose "unknown" it would believe. If
     /// they refuse, it goes on to the name server.
-    static let rivals = ["/run/systemd/resolve/io.systemd.Resolve"]
+    static let rivals = ["/run/systemd/resolve/io.systemd.Resolve", "/var/run/nscd/socket", "/run/nscd/socket"]
 
     /// How long an answer may take through the loopback. It has usually arrived when `send` returns.
     private static let deliveryTimeout = Duration.milliseconds(5)
 
     private static let maxRemembered = 16
 
-    /// The domains that a resolver appends to a name before it tries the name alone (resolv.conf(5)).
-    private static let searchDomains: Set<String> = {
+    /// The lines of resolv.conf(5), each split into its words.
+    private static let configuration: [[Substring]] = {
         let text = String(decoding: (try? File.read("/etc/resolv.conf", limitInBytes: 64 << 10)) ?? [], as: UTF8.self)
-        let lines = text.lowercased().split(separator: "\n").map { $0.split(whereSeparator: \.isWhitespace) }
-        let domains = lines.filter { $0.first == "search" || $0.first == "domain" }.flatMap { $0.dropFirst() }
+        return text.lowercased().split(separator: "\n").map { $0.split(whereSeparator: \.isWhitespace) }
+    }()
+
+    /// The domains that a resolver appends to a name before it tries the name alone.
+    private static let searchDomains: Set<String> = {
+        let domains = configuration.filter { $0.first == "search" || $0.first == "domain" }.flatMap { $0.dropFirst() }
         return Set(domains.map { $0.split(separator: ".").joined(separator: ".") })
+    }()
+
+    /// The variables that nodes need to find each other by name. gRPC's own resolver, c-ares, takes an answer only from
+    /// the name server; where none can come from there, gRPC has to ask the C library.
+    package static let environment: [String: String] = {
+        let servers = configuration.filter { $0.first == "nameserver" }.compactMap { $0.dropFirst().first }
+        let addresses = servers.compactMap { SocketAddress(literal: String($0), port: port) }
+        return addresses.allSatisfy { (try? responder(at: $0)) != nil } ? [:] : ["GRPC_DNS_RESOLVER": "native"]
     }()
 
     private let book: AddressBook
     private let asker: Int?
-    /// The latest questions that were answered, each with the inode of its socket.
-    private var answered: [(inode: UInt64, query: NameQuery)] = []
+    /// The latest answers that a resolver may have ignored, each with the inode of its socket.
+    private var answered: [(inode: UInt64, answer: [UInt8])] = []
 
     init(_ book: AddressBook, asker: Int?) {
         self.book = book
         self.asker = asker
     }
 
-    /// Answers a datagram to a name server if it asks about a node, and returns whether it did.
-    mutating func answers(_ datagram: Datagram, from socket: borrowing FileDescriptor) throws(SystemCallError) -> Bool {
-        guard let hosts = book.loopback.hosts, let query = NameQuery(datagram.payload),
-            let answer = answer(to: query, hosts)
-        else { return false }
-        // A resolver that checks the sender of an answer ignores ours. It then repeats its question, with the same id.
-        let inode = try TCPSocket.inode(of: socket)
-        guard let server = try? socket.peerAddress(), !answered.contains(where: { $0 == (inode, query) }) else {
-            let name = asker.map(NodeName.name) ?? "a command"
-            let text = "\(name) cannot look up nodes by name, because its resolver (musl, c-ares or an older glibc) "
-            book.remark(
-                text + "ignores the answer; use {{host}} instead",
-                on: asker.map { [$0] } ?? [],
-                limitsFaults: false
-            )
-            return false
+    /// Delivers an answer to a resolver's socket, from as much of the name server's address as this user may have.
+    ///
+    /// Many resolvers check the sender. For older releases of c-ares its address suffices, without the port.
+    mutating func send(
+        _ answer: [UInt8],
+        from server: SocketAddress,
+        to socket: borrowing FileDescriptor,
+        at local: SocketAddress
+    ) throws(SystemCallError) {
+        let resolver = local.isAny ? server.ipFamily.loopback.with(port: local.port ?? 0) : local.unmapped
+        // An attempt fails for lack of a right or of a route, and the next one needs less.
+        for source in [server, server.with(port: 0), resolver.with(port: 0)] {
+            guard (try? Self.send(answer, from: source, to: socket, at: resolver)) != nil else { continue }
+            if source != server { try remarkIfIgnored(answer, by: socket) }
+            return
         }
-        answered = answered.suffix(Self.maxRemembered - 1) + [(inode, query)]
-        // A connected socket receives only from its peer, so the answer's sender is its peer for a moment.
-        let local = try socket.localAddress()
-        let responder = try Datagram.socket(for: local)
-        try responder.bind(to: local.with(port: 0))
-        _ = try socket.connect(to: try responder.localAddress())
-        // The socket was connected there a moment ago, so this fails only if the route has just gone.
-        defer { _ = try? socket.connect(to: server) }
-        try answer.span.withUnsafeBytes { bytes throws(SystemCallError) in
-            try Datagram(bytes, to: local).send(from: responder)
-        }
-        _ = try Readable.wait(for: [socket.rawValue], until: MonotonicClock.now() + Self.deliveryTimeout)
-        return true
+        remark("because the supervisor cannot answer in place of \(server.host)")
     }
 
-    private func answer(to query: NameQuery, _ hosts: HostBlock) -> [UInt8]? {
+    private static func send(
+        _ answer: [UInt8],
+        from place: SocketAddress,
+        to socket: borrowing FileDescriptor,
+        at resolver: SocketAddress
+    ) throws(SystemCallError) {
+        let responder = try responder(at: place)
+        let source = place.with(port: try responder.localAddress().port ?? 0)
+        // A connected socket receives only from its peer.
+        try socket.withPeer(source) { () throws(SystemCallError) in
+            try answer.span.withUnsafeBytes { bytes throws(SystemCallError) in
+                try Datagram(bytes, to: resolver).send(from: responder, as: source)
+            }
+            _ = try Readable.wait(for: [socket.rawValue], until: MonotonicClock.now() + Self.deliveryTimeout)
+        }
+    }
+
+    /// Returns a socket that can send from an address, which may be another machine's.
+    private static func responder(at address: SocketAddress) throws(SystemCallError) -> FileDescriptor {
+        let socket = try Datagram.socket(borrowing: address)
+        // IPv6 needs no right for that.
+        if address.ipFamily == .ipv4, !address.isOfThisMachine { try socket.allowForeignSource() }
+        return socket
+    }
+
+    /// Tells the user if a resolver will ignore an answer that does not come from its name server, or has done so.
+    private mutating func remarkIfIgnored(
+        _ answer: [UInt8],
+        by socket: borrowing FileDescriptor
+    ) throws(SystemCallError) {
+        let inode = try TCPSocket.inode(of: socket)
+        let isRepeated = answered.contains { $0 == (inode, answer) }
+        answered = answered.suffix(Self.maxRemembered - 1) + [(inode, answer)]
+        // A resolver has to check the sender itself unless it connects its socket. Of those that do, glibc and Go are
+        // known to leave the check to the kernel: the first asks for errors, and the second allows broadcasts.
+        let isConnected = (try? socket.peerAddress()) != nil
+        if !isRepeated, isConnected, socket.receivesErrors || socket.mayBroadcast { return }
+        remark(
+            "if its resolver checks who answers, as musl, c-ares and an older glibc do: "
+                + "the supervisor may not answer as the name server here"
+        )
+    }
+
+    private func remark(_ reason: String) {
+        let text =
+            "\(asker.map(NodeName.name) ?? "a command") cannot look up nodes by name \(reason); use {{host}} instead"
+        book.remark(text, on: asker.map { [$0] } ?? [], limitsFaults: false)
+    }
+
+    /// Returns the answer to a datagram for a name server; nil unless it asks about a node.
+    func answer(to question: UnsafeRawBufferPointer) -> [UInt8]? {
+        guard let hosts = book.loopback.hosts, let query = NameQuery(question) else { return nil }
         if let address = query.reversedAddress {
             guard let node = hosts.node(at: address), book.has(node: node) else { return nil }
             return query.answer(name: NodeName.name(of: node))

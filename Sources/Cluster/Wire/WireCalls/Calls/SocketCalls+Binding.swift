@@ -19,8 +19,8 @@ extension SocketCalls {
         // A TCP socket without a port of its own is entered if it listens. Go probes the stack with such sockets.
         if asked.port == 0, transport == .tcp { return calls.proceed(call.id) }
         do throws(SystemCallError) {
-            let actual = actualAddress(for: socket, transport, asked, of: call)
-            if !loopback.isPlain, actual != asked || actual.port == 0 { socket.allowMappedAddresses() }
+            let actual = try actualAddress(for: socket, transport, asked, of: call)
+            if loopback.hosts != nil, actual.ipFamily == .ipv4 || actual.port == 0 { socket.allowMappedAddresses() }
             try bindPatiently(socket, to: actual == asked ? given : actual.mapped(like: given), transport)
             let origin: Binding.Origin = transport == .tcp ? .reserved : asked.port == 0 ? .kernel : .program
             _ = try enter(socket, transport, asked: asked, origin: origin)
@@ -47,7 +47,7 @@ extension SocketCalls {
         let known = book.socket(of: node, .tcp, actuallyAt: local.unmapped)
         do throws(SystemCallError) {
             try socket.listen(backlog: call.number)
-            let asked = known?.asked ?? local.unmapped
+            let asked = known?.asked ?? asked(for: local.unmapped)
             _ = try enter(socket, .tcp, asked: asked, origin: local.port == 0 ? .kernel : .program)
             calls.end(call.id, .success)
             traffic?.opened(asked, .tcp, error: nil)
@@ -63,17 +63,22 @@ extension SocketCalls {
         _ transport: IPProtocol,
         _ asked: SocketAddress,
         of call: InterceptedCall
-    ) -> SocketAddress {
-        if loopback.isPlain { return asked }
-        // The kernel chooses a port that nobody else has. All translated traffic is IPv4, so ::1 would receive none of it.
-        if asked.port == 0 { return asked.isLocalhost ? .loopbackIPv4(port: 0) : asked }
+    ) throws(SystemCallError) -> SocketAddress {
+        guard !loopback.isPlain, let port = asked.port else { return asked }
+        // The kernel chooses a port that nobody else has. Separate hosts speak IPv4, so ::1 would receive nothing.
+        if port == 0 { return loopback.hosts != nil && asked.isLocalhost ? .loopbackIPv4(port: 0) : asked }
         // The kernel refuses an address of another machine.
         guard asked.isMulticast || asked.isOfThisMachine else { return asked }
-        let first = loopback.actual(host.map { loopback.published(asked, by: $0) } ?? asked)
+        let published = host.map { loopback.published(asked, by: $0) } ?? asked
         // The wire delivers datagrams for a group itself, so this socket leaves the named port to one for unicasts.
-        if asked.isGroup { return first.with(port: 0) }
-        guard first != asked || loopback.node(at: asked) != nil, let other = book.socket(transport, at: first),
-            other.actual == first
+        if asked.isGroup { return published.isGroup ? asked.ipFamily.loopback : published.with(port: 0) }
+        let first =
+            try loopback.copy.map { copy throws(SystemCallError) in
+                // A port that the kernel has chosen is not translated, so a second socket has to meet the first there.
+                let isOwn = copy.ports.actual(of: port) == nil && book.isChosenByKernel(port)
+                return isOwn ? published : published.with(port: try copy.ports.assign(port))
+            } ?? loopback.actual(published)
+        guard loopback.node(at: first) != nil, let other = book.socket(transport, at: first), other.actual == first
         else { return first }
         // Two sockets that could live side by side on a host of their own must not meet at the translated address.
         let sharesDatagrams = transport == .udp && socket.sharesPort
@@ -85,18 +90,28 @@ extension SocketCalls {
         return open.contains(other.inode) && (sharesDatagrams || !isRepeated) ? first.with(port: 0) : first
     }
 
-    /// Binds a socket, and retries once: ``Datagram/send(as:)`` may have borrowed the UDP port for a moment.
+    /// Binds a socket, and retries once: ``Datagram/socket(borrowing:)`` may have borrowed the UDP port for a moment.
     private func bindPatiently(
         _ socket: borrowing FileDescriptor,
         to address: SocketAddress,
         _ transport: IPProtocol
     ) throws(SystemCallError) {
+        guard transport == .udp else { return try socket.bind(to: address) }
+        // The SO_REUSEADDR that the wire has set on another socket must not let this one share its port.
+        let wildcard = address.ipFamily.any.with(port: address.port ?? 0)
+        let rivals = [wildcard] + (address.isAny ? [SocketAddress.IPFamily.ipv4.any.with(port: address.port ?? 0)] : [])
+        let isExclusive = rivals.contains { book.socket(.udp, at: $0)?.isExclusive == true }
         do {
-            try socket.bind(to: address)
-        } catch let error where error.isAddressInUse && transport == .udp && address.isAny {
+            try isExclusive ? socket.bindExclusively(to: address) : socket.bind(to: address)
+        } catch let error where error.isAddressInUse && address.isAny {
             CurrentProcess.yieldProcessor()
-            try socket.bind(to: address)
+            try isExclusive ? socket.bindExclusively(to: address) : socket.bind(to: address)
         }
+    }
+
+    /// Returns a socket's own address without the translation of a copy.
+    func asked(for local: SocketAddress) -> SocketAddress {
+        loopback.copy?.ports.port(at: local.port ?? 0).map(local.with) ?? local
     }
 
     /// Enters a socket that has its port in the book, and returns the entry; nil for a socket of a command.
@@ -119,7 +134,8 @@ extension SocketCalls {
         if transport == .udp {
             binding.peer = try? socket.peerAddress().unmapped
             // Delayed datagrams are sent from a second socket with the same port.
-            if actual.isAny { try socket.allowSharingPort() }
+            binding.isExclusive = actual.isAny && !socket.reusesAddress
+            if binding.isExclusive { try socket.allowSharingPort() }
         }
         if origin == .program { remarkIfShared(binding) }
         book.record(.bound(binding))

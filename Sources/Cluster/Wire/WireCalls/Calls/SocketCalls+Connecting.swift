@@ -10,8 +10,14 @@ package struct Dial {
     package let dialled: SocketAddress
     /// The actual address of the target.
     package let target: SocketAddress
-    /// The address that the target has to see the connection come from; nil for the usual one.
-    package let source: SocketAddress?
+    /// Where the target has to see the connection come from. The wildcard and port 0 leave the choice to the kernel.
+    package let source: SocketAddress
+
+    /// Lets the kernel refuse the connection, so that a nonblocking socket learns of it later, as it does in a network.
+    package func refuse(_ socket: borrowing FileDescriptor) -> InterceptedCall.Result? {
+        // Nobody can listen on port 0.
+        socket.isBlocking ? .refused : socket.connect(to: target.with(port: 0), insteadOf: dialled)
+    }
 
     /// Connects a program's socket straight to the target, and returns the answer to its call.
     package func connectDirectly(_ socket: borrowing FileDescriptor) -> InterceptedCall.Result? {
@@ -30,14 +36,21 @@ extension SocketCalls {
         if socket.ipProtocol == .udp { return finish(call, try connectDatagrams(socket, to: dialled, call)) }
         guard socket.isUnusedTCP, dialled.isOfThisMachine else { return calls.proceed(call.id) }
         let destination = book.destination(dialled, .tcp, from: host)
+        let local = try socket.localAddress()
+        // The kernel refuses an address of the other family.
+        guard socket.canReach(dialled, from: local) || loopback.hosts != nil else { return calls.proceed(call.id) }
         // Servers trust clients on their own host, and know them by the address of `localhost`.
         let isLocalClient = destination.node == host && (dialled.isLocalhost || dialled.isAny)
-        let source = isLocalClient ? nil : try bindSource(of: socket, towards: destination)
+        if !isLocalClient { try bindToOwnHost(socket, at: local, towards: destination) }
         guard let node, let traffic, let to = destination.node, to != node else {
             // Even an address that stays as it is gets dialled here: a node could begin to listen there before the
             // kernel has carried out the call, and that connection would pass all faults.
-            return finish(call, socket.connect(to: destination.address, insteadOf: dialled))
+            let result = socket.connect(to: destination.address, insteadOf: dialled)
+            try book.note(socket, dialled: dialled, actual: destination.address)
+            return finish(call, result)
         }
+        let asked = book.socket(of: node, .tcp, actuallyAt: local.unmapped)?.asked ?? asked(for: local.unmapped)
+        let source = loopback.hosts == nil ? asked : loopback.address(of: node, port: asked.port ?? 0)
         let dial = Dial(from: node, to: to, dialled: dialled, target: destination.address, source: source)
         do {
             try traffic.connect(socket, dial) { finish(call, $0) }
@@ -46,24 +59,17 @@ extension SocketCalls {
         }
     }
 
-    /// Lets a connection to a node come from the caller's own host. Returns the address that it comes from, if that is
-    /// a particular one.
-    private func bindSource(
-        of socket: borrowing FileDescriptor,
+    /// Lets an unbound socket that dials a node do so from the caller's own host, if it has one.
+    private func bindToOwnHost(
+        _ socket: borrowing FileDescriptor,
+        at local: SocketAddress,
         towards destination: AddressBook.Destination
-    ) throws(SystemCallError) -> SocketAddress? {
-        guard destination.node != nil, destination.address.ipFamily == .ipv4 else { return nil }
-        let local = try socket.localAddress()
-        guard let host, loopback.hosts != nil else {
-            let asked = node.flatMap { book.socket(of: $0, .tcp, actuallyAt: local.unmapped)?.asked } ?? local.unmapped
-            return asked.isAny || asked.ipFamily != .ipv4 ? nil : asked.with(port: 0)
-        }
-        let own = loopback.address(of: host, port: 0)
-        if local.isAny, local.port == 0 {
-            socket.allowMappedAddresses()
-            try socket.bind(source: own.mapped(like: local))
-        }
-        return own
+    ) throws(SystemCallError) {
+        guard let host, loopback.hosts != nil, destination.node != nil, destination.address.ipFamily == .ipv4,
+            local.isAny, local.port == 0
+        else { return }
+        socket.allowMappedAddresses()
+        try socket.bind(source: loopback.address(of: host, port: 0).mapped(like: local))
     }
 
     /// Sets the peer of a UDP socket. That sends nothing; resolvers do it just to sort addresses.
@@ -76,16 +82,41 @@ extension SocketCalls {
         let destination = book.destination(dialled, .udp, from: host)
         if destination.node != nil { remarkIfUnwatched(call.descriptor) }
         if loopback.isPlain { return nil }
-        // Connecting changes the actual address of a socket on the wildcard.
-        let local = try socket.localAddress().unmapped
-        let known = node.flatMap { book.socket(of: $0, .udp, actuallyAt: local) }
-        _ = try bindSource(of: socket, towards: destination)
-        var result = socket.connect(to: destination.address, insteadOf: dialled)
+        try bindToOwnHost(socket, at: try socket.localAddress(), towards: destination)
+        // A socket receives only from its peer, and datagrams of nodes come from their published ports. So the peer keeps
+        // the port that was dialled, if the wire sees what the socket sends and can answer from there.
+        let published = destination.address.with(port: dialled.port ?? 0)
+        let keepsPort =
+            published != destination.address
+            && (node != nil && destination.node != nil || loopback.copy != nil && Datagram.canFindReceivers)
+            && InterceptedCall.watchedDescriptors.contains(call.descriptor) && Datagram.canBorrow(published)
+        let result = try setPeer(of: socket, to: keepsPort ? published : destination.address, insteadOf: dialled)
         // A machine without a network has no route to its name server, and the resolver would not even ask.
-        if case .failure = result, dialled.port == NameService.port {
-            result = socket.connect(to: .loopbackIPv4(port: NameService.port), insteadOf: dialled)
-        }
-        if let known { _ = try enter(socket, .udp, asked: known.asked, origin: known.origin) }
+        guard case .failure = result, loopback.hosts != nil, dialled.port == NameService.port else { return result }
+        return try setPeer(of: socket, to: dialled.ipFamily.loopback.with(port: NameService.port), insteadOf: dialled)
+    }
+
+    /// Translates the peer of a UDP socket that gets a descriptor whose writes are not seen. In a copy, these would
+    /// reach the user's own cluster.
+    func connectToActualPeer(_ socket: borrowing FileDescriptor) throws(SystemCallError) {
+        guard !loopback.isPlain, let peer = try? socket.peerAddress(), !peer.isGroup else { return }
+        let actual = book.destination(peer, .udp, from: host).address
+        if actual != peer.unmapped { _ = try setPeer(of: socket, to: actual, insteadOf: peer) }
+    }
+
+    private func setPeer(
+        of socket: borrowing FileDescriptor,
+        to peer: SocketAddress,
+        insteadOf dialled: SocketAddress
+    ) throws(SystemCallError) -> InterceptedCall.Result? {
+        let before = try socket.localAddress().unmapped
+        let result = socket.connect(to: peer, insteadOf: dialled)
+        guard result == .success else { return result }
+        try book.note(socket, dialled: dialled, actual: peer)
+        guard let known = node.flatMap({ book.socket(of: $0, .udp, actuallyAt: before) }) else { return result }
+        // Connecting gives a socket on the wildcard a definite address.
+        let asked = loopback.hosts == nil ? asked(for: try socket.localAddress().unmapped) : known.asked
+        _ = try enter(socket, .udp, asked: asked, origin: known.origin)
         return result
     }
 
@@ -105,6 +136,16 @@ extension SocketCalls {
             )
         }
         return nil
+    }
+}
+
+extension AddressBook {
+    /// Records what a socket has dialled, if it is connected elsewhere.
+    package func note(_ socket: borrowing FileDescriptor, dialled: SocketAddress, actual: SocketAddress)
+        throws(SystemCallError)
+    {
+        guard actual != dialled.asPeer else { return }
+        record(.connected(Detour(inode: try TCPSocket.inode(of: socket), dialled: dialled.asPeer, actual: actual)))
     }
 }
 

@@ -1,12 +1,11 @@
 import Posix
 
-/// Carries out the calls that send datagrams.
+/// Reads the datagrams of a call, and finds out where each one goes.
 extension SocketCalls {
-    /// The largest payload of a datagram over IPv4. The kernel refuses more, unless it is told to split it.
-    private static let maxPayloadBytes = 65_507
     /// The largest payload for ``passOn(_:from:into:)``, which does not check whether the socket has set UDP_SEGMENT.
     private static let packetBytes = 1_200
-    private static let maxPlainSenders = 256
+    /// How many sockets may be in the middle of a datagram. The pieces of further ones count as datagrams.
+    private static let maxUnfinished = 64
 
     func send(_ call: InterceptedCall) throws(SystemCallError) {
         let buffer = UnsafeMutableRawBufferPointer.allocate(
@@ -14,7 +13,7 @@ extension SocketCalls {
             alignment: 16
         )
         defer { buffer.deallocate() }
-        if let sender = plainSenders[call.key], try passOn(call, from: sender, into: buffer) { return }
+        if let sender = plainSenders[call.key], passOn(call, from: sender, into: buffer) { return }
         let socket = try calls.descriptor(of: call, keeping: &sendingThread)
         guard socket.ipProtocol == .udp else { return finish(call, try answerOtherSend(call, buffer)) }
         var result: InterceptedCall.Result?
@@ -50,21 +49,23 @@ extension SocketCalls {
     }
 
     /// Answers the usual call without taking the caller's socket, which would cost as much as everything else: one small
-    /// datagram to another node, whose addresses need no translation. Returns false for any other call.
+    /// datagram on a clear link, whose addresses need no translation. Returns false for any other call.
     private func passOn(_ call: InterceptedCall, from sender: Binding, into buffer: UnsafeMutableRawBufferPointer)
-        throws(SystemCallError) -> Bool
+        -> Bool
     {
-        guard call.datagramCount == 1, let traffic, let datagram = try? call.datagram(0, into: buffer),
-            datagram.segmentBytes == 0, datagram.payload.count <= Self.packetBytes,
+        guard call.datagramCount == 1, unfinished.isEmpty, let traffic,
+            let datagram = try? call.datagram(0, into: buffer),
+            datagram.segmentBytes == nil, !datagram.isUnfinished, datagram.payload.count <= Self.packetBytes,
             let dialled = datagram.address?.unmapped, let port = dialled.port, port != NameService.port,
             !dialled.isGroup
         else { return false }
         let destination = book.destination(dialled, .udp, from: host)
-        let route = route(from: sender, to: destination, dialled: dialled)
-        guard route.to != route.from, destination.address == dialled, route.source == route.actualSource else {
-            return false
-        }
-        finish(call, traffic.carry(datagram.payload, route) ? nil : try call.sent(datagram, 0))
+        guard let to = destination.node, to != sender.node, destination.address == dialled else { return false }
+        var route = DatagramRoute(from: sender, as: datagram.chosenSource, to: destination, loopback)
+        guard route.source == route.actualSource, traffic.isClear(route) else { return false }
+        route.isSent = true
+        _ = traffic.carry(datagram.payload, route)
+        calls.proceed(call.id)
         return true
     }
 
@@ -74,103 +75,57 @@ extension SocketCalls {
         from socket: borrowing FileDescriptor,
         of call: InterceptedCall
     ) throws(SystemCallError) -> Bool {
-        guard let dialled = datagram.isAddressed ? datagram.address : try? socket.peerAddress(), let port = dialled.port
-        else { return false }
-        if port == NameService.port, try names.answers(datagram, from: socket) { return true }
-        if dialled.isGroup {
-            return try carry(datagram, toGroup: dialled, from: socket, of: call)
-        }
-        let destination = book.destination(dialled, .udp, from: host)
-        if node != nil, destination.node != nil {
-            try deliver(datagram, to: destination, dialled: dialled, from: socket, of: call)
-        } else if destination.address != dialled.unmapped, !dialled.isAny || !loopback.isPlain {
-            var redirected = datagram
-            redirected.send(to: destination.address.mapped(like: try socket.localAddress()))
-            try redirected.send(from: socket)
-        } else {
-            return false
-        }
-        return true
-    }
-
-    /// Gives each node that listens a datagram of its own. A translated socket would miss the real broadcast.
-    private func carry(
-        _ datagram: Datagram,
-        toGroup group: SocketAddress,
-        from socket: borrowing FileDescriptor,
-        of call: InterceptedCall
-    ) throws(SystemCallError) -> Bool {
-        let port = group.port ?? 0
-        let receivers = book.groupReceivers(on: port).filter { !$0.asked.isMulticast || $0.asked == group.unmapped }
-        if loopback.isPlain {
-            guard let node, receivers.contains(where: { $0.node != node }) else { return false }
-            book.remark(
-                "the nodes send \(group.isMulticast ? "multicasts" : "broadcasts") to \(group.unmapped), which are not seen "
-                    + "and which faults do not reach; `hosts: separate` in cluster.yaml carries them",
-                on: [node]
-            )
-            return false
-        }
-        // Without SO_BROADCAST, the kernel returns EACCES.
-        if !group.isMulticast, !socket.mayBroadcast { return false }
-        for receiver in receivers where receiver.node != node || !group.isMulticast || socket.loopsMulticast {
-            let address = receiver.actual.isAny ? .loopbackIPv4(port: port) : receiver.actual
-            let destination = AddressBook.Destination(node: receiver.node, address: address, binding: receiver)
-            try deliver(datagram, to: destination, dialled: group, from: socket, of: call)
-        }
-        return true
-    }
-
-    /// Passes a datagram for a node to the ``NodeTraffic``, one segment after the other, and sends what that lets pass.
-    private func deliver(
-        _ datagram: Datagram,
-        to destination: AddressBook.Destination,
-        dialled: SocketAddress,
-        from socket: borrowing FileDescriptor,
-        of call: InterceptedCall
-    ) throws(SystemCallError) {
-        let whole = datagram.payload
-        let size = datagram.segmentBytes > 0 ? datagram.segmentBytes : socket.segmentBytes
-        if size == 0, whole.count > Self.maxPayloadBytes { throw .tooLong(datagram: dialled) }
-        // The kernel tells a connected socket at its next call that nobody has listened.
-        if !datagram.isAddressed, let error = try socket.pendingError(of: "send", about: "\(dialled)") { throw error }
-        let local = try boundAddress(of: socket)
-        var segment = datagram
-        if destination.address != dialled.unmapped { segment.send(to: destination.address.mapped(like: local)) }
-        guard let sender = try sender(socket, at: local.unmapped, of: call) else {
-            return try segment.send(from: socket)
-        }
-        let route = route(from: sender, to: destination, dialled: dialled.unmapped)
-        // The entry stays right: a new UDP socket gets a watched number through a call that clears all entries.
-        if datagram.isAddressed, size == 0, destination.address == dialled.unmapped, route.source == route.actualSource,
-            InterceptedCall.watchedDescriptors.contains(call.descriptor), plainSenders.count < Self.maxPlainSenders
-        {
-            plainSenders[call.key] = sender
-        }
-        for start in stride(from: 0, to: max(whole.count, 1), by: size == 0 ? .max : size) {
-            segment.payload = UnsafeRawBufferPointer(rebasing: whole.dropFirst(start).prefix(size == 0 ? .max : size))
-            guard route.to == route.from || traffic?.carry(segment.payload, route) == true else { continue }
-            if route.source == route.actualSource {
-                try segment.send(from: socket)
-            } else if route.source.port == route.actualSource.port, sender.actual.isAny {
-                try segment.send(from: socket, as: route.source)
-            } else {
-                try route.send(segment.payload, noting: book)
+        if !unfinished.isEmpty, let start = unfinished.removeValue(forKey: try TCPSocket.inode(of: socket)) {
+            let bytes = start.bytes + datagram.payload
+            guard bytes.count <= UInt16.max else { throw .tooLong(datagram: start.address) }
+            return try bytes.span.withUnsafeBytes { bytes throws(SystemCallError) in
+                var joined = datagram
+                joined.payload = bytes
+                joined.send(to: start.address)
+                if try !carry(joined, from: socket, of: call) { try joined.send(from: socket) }
+                return true
             }
         }
+        guard let dialled = datagram.isAddressed ? datagram.address : try? socket.peerAddress(),
+            let port = dialled.port,
+            port != 0
+        else { return false }
+        if port == NameService.port, let answer = names.answer(to: datagram.payload) {
+            let server = try datagram.isAddressed ? dialled : dialledAddress(of: socket) ?? dialled
+            try names.send(answer, from: server.asPeer, to: socket, at: try boundAddress(of: socket))
+            return true
+        }
+        if dialled.isGroup { return try carry(datagram, toGroup: dialled, from: socket, of: call) }
+        let destination = book.destination(dialled, .udp, from: host)
+        let isBetweenNodes = node != nil && destination.node != nil && !destination.isInCopy
+        let mayBeInCopy = loopback.copy != nil && dialled.isLoopback
+        guard isBetweenNodes || mayBeInCopy || destination.address != dialled.asPeer else { return false }
+        if datagram.isUnfinished, unfinished.count < Self.maxUnfinished {
+            unfinished[try TCPSocket.inode(of: socket)] = (dialled, Array(datagram.payload))
+            return true
+        }
+        let local = try boundAddress(of: socket)
+        var datagram = datagram
+        if destination.address != dialled.asPeer { datagram.send(to: destination.address.mapped(like: local)) }
+        if isBetweenNodes, let sender = try sender(socket, at: local.unmapped, of: call) {
+            try deliver(datagram, to: destination, from: socket, sender, of: call)
+        } else {
+            try send(datagram, unobservedTo: destination, from: socket, at: local.unmapped)
+        }
+        return true
     }
 
     /// Returns a socket's own address. Binds the socket first if it has none, as the kernel would when sending.
-    private func boundAddress(of socket: borrowing FileDescriptor) throws(SystemCallError) -> SocketAddress {
+    func boundAddress(of socket: borrowing FileDescriptor) throws(SystemCallError) -> SocketAddress {
         let local = try socket.localAddress()
         guard local.port == 0 else { return local }
-        if !loopback.isPlain { socket.allowMappedAddresses() }
+        if loopback.hosts != nil { socket.allowMappedAddresses() }
         try socket.bind(to: local)
         return try socket.localAddress()
     }
 
     /// Returns the entry of a socket that sends, and makes one if the book has none; nil for a socket of a command.
-    private func sender(
+    func sender(
         _ socket: borrowing FileDescriptor,
         at local: SocketAddress,
         of call: InterceptedCall
@@ -181,39 +136,10 @@ extension SocketCalls {
         // The kernel may have given the port of a closed socket to this one.
         if let known, known.inode == (try TCPSocket.inode(of: socket)) { return known }
         remarkIfUnwatched(call.descriptor)
-        return try enter(socket, .udp, asked: local, origin: .sending)
-    }
-
-    private func route(from sender: Binding, to destination: AddressBook.Destination, dialled: SocketAddress)
-        -> DatagramRoute
-    {
-        let target = destination.address
-        // The kernel gives a datagram from the wildcard the address that lies nearest to its destination.
-        func definite(_ address: SocketAddress, towards other: SocketAddress) -> SocketAddress {
-            let isFit = !address.isAny && !address.isGroup
-            if isFit, address.ipFamily == target.ipFamily { return address }
-            let isNear = other.isLoopback || other.isAny || other.ipFamily != target.ipFamily
-            return (isNear ? target.ipFamily.loopback : other).with(port: address.port ?? 0)
-        }
-        let actual = definite(sender.actual, towards: target)
-        var source = definite(
-            loopback.published(sender.asked, by: sender.node),
-            towards: dialled.isGroup ? target : dialled
-        )
-        if let peer = destination.binding?.peer, peer == actual || sender.actual.isAny && peer.port == actual.port {
-            source = peer
-        }
-        return DatagramRoute(
-            from: sender.node,
-            to: destination.node ?? sender.node,
-            source: loopback.isPlain ? actual : source,
-            actualSource: actual,
-            destination: target,
-            hasReceiver: destination.binding != nil
-        )
+        return try enter(socket, .udp, asked: asked(for: local), origin: .sending)
     }
 }
 
 extension InterceptedCall {
-    fileprivate var key: SIMD2<Int32> { SIMD2(thread, descriptor) }
+    var key: SIMD2<Int32> { SIMD2(thread, descriptor) }
 }

@@ -4,8 +4,8 @@ import Posix
 // This target answers the socket calls of programs. The daemon, the wire process, the hunt and `exec` all use it, so a
 // program sees the same network whoever answers.
 //
-//     Addresses/   Loopback translates addresses for separate hosts and for copies; the AddressBook knows which node is
-//                  at an address; MachineServices decides what else a copy may reach
+//     Addresses/   Loopback translates addresses for separate hosts and for copies, whose ports are in a PortMap; the
+//                  AddressBook knows which node is at an address; MachineServices decides what else a copy may reach
 //     Calls/       SocketCalls carries out one call on a duplicate of the program's socket, and leaves traffic between
 //                  nodes to a NodeTraffic; NameService answers questions for the names of nodes; CommandCalls serves a
 //                  program that is no node; InterceptionTest finds out whether the machine allows all this
@@ -16,10 +16,13 @@ package protocol NodeTraffic: AnyObject {
     ///
     /// - Parameter answer: called once with the result of the program's call; nil if the kernel has to finish it.
     func connect(
-        _ socket: consuming FileDescriptor,
+        _ socket: borrowing FileDescriptor,
         _ dial: Dial,
         answer: (InterceptedCall.Result?) -> Void
     ) throws(SystemCallError)
+
+    /// Returns whether a datagram may leave at once: no fault or trap applies, and no earlier one waits.
+    func isClear(_ route: DatagramRoute) -> Bool
 
     /// Takes a datagram to another node. Returns true if the caller is to send it at once.
     func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool
@@ -43,6 +46,8 @@ package final class SocketCalls {
     var sendingThread: CallingThread?
     /// The sockets whose datagrams need no translation, by thread and descriptor; see ``passOn(_:from:into:)``.
     var plainSenders: [SIMD2<Int32>: Binding] = [:]
+    /// The datagrams that were begun with MSG_MORE, by the inode of their socket.
+    var unfinished: [UInt64: (address: SocketAddress, bytes: [UInt8])] = [:]
 
     package init(_ calls: consuming InterceptedCalls, on host: Int?, _ book: AddressBook) {
         self.calls = calls
@@ -69,6 +74,7 @@ package final class SocketCalls {
         case .connect: try connect(call)
         case .send: try send(call)
         case .ownAddress: try tellOwnAddress(call)
+        case .peerAddress: try tellPeerAddress(call)
         case .ringSetup: calls.end(call.id, .unsupported)
         case .sync, .file, .other: calls.proceed(call.id)
         }
@@ -109,21 +115,22 @@ package final class SocketCalls {
     /// Gives the program its UDP socket under a number whose writes are intercepted.
     private func makeSocket(_ call: InterceptedCall) throws(SystemCallError) {
         guard let socket = try call.makeSocket() else { return calls.proceed(call.id) }
-        give(socket, for: call)
+        try give(socket, for: call)
     }
 
     private func duplicate(_ call: InterceptedCall) throws(SystemCallError) {
         let socket = try calls.descriptor(of: call)
-        guard socket.ipProtocol == .udp, call.lowestDuplicate <= InterceptedCall.watchedDescriptors.lowerBound else {
-            return calls.proceed(call.id)
-        }
-        give(socket, for: call)
+        guard socket.ipProtocol == .udp else { return calls.proceed(call.id) }
+        if call.lowestDuplicate <= InterceptedCall.watchedDescriptors.lowerBound { return try give(socket, for: call) }
+        try connectToActualPeer(socket)
+        calls.proceed(call.id)
     }
 
     /// Without room among the watched numbers, the kernel chooses one.
-    private func give(_ socket: borrowing FileDescriptor, for call: InterceptedCall) {
+    private func give(_ socket: borrowing FileDescriptor, for call: InterceptedCall) throws(SystemCallError) {
         guard (try? calls.end(call, giving: socket)) == nil else { return }
         if calls.isWaiting(call) { remarkOnUnwatchedSocket() }
+        try connectToActualPeer(socket)
         calls.proceed(call.id)
     }
 
@@ -132,6 +139,7 @@ package final class SocketCalls {
         if socket.ipProtocol == .udp {
             let peer = (try? socket.peerAddress()).map { book.destination($0, .udp, from: host) }
             if peer.map({ $0.node != nil }) ?? true { remarkIfUnwatched(call.number) }
+            try connectToActualPeer(socket)
         }
         calls.proceed(call.id)
     }
@@ -150,20 +158,35 @@ package final class SocketCalls {
         )
     }
 
-    // MARK: The own address
+    // MARK: A socket's addresses
 
-    /// Shows a program in a copy the address that it has asked for, instead of the actual one.
+    /// Shows a program in a copy the address that its socket would have in the cluster.
     private func tellOwnAddress(_ call: InterceptedCall) throws(SystemCallError) {
         let socket = try calls.descriptor(of: call)
-        guard let node, let transport = socket.ipProtocol, let local = try? socket.localAddress(),
-            let binding = book.socket(of: node, transport, actuallyAt: local.unmapped), binding.asked != binding.actual
-        else { return calls.proceed(call.id) }
-        // A connection that a wildcard has accepted has a definite address.
-        let isConnected = (try? socket.peerAddress()) != nil
-        let shown =
-            isConnected && binding.asked.isAny
-            ? loopback.address(of: node, port: binding.asked.port ?? 0) : binding.asked
-        try call.store(shown.mapped(like: local))
+        guard let transport = socket.ipProtocol, let local = try? socket.localAddress(), let port = local.port else {
+            return calls.proceed(call.id)
+        }
+        let asked = node.flatMap { book.socket(of: $0, transport, actuallyAt: local.unmapped) }?.asked
+        let group = loopback.hosts == nil && asked?.isGroup == true ? asked?.mapped(like: local) : nil
+        try tell(group ?? loopback.copy?.ports.port(at: port).map(local.with), call)
+    }
+
+    /// Shows a program the address that it has dialled.
+    private func tellPeerAddress(_ call: InterceptedCall) throws(SystemCallError) {
+        try tell(dialledAddress(of: try calls.descriptor(of: call)), call)
+    }
+
+    /// Returns nil if the socket is not connected to an IP address.
+    func dialledAddress(of socket: borrowing FileDescriptor) throws(SystemCallError) -> SocketAddress? {
+        guard let peer = try? socket.peerAddress(), peer.port != nil, !peer.isLinkLocal else { return nil }
+        let inode = try TCPSocket.inode(of: socket)
+        return book.detours.dialled(by: inode, connectedTo: peer.unmapped)?.mapped(like: peer) ?? peer
+    }
+
+    /// - Parameter address: nil to let the kernel answer.
+    private func tell(_ address: SocketAddress?, _ call: InterceptedCall) throws(SystemCallError) {
+        guard let address else { return calls.proceed(call.id) }
+        try call.store(address)
         calls.end(call.id, .success)
     }
 }

@@ -1,5 +1,6 @@
 import ClusterConfig
 import Posix
+import TestSupport
 import Testing
 
 @testable import WireCalls
@@ -37,6 +38,7 @@ extension AddressBook {
 
 @Suite struct AddressBookTests {
     private let hosts = HostBlock(base: 0x7F4D_0000)
+    private let copy = Loopback.Copy(ports: PortMap(in: "/nowhere"), closedPort: 20_016, directory: "/copy")
 
     @Test func aSocketIsFoundAsTheKernelWouldFindIt() {
         let book = AddressBook.ofThree()
@@ -66,6 +68,7 @@ extension AddressBook {
         let book = AddressBook.ofThree()
         book.bind(2, "127.0.0.1:7000")
         book.bind(2, "127.0.0.1:7000", origin: .reserved)
+        book.bind(2, "[::]:7000", at: "127.0.0.1:7000", origin: .reserved)
         book.bind(3, "127.0.0.1:7000", origin: .reserved)
         #expect(book.socket(.tcp, at: address("127.0.0.1:7000"))?.origin == .program)
         #expect(book.leads("127.0.0.1:7000") == "2 127.0.0.1:7000")
@@ -89,18 +92,38 @@ extension AddressBook {
         #expect(book.leads("127.77.0.4:9999") == "- 127.77.0.4:9999")
     }
 
-    @Test func aCopyKeepsEveryPortAtAnAddressOfItsOwn() {
-        let book = AddressBook.ofThree(Loopback(copy: .init(firstPort: 20_016, directory: "/copy")))
-        book.bind(2, "0.0.0.0:7000", at: "127.1.27.88:20016")
-        #expect(book.leads("[::1]:4001", from: 2) == "1 127.1.15.161:20016")
-        #expect(book.leads("127.0.1.1:7000") == "2 127.1.27.88:20016")
-        #expect(book.leads("[::1]:7000") == "2 127.1.27.88:20016")
-        #expect(book.leads("127.0.0.2:9") == "- 127.2.0.9:20016")
-        #expect(book.leads("192.0.2.1:4001") == "- 192.0.2.1:4001")
+    @Test func aCopyKeepsTheAddressesAndTranslatesThePorts() throws {
+        try withTemporaryFolder { folder in
+            let ports = PortMap(in: folder)
+            let book = AddressBook.ofThree(Loopback(copy: .init(ports: ports, closedPort: 20_016, directory: "/copy")))
+            let (declared, bound) = (try ports.assign(4_001), try ports.assign(7_000))
+            book.bind(2, "0.0.0.0:7000", at: "0.0.0.0:\(bound)")
+            #expect(book.leads("[::1]:4001", from: 2) == "1 [::1]:\(declared)")
+            #expect(book.leads("127.0.1.1:7000") == "2 127.0.1.1:\(bound)")
+            #expect(book.leads("127.0.0.2:9") == "- 127.0.0.2:20016")
+            #expect(book.leads("192.0.2.1:4001") == "- 192.0.2.1:4001")
+
+            // A program may ask for a number that is in use as an actual port.
+            let other = try ports.assign(bound)
+            book.bind(3, "0.0.0.0:\(bound)", at: "0.0.0.0:\(other)")
+            #expect(book.leads("127.0.0.1:\(bound)") == "3 127.0.0.1:\(other)")
+            #expect(book.leads("127.0.0.1:7000") == "2 127.0.0.1:\(bound)")
+        }
+    }
+
+    @Test func aDetourLastsWhileItsProgramAsksForIt() {
+        var detours = Detours()
+        let (dialled, actual) = (address("127.0.0.1:4002"), address("127.0.0.1:50000"))
+        for inode in 0...UInt64(2 * Detours.generationSize) {
+            detours.insert(Detour(inode: inode, dialled: dialled, actual: actual))
+            if inode % 1_000 == 0 { _ = detours.dialled(by: 0, connectedTo: actual) }
+        }
+        #expect([0, 1].map { detours.dialled(by: $0, connectedTo: actual) } == [dialled, nil])
+        #expect(detours.dialled(by: 0, connectedTo: address("127.0.0.1:53")) == nil)
     }
 
     @Test func aCopyReachesAServiceOfTheMachineAndNamesItOnce() throws {
-        let book = AddressBook.ofThree(Loopback(copy: .init(firstPort: 20_016, directory: "/copy")))
+        let book = AddressBook.ofThree(Loopback(copy: copy))
         let service = try StreamSocket.listen(on: .loopbackIPv4(port: 0))
         let place = "\(try service.localAddress())"
         #expect([book.leads(place), book.leads(place, from: 2)] == ["- \(place)", "- \(place)"])
@@ -118,8 +141,8 @@ extension AddressBook {
     }
 
     @Test func anotherBookLearnsEverythingFromTheContents() throws {
-        let book = AddressBook.ofThree(Loopback(hosts: hosts, copy: .init(firstPort: 20_016, directory: "/copy")))
-        book.bind(2, "0.0.0.0:7000", .udp, at: "127.2.27.88:20029")
+        let book = AddressBook.ofThree(Loopback(hosts: hosts, copy: copy))
+        book.bind(2, "0.0.0.0:7000", .udp, at: "127.77.0.2:20029")
         book.record(.boundUnixSocket(node: 3, path: "/run/a"))
         book.remark("a remark", on: [3])
         let other = AddressBook()

@@ -126,7 +126,7 @@ import WireModel
             case .deathOfDaemon: bench.killDaemon()
             case .cut: try bench.order(.faults(faults))
             }
-            try bench.wait { accepter.read().state == .ended }
+            try bench.wait { accepter.read().state == (end == .cut ? .reset : .ended) }
             #expect(accepter.text == (end == .cut ? "one\ntw" : "one\ntwo\nthree\n"))
         }
     }
@@ -143,7 +143,7 @@ import WireModel
         }
     }
 
-    @Test func aCutEndsOpenConnectionsAndThoseOnTheirWay() throws {
+    @Test func aCutResetsOpenConnectionsAndThoseOnTheirWay() throws {
         try RelayBench.run { bench, dialler, accepter in
             var faults = Faults()
             try faults.takeDown("node-1", "node-2")
@@ -151,7 +151,7 @@ import WireModel
             let late = try bench.connect(id: 2)
             #expect(bench.reports.contains(.closed(id: 1)) && bench.reports.contains(.closed(id: 2)))
             try bench.wait {
-                [dialler, accepter, late.dialler, late.accepter].allSatisfy { $0.read().state == .ended }
+                [dialler, accepter, late.dialler, late.accepter].allSatisfy { $0.read().state == .reset }
             }
         }
     }

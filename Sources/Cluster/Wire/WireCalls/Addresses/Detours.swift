@@ -1,0 +1,26 @@
+import Posix
+
+/// Remembers what the latest redirected sockets have dialled, so that `getpeername` can say it.
+///
+/// Closing a socket is not intercepted. So there are two generations, and a full one replaces the older.
+struct Detours {
+    static let generationSize = 8_192
+
+    private var newer: [UInt64: Detour] = [:]
+    private var older: [UInt64: Detour] = [:]
+
+    var all: [Detour] { Array(older.values) + newer.values }
+
+    mutating func insert(_ detour: Detour) {
+        if newer.count >= Self.generationSize { older = exchange(&newer, with: [:]) }
+        newer[detour.inode] = detour
+    }
+
+    /// Returns what a socket has dialled to get its present peer; nil if that was the peer itself. Asking keeps the entry
+    /// for another generation.
+    mutating func dialled(by inode: UInt64, connectedTo peer: SocketAddress) -> SocketAddress? {
+        guard let detour = newer[inode] ?? older[inode], detour.actual == peer else { return nil }
+        insert(detour)
+        return detour.dialled
+    }
+}

@@ -1,0 +1,136 @@
+import Posix
+
+/// Delivers a datagram whose destination is known.
+///
+/// The program's own socket sends it whenever that gives the right addresses at the right time. Otherwise that socket
+/// sends it to a sink, and the receiver gets a duplicate from a socket that borrows the sender's port.
+extension SocketCalls {
+    private static let maxPlainSenders = 256
+
+    /// Sends a datagram of which a command or a service of the machine has one end.
+    func send(
+        _ datagram: Datagram,
+        unobservedTo destination: AddressBook.Destination,
+        from socket: borrowing FileDescriptor,
+        at local: SocketAddress
+    ) throws(SystemCallError) {
+        guard loopback.copy != nil else { return try datagram.send(from: socket) }
+        let target = destination.address
+        let actual = (datagram.chosenSource?.with(port: local.port ?? 0) ?? local).asSource(towards: target)
+        let published = asked(for: actual)
+        let isMissed = Datagram.hasReceiver(at: target, from: actual) == false
+        // A service of the machine has to see the actual port, because nobody translates its answer.
+        if published != actual, isMissed || destination.isInCopy || destination.node != nil,
+            Datagram.hasReceiver(at: target, from: published) == true, Datagram.canBorrow(published)
+        {
+            try sink(datagram, from: socket, insteadOf: target)
+            let header = datagram.header(from: socket, over: target.ipFamily)
+            for segment in datagram.segments(from: socket) {
+                try Datagram(segment, to: target).send(as: published, with: header)
+            }
+        } else if isMissed {
+            try datagram.bounce(off: target, to: socket)
+        } else {
+            try datagram.send(from: socket)
+        }
+    }
+
+    /// Gives each node that listens a datagram of its own. A translated socket would miss the real broadcast.
+    func carry(
+        _ datagram: Datagram,
+        toGroup group: SocketAddress,
+        from socket: borrowing FileDescriptor,
+        of call: InterceptedCall
+    ) throws(SystemCallError) -> Bool {
+        let port = group.port ?? 0
+        let receivers = book.groupReceivers(on: port).filter { !$0.asked.isMulticast || $0.asked == group.unmapped }
+        if loopback.isPlain {
+            guard let node, receivers.contains(where: { $0.node != node }) else { return false }
+            book.remark(
+                "the nodes send \(group.isMulticast ? "multicasts" : "broadcasts") to \(group.unmapped), which are not seen "
+                    + "and which faults do not reach; `hosts: separate` in cluster.yaml carries them",
+                on: [node]
+            )
+            return false
+        }
+        // Without SO_BROADCAST, the kernel returns EACCES.
+        if !group.isMulticast, !socket.mayBroadcast { return false }
+        let local = try boundAddress(of: socket)
+        let sender = try sender(socket, at: local.unmapped, of: call)
+        let localhost = loopback.hosts == nil ? group.ipFamily.loopback : .loopbackIPv4(port: 0)
+        if datagram.isZeroCopy { try sink(datagram, from: socket, insteadOf: localhost) }
+        for receiver in receivers where receiver.node != node || !group.isMulticast || socket.loopsMulticast {
+            let address = receiver.actual.isAny ? localhost.with(port: receiver.actual.port ?? 0) : receiver.actual
+            guard let sender else {
+                try Datagram(datagram.payload, to: address.mapped(like: local)).send(from: socket)
+                continue
+            }
+            let destination = AddressBook.Destination(node: receiver.node, address: address, binding: receiver)
+            var route = DatagramRoute(from: sender, as: nil, to: destination, loopback)
+            route.header = datagram.header(from: socket, over: group.ipFamily, isMulticast: group.isMulticast)
+            try pass(datagram.segments(from: socket), route)
+        }
+        return true
+    }
+
+    /// Sends a datagram to a node from the program's own socket if that changes nothing, and otherwise in its name.
+    func deliver(
+        _ datagram: Datagram,
+        to destination: AddressBook.Destination,
+        from socket: borrowing FileDescriptor,
+        _ sender: Binding,
+        of call: InterceptedCall
+    ) throws(SystemCallError) {
+        var route = DatagramRoute(from: sender, as: datagram.chosenSource, to: destination, loopback)
+        // With MSG_ZEROCOPY, the receiver could get what is in this process's buffer later.
+        let mayLeave = !datagram.isZeroCopy && (route.to == route.from || traffic?.isClear(route) == true)
+        if mayLeave, loopback.copy != nil, sender.peer != nil || socket.receivesErrors,
+            Datagram.hasReceiver(at: route.destination, from: route.source) == false
+        {
+            try datagram.bounce(off: route.destination, to: socket)
+            route.isSent = true
+        } else if mayLeave, route.source.port == route.actualSource.port {
+            try datagram.send(from: socket, as: route.source == route.actualSource ? nil : route.source)
+            route.isSent = true
+            // The entry stays right: a new UDP socket gets a watched number through a call that clears all entries.
+            if datagram.isAddressed, call.datagramCount == 1, loopback.copy == nil, route.source == route.actualSource,
+                InterceptedCall.watchedDescriptors.contains(call.descriptor), plainSenders.count < Self.maxPlainSenders,
+                socket.segmentBytes == 0
+            {
+                plainSenders[call.key] = sender
+            }
+        } else {
+            try sink(datagram, from: socket, insteadOf: route.destination)
+            route.header = datagram.header(from: socket, over: route.destination.ipFamily)
+        }
+        try pass(datagram.segments(from: socket), route)
+    }
+
+    /// Gives the sender all effects of its call, while the datagram reaches nobody; see ``DatagramSinks``.
+    private func sink(
+        _ datagram: Datagram,
+        from socket: borrowing FileDescriptor,
+        insteadOf destination: SocketAddress
+    ) throws(SystemCallError) {
+        var lost = datagram
+        lost.send(to: try book.sinks.address(like: destination).mapped(like: try socket.localAddress()))
+        try lost.send(from: socket)
+    }
+
+    /// Passes a datagram to the ``NodeTraffic``, one segment after the other, and sends what that lets pass.
+    private func pass(_ segments: [UnsafeRawBufferPointer], _ route: DatagramRoute) throws(SystemCallError) {
+        for segment in segments {
+            if route.to == route.from || traffic?.carry(segment, route) == true {
+                try route.send(segment, noting: book)
+            }
+        }
+    }
+}
+
+extension Datagram {
+    /// Sends the datagram to an actual address where nobody listens. The kernel reports that to a connected socket only
+    /// if the address is its peer.
+    fileprivate func bounce(off closed: SocketAddress, to socket: borrowing FileDescriptor) throws(SystemCallError) {
+        try socket.withPeer(closed) { () throws(SystemCallError) in try send(from: socket) }
+    }
+}

@@ -98,7 +98,7 @@ def test_pipes_count_the_bodies_between_nodes(new_cluster, tmp_path):
 @pytest.mark.parametrize("config", ["", "overrides: {node-2: {websocket: false}}\n"])
 def test_built_in_nodes_count_for_themselves(new_cluster, config):
     cluster = new_cluster(config)
-    cluster.do("up", 2)
+    assert json.loads(cluster.do("up", 2, "--json"))["nodes"][0]["traffic"] is None, "`up` does not wait for counts"
     cluster.do("send", "--node", 1, json.dumps({"text": "x" * 50_000}))
     cluster.wait_until_converged()
     assert min(flow(cluster)) > 50_000

@@ -205,7 +205,8 @@ final class ControlServer: ConnectionDelegate {
 
     /// With `sync`, answers only when every worker has reported its current pool or the time is up.
     private func status(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        let measures = try request.flag("measure", default: cluster.isMeasuredByDefault)
+        let isMinimal = request.head.fields["Prefer"] == "return=minimal"
+        let measures = try request.flag("measure", default: !isMinimal && cluster.isMeasuredByDefault)
         let answer = { [self] sync in withStatus(since: sync, measuring: measures) { reply(.success($0.json)) } }
         guard let timeout = try request.seconds("sync") else { return answer(0) }
         cluster.whenSynced(within: timeout, answer)

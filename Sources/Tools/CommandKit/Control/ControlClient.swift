@@ -45,8 +45,9 @@ package final class ControlClient {
     package func statusDocument(syncingFor timeout: Duration? = nil, measuring: Bool = false) throws(Failure) -> [UInt8]
     {
         let lack = timeout.map { _ in "some nodes have not reported their transactions" }
-        let call = APICall(.status, ["sync": timeout?.seconds, "measure": measuring ? nil : false])
-        var bytes = try request(call, lacking: lack)
+        // A header field (RFC 7240) keeps the request valid for the daemon of any release.
+        try send(APICall(.status, ["sync": timeout?.seconds]), fields: measuring ? [] : [("Prefer", "return=minimal")])
+        var bytes = try answer(lacking: lack)
         while bytes.last == UInt8(ascii: "\n") { bytes.removeLast() }
         return bytes
     }
@@ -146,12 +147,12 @@ package final class ControlClient {
     }
 
     /// Sends a request; ``answer(lacking:)`` then waits until it is carried out.
-    package func send(_ call: APICall) throws(Failure) {
+    package func send(_ call: APICall, fields: [(String, String)] = []) throws(Failure) {
         if unanswered == 0, connection?.isClosed != false {
             connection = try ControlConnection(to: layout, limits: Self.limits, waiter)
         }
         guard let connection else { throw .disconnected(layout) }
-        try connection.send(call)
+        try connection.send(call, fields: fields)
         unanswered += 1
     }
 

@@ -89,6 +89,7 @@ def peers_in_file(cluster: Cluster, number: int) -> list[str]:
 
 def test_ids_reach_every_text_and_last_as_long_as_the_folders(make: MakeCluster) -> None:
     cluster = make('  adding: [sh, -c, "echo {{id}} >../adding"]\n  removed: [sh, -c, "echo {{id}} >../removed"]\npower_cuts: true')
+    (cluster.directory / "templates/node/plain").write_text("old")
     started = cluster.run("up")
     assert started.returncode == 0 and "init: making a key" in started.stderr
     first = ids(cluster)
@@ -110,10 +111,12 @@ def test_ids_reach_every_text_and_last_as_long_as_the_folders(make: MakeCluster)
 
     (cluster.folder(1) / "keys/1").write_text("damaged")
     (cluster.folder(1) / "keys/2").touch()
+    (cluster.directory / "templates/node/plain").write_text("new")
     with Control(cluster.directory) as control:
         assert control.ask("POST", "/v1/reset")[0] == 200
     assert known_to(cluster, 1) == set(four) and peers_in_file(cluster, 1) == four[1:]
     assert not (cluster.folder(1) / "keys/2").exists()
+    assert (cluster.folder(1) / "plain").read_text() == "new"
     assert runs(cluster) == [1, 2, 3, 4]
     cluster.do("down")
     assert cluster.leftovers() == []
@@ -125,6 +128,7 @@ def test_an_interrupted_hook_runs_again_and_a_finished_one_does_not(make: MakeCl
     cluster.do("up", "--no-wait")
     eventually((cluster.directory / "once").exists, "the hook runs in node-2")
     assert cluster.pids() == [None] * 3 and not (cluster.folder(1) / "peers.json").exists()
+    assert cluster.node(1)["reason"] == "waits for the hook `init`"
     if end == "kill":
         kill_and_wait(cluster.status()["supervisor"]["pid"])
     else:

@@ -37,16 +37,18 @@ package struct InitRecord {
     }
 
     /// Records a successful hook: first the files that are not as the template has made them, then the id.
-    package func save(id: String, template: TemplateFolder) throws(SystemCallError) {
-        let installed = InstalledFiles(in: folder)
+    package func save(id: String, template: [NodeFile]) throws(SystemCallError) {
+        let originals = Dictionary(template.map { ($0.path, $0) }) { first, _ in first }
         let own = [NodeTemplate.idFile, NodeTemplate.filesRecord, NodeTemplate.initRecord]
         try Tree.deleteAny(copies)
         try Directory.create(copies, mode: 0o700)
         try Self.copy(from: folder, to: copies) { file throws(SystemCallError) in
             if own.contains(file) || NodeTemplate.isLog(file) { return true }
-            guard try installed.mayReplace(file, in: folder) else { return false }
-            // The hook may have changed only the mode, as of a key or a script.
-            return try FileInfo(at: "\(folder)/\(file)").mode == template.mode(of: file)
+            let info = try FileInfo(at: "\(folder)/\(file)")
+            guard let original = originals[file], info.kind == .regular, info.mode == original.mode,
+                info.sizeInBytes == original.contents.count
+            else { return false }
+            return try File.read("\(folder)/\(file)", limitInBytes: original.contents.count + 1) == original.contents
         }
         try File.replace(path(of: .printed), with: Array("\(id)\n".utf8), isDurable: false)
     }

@@ -57,7 +57,8 @@ struct InitHook {
         case .invalid(let reason): return reason
         case .valid(let id):
             do {
-                try record(of: node).save(id: id, template: cluster.setup.template)
+                let values = cluster.setup.plan.values(of: node.settings, among: cluster.nodes.map(\.settings))
+                try record(of: node).save(id: id, template: try cluster.currentTemplate().render(values))
                 return nil
             } catch {
                 return "cannot keep its id and its files: \(error)"

@@ -26,6 +26,9 @@ extension Node {
         status.address = settings.isPublic ? settings.address : nil
         for port in settings.namedPorts { status.ports[port.name] = port.port }
         driver.describe(in: &status)
+        if settings.awaitsID, lifecycle.state == .starting, process == nil {
+            status.reason = "waits for the hook `init`"
+        }
         status.restarts = lifecycle.restarts
         status.lastExit = lastExit
         status.updated = updated

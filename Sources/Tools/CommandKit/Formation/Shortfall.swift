@@ -80,11 +80,10 @@ package struct Shortfall {
             return "Find out why \(failed.name) failed with: supervisor logs \(failed.name)"
         }
         let explained = status.nodes.filter { $0.reason?.hasPrefix(HangJudge.Finding.slowStart) == false }
-        if let waiting = explained.first(where: { $0.state != .ready }) {
+        if status.mesh.hook == nil, let waiting = explained.first(where: { $0.state != .ready }) {
             return "Fix this, then type: supervisor restart \(waiting.name) --update\n"
-                + (waiting.host == "localhost"
-                    ? "A program finds the port of its node in the variable PORT"
-                    : "After a change of cluster.yaml, type instead: supervisor down && supervisor up")
+                + (waiting.host == "localhost" ? "A program finds the port of its node in the variable PORT\n" : "")
+                + "After a change of cluster.yaml, type instead: supervisor down && supervisor up"
         }
         return "Wait longer with: supervisor wait \(includingPools ? "--converged " : "")--timeout 2m"
     }

@@ -72,12 +72,15 @@ class FlowMap {
     // With the square root, a heartbeat stays visible beside a transfer.
     const weightOf = (/** @type {Flow} */ { sent }) => Math.sqrt(sent / shown[0].sent);
     // Many equal arrows get thinner, so that together they leave the picture readable.
-    const widest = layout.size * within(1.8 / shown.reduce((sum, flow) => sum + weightOf(flow), 0), 0.1, 0.36);
+    const share = within(1.8 / shown.reduce((sum, flow) => sum + weightOf(flow), 0), 0.1, 0.36);
+    // Nodes move close together in a partition, where a wide arrow would be all head.
+    const lengths = shown.map(({ from, to }) => wayBetween(layout, from, to)).map((way) => (way ? distance(way.from, way.to) : 0));
+    const widest = Math.min(share * layout.size, Math.max(0, ...lengths) / 22);
     const arrows = shown.flatMap((flow) => {
       const way = wayBetween(layout, flow.from, flow.to);
       if (!way) return [];
       // A straight way begins under its node. Bent ways meet in one point of its edge, where their heads would pile up.
-      const margin = Math.min(0.3, 1.15 * layout.size / distance(way.from, way.to));
+      const margin = Math.min(0.37, 1.15 * layout.size / distance(way.from, way.to));
       return [{ flow, way, width: Math.max(1.5, widest * weightOf(flow)), margin }];
     });
     this.arrows.replaceChildren(...arrows.map(({ flow, way, width, margin }) => shape('path', {

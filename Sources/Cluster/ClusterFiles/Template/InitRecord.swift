@@ -9,7 +9,7 @@ package struct InitRecord {
     package enum Stage: String, CaseIterable, Sendable {
         /// The template's files that contain ids are still missing.
         case printed = "id.printed"
-        /// After a reset, the hook's own files are missing, too.
+        /// After a reset, the folder has to be made again from the template and the hook's files.
         case reset = "id.reset"
         case complete = "id"
     }

@@ -81,9 +81,14 @@ struct InitHook {
             guard let stage = found[node.number]?.stage else { continue }
             let values = cluster.setup.plan.values(of: settings, among: all)
             let paths = template.template.pathsWithIDs(values)
-            let files = try template.render(values).filter { paths.contains($0.path) }
-            if stage == .reset { try onDisk(node, record(of: node).restoreFiles()) }
-            if stage != .complete { try onDisk(node, cluster.folders.install(files, in: node.name)) }
+            let files = try template.render(values)
+            if stage == .reset {
+                try onDisk(node, cluster.folders.renew(node.name, files, keepsInitRecord: true))
+                try onDisk(node, record(of: node).restoreFiles())
+            }
+            if stage != .complete {
+                try onDisk(node, cluster.folders.install(files.filter { paths.contains($0.path) }, in: node.name))
+            }
             try onDisk(node, record(of: node).move(to: .complete))
             if stage == .printed, let twin = cluster.nodes.first(where: { $0.settings.id == settings.id }) {
                 node.warn("has the same id as \(twin.name)", advice: "Let the hook `init` make a key for each node")
@@ -98,11 +103,14 @@ struct InitHook {
         for node in pending { cluster.startGate.refuse(node, reason) }
     }
 
-    /// Notes that a reset is about to empty the node's folder. Before its next start, the node gets its files back.
-    func prepareReset(of node: Node) throws(SystemCallError) {
-        guard node.settings.id != nil else { return }
-        if try !record(of: node).exists() { try InitRecord.empty.create(in: cluster.layout.nodePath(node.name)) }
-        try record(of: node).move(to: .reset)
+    /// Resets a node's folder. For a node with an id, ``complete()`` does that before its next start, so that a daemon
+    /// which is killed meanwhile leaves no id without its keys.
+    func reset(_ node: Node, to files: [NodeFile]) throws(SystemCallError) {
+        if try record(of: node).read() == nil {
+            try cluster.folders.renew(node.name, files + [InitRecord.empty])
+        } else {
+            try record(of: node).move(to: .reset)
+        }
         node.settings.id = ""
     }
 

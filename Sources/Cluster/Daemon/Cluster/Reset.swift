@@ -90,10 +90,13 @@ struct Reset {
         try onDisk(cluster.copy?.restore())
         let all = cluster.nodes.map(\.settings)
         for node in cluster.nodes {
-            try onDisk(cluster.hooks.initHook.prepareReset(of: node))
             let files = try template.render(cluster.setup.plan.values(of: node.settings, among: all))
             cluster.logRotator.forget(cluster.layout.logPath(of: node.name), isToBeDeleted: true)
-            try onDisk(cluster.folders.renew(node.name, files, keepsInitRecord: node.settings.awaitsID))
+            if cluster.setup.plan.hooks.givesIDs {
+                try onDisk(cluster.hooks.initHook.reset(node, to: files))
+            } else {
+                try onDisk(cluster.folders.renew(node.name, files))
+            }
             node.resetHistory()
         }
     }

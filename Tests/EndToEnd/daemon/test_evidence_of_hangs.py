@@ -41,6 +41,9 @@ WORKING = {
     "u = udp(); repeat(lambda: u.sendto(b'.', ('127.0.0.1', port + 1)))": "keeps running",
     "u = udp(); u.settimeout(600); beside(lambda: list(iter(lambda: u.recv(9), None))); time.sleep(600)": "keeps running",
     "repeat(lambda: print('at work'))": "it writes to its log",
+    "file = open('snapshot', 'wb', 0); repeat(lambda: file.write(bytes(99)))": "it writes data",
+    "u = udp(); repeat(lambda: u.sendto(b'.', ('127.0.0.1', port + 80)))": "keeps running",
+    "beside(lambda: repeat(int))\nwhile True: client.recv(9999)": "it waits for the network",
     "while True: client.recv(9999)": "it waits for the network",
     "listener.close(); time.sleep(600)": "cannot tell whether it hangs",
 }
@@ -49,6 +52,7 @@ HANGING = {
     "deadlock()": "it was waiting for another of its threads",
     "beside(lambda: repeat(int)); deadlock()": "in its main thread it was waiting for another",
     "time.sleep(600)": "it was asleep",
+    "wake = os.eventfd(0); repeat(lambda: os.eventfd_write(wake, 1))": "it was",
     "beside(lambda: exec('while True: pass')); time.sleep(600)": "it was computing",
     "listener.close(); os.kill(os.getpid(), signal.SIGSTOP)": "it was stopped by a signal",
     "listener.close(); u = udp(); u.sendto(b'.', here); deadlock()": "it was waiting for another of its threads",

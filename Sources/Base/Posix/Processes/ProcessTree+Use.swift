@@ -14,6 +14,18 @@ extension ProcessTree {
         return ids.count > maxSurveyedThreads ? [:] : ids.reduce(into: [:]) { $0[$1] = ThreadUse(of: $1) }
     }
 
+    /// Returns how much these processes have written to any descriptor, less 8 bytes for each call: runtimes wake their
+    /// own threads with writes of that size, also in a program that hangs.
+    package static func writtenBytes(of pids: [Int32]) -> Int {
+        pids.reduce(0) { sum, pid in
+            let fields = ThreadUse.fields("io", of: pid)
+            func count(_ label: String) -> Int {
+                fields.drop { $0 != label }.dropFirst().first.flatMap { Int($0) } ?? 0
+            }
+            return sum + count("wchar:") - 8 * count("syscw:")
+        }
+    }
+
     /// Returns the TCP and UDP sockets of these processes by their inodes. The kernel walks all sockets of the machine.
     package static func socketUse(of pids: [Int32]) throws(SystemCallError) -> [UInt64: SocketUse] {
         var sockets = Set(pids.flatMap(TCPSocket.inodes)).map { inode in
@@ -85,7 +97,7 @@ extension ThreadUse {
     }
 
     /// Returns nothing if the kernel lacks the file, or if we may not read it.
-    private static func fields(_ file: String, of id: Int32) -> [Substring] {
+    fileprivate static func fields(_ file: String, of id: Int32) -> [Substring] {
         let bytes = (try? File.read("/proc/\(id)/\(file)", limitInBytes: 256)) ?? []
         return String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isWhitespace)
     }

@@ -16,7 +16,7 @@ final class HangWatch {
     private unowned let node: Node
     private var latest: Examination?
     private var current: Examination? { latest?.since == node.lifecycle.silence?.since ? latest : nil }
-    /// The ``MeshObserver`` counts here while the watch ``isExamining``.
+    /// The ``MeshObserver`` and ``NodeCalls`` count here while the watch ``isExamining``.
     var traffic = Vitals.Traffic()
 
     init(_ node: Node) {
@@ -59,6 +59,7 @@ final class HangWatch {
         vitals.threads = ProcessTree.threadUse(of: processes)
         vitals.processorTime = processes.compactMap(ProcessorTime.usedWithReapedChildren).reduce(.zero, +)
         vitals.logEnd = OwnProgram(node).logEnd
+        vitals.writtenBytes = ProcessTree.writtenBytes(of: processes)
         // A program may listen long before it has loaded.
         vitals.isAwaited = node.lifecycle.silence?.isLoading == false && node.driver.owesAnswer
         // The sockets are costly to read, and matter only then. If they are unknown, the judge spares the program.

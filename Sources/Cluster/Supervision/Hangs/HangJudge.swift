@@ -15,6 +15,7 @@ package struct HangJudge: Sendable {
     package enum Finding: Equatable, Sendable {
         case exchangesMessages
         case logs
+        case writes
         case waitsForNetwork
         case waitsForProcessor
         /// A disk, a debugger or the supervisor holds a thread.
@@ -54,12 +55,14 @@ extension Vitals {
     fileprivate func excuse(since before: Vitals) -> HangJudge.Finding? {
         if hasExchangedMessages(since: before) { return .exchangesMessages }
         if logEnd != before.logEnd { return .logs }
+        if writtenBytes > before.writtenBytes { return .writes }
         let states = threads.values.map(\.state)
         if states.contains(.held) { return .isHeld }
         if isStuck, processorTime == before.processorTime { return nil }
         guard isAwaited, before.isAwaited, !states.isEmpty, sockets != nil else { return .unknown }
         // A server that takes one client at a time accepts nobody while that client is quiet, or a fault delays it.
-        if states.contains(.awaitsNetwork), states.allSatisfy({ $0 == .awaitsNetwork || $0 == .awaitsChild }) {
+        let main = threads.filter { $0.value.state != .awaitsChild }.min { $0.key < $1.key }?.value
+        if main?.state == .awaitsNetwork, Set(states).isSubset(of: [.awaitsNetwork, .awaitsChild, .asleep]) {
             return .waitsForNetwork
         }
         return mayHaveServedUnseen(since: before) ? .unknown : nil
@@ -80,9 +83,9 @@ extension Vitals {
     private func mayHaveServedUnseen(since before: Vitals) -> Bool {
         let ports = Dictionary(grouping: (sockets ?? [:]).values, by: \.kind).filter { $0.key != .connection }
         let served = ports.filter { $0.value.allSatisfy { $0.waiting == 0 } }.keys
-        // Without the wire, any thread may have sent a datagram.
-        let maySend = traffic == nil && served.contains(where: \.takesDatagrams)
         return threads.contains { id, thread in
+            // A datagram may have gone to a program that is no node. With the wire, this does not excuse a busy loop.
+            let maySend = served.contains(where: \.takesDatagrams) && (traffic == nil || thread.state != .runnable)
             let mayServe = maySend || thread.state == .awaitsNetwork && !served.isEmpty
             return mayServe && (thread.runTime == nil || thread.runTime != before.threads[id]?.runTime)
         }
@@ -110,6 +113,7 @@ extension HangJudge.Finding {
         switch self {
         case .exchangesMessages: "it exchanges messages, so it keeps running"
         case .logs: "it writes to its log, so it keeps running"
+        case .writes: "it writes data, so it keeps running"
         case .waitsForNetwork: "it waits for the network, so it keeps running"
         case .waitsForProcessor: "it waits for a processor, so it gets more time"
         case .isHeld: "it waits for a disk, a debugger or the supervisor, so it gets more time"
@@ -123,6 +127,7 @@ extension HangJudge.Finding {
         switch self {
         case .exchangesMessages: "it failed only the health check, and still exchanged messages"
         case .logs: "it failed only the health check, and still wrote to its log"
+        case .writes: "it failed only the health check, and still wrote data"
         case .waitsForNetwork, .waitsForProcessor, .isHeld, .unknown, .hangs: nil
         }
     }

@@ -18,6 +18,8 @@ package struct Vitals: Sendable {
     package var traffic: Traffic?
     package var processorTime = Duration.zero
     package var logEnd: Int64 = 0
+    /// A count that grows while the processes write data to any descriptor.
+    package var writtenBytes = 0
     /// Whether the program has been ready, and now owes the health check an answer.
     package var isAwaited = false
 

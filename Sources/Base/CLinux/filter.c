@@ -68,6 +68,8 @@ static const struct rule {
     {__NR_dup2, LINUX_CALL_RENUMBER, IF_WATCHED},
 #endif
     {__NR_dup3, LINUX_CALL_RENUMBER, IF_WATCHED},
+    // The wire cannot read what this call sends, which is as if the socket had left the watched descriptors.
+    {__NR_sendfile, LINUX_CALL_RENUMBER, IF_WATCHED},
     {__NR_connect, LINUX_CALL_CONNECT, ALWAYS},
     {__NR_bind, LINUX_CALL_BIND, ALWAYS},
     {__NR_listen, LINUX_CALL_LISTEN, ALWAYS},

@@ -327,6 +327,61 @@ def both_ends_connected(is_early):
         receiver.show_addresses()
 
 
+@for_each([S.SO_REUSEADDR, S.SO_REUSEPORT])
+def broadcast_to_a_shared_port(option):
+    probe, port = bound(1, UDP, "0.0.0.0")
+    probe.close()
+    sender, *receivers = everybody = [End(node, V4, UDP) for node in (1, 2, 2)]
+    for end in everybody:
+        end.setsockopt(SOCKET, option, 1)
+        end.bind(("0.0.0.0", port))
+        end.getsockname()
+    sender.setsockopt(SOCKET, S.SO_BROADCAST, 1)
+    sender.sendto(b"to all", ("127.255.255.255", port))
+    for end in *receivers, sender:
+        end.take()
+
+
+@for_each([TCP, UDP])
+def port_that_is_bound_again(kind):
+    server, port = bound(2, kind, "0.0.0.0")
+    server.listen()
+    client, own = bound(1, kind, "0.0.0.0")
+    client.connect((HOST_2, port))
+    client.send(b"last words\n")
+    client.setsockopt(SOCKET, S.SO_LINGER, struct.pack("ii", 1, 0))
+    client.close()
+    for end in End(1, V4, kind), End(1, V4, kind):
+        end.setsockopt(SOCKET, S.SO_REUSEADDR, kind == UDP)
+        end.bind(("127.0.0.1", own))
+
+
+@for_each()
+def listener_on_the_port_of_a_connection():
+    server, port = bound(2, TCP, "0.0.0.0")
+    server.listen()
+    client, own = End(1, V4, TCP), End(1, V4, TCP)
+    for end in client, own:
+        end.setsockopt(SOCKET, S.SO_REUSEPORT, 1)
+    client.connect((HOST_2, port))
+    own.bind(client.getsockname())
+    own.listen()
+
+
+@for_each()
+def write_to_a_closed_connection():
+    server, port = bound(2, TCP, "0.0.0.0")
+    server.listen()
+    client = End(1, V4, TCP)
+    client.connect((HOST_2, port))
+    client.close()
+    accepted = server.accept()
+    accepted.recv(9)
+    accepted.send(b"late\n")
+    accepted.wait(select.POLLERR)
+    accepted.send(b"later\n")
+
+
 PLACES = ["0.0.0.0", "127.0.0.1", "::", "::1"]
 SHARING = [[], [(SOCKET, S.SO_REUSEADDR)], [(SOCKET, S.SO_REUSEPORT)], [(IPV6, S.IPV6_V6ONLY)]]
 

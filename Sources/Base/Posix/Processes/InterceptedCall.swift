@@ -11,7 +11,7 @@ package struct InterceptedCall {
         case socket
         /// `dup` or `fcntl` of a watched descriptor.
         case duplicate
-        /// `dup2` of a watched descriptor.
+        /// `dup2` of a watched descriptor, or `sendfile` to one.
         case renumber
         case bind, listen, connect
         /// Sends to an address, or writes to a watched descriptor.

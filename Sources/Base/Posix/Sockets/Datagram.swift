@@ -130,6 +130,7 @@ package struct Datagram {
     /// - Throws: as ``socket(borrowing:)`` does.
     package func send(as source: SocketAddress, with header: Header?) throws(SystemCallError) {
         let socket = try Self.socket(borrowing: source)
+        if address?.isBroadcast == true { try socket.set(SOL_SOCKET, SO_BROADCAST, 1, "SO_BROADCAST") }
         if let header {
             let names = HeaderNames(source.ipFamily)
             try socket.set(names.level, names.hopLimit, header.hopLimit, "hop limit")

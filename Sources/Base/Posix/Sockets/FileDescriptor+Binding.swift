@@ -61,12 +61,13 @@ extension FileDescriptor {
         }
     }
 
-    /// Binds as if the socket lacked SO_REUSEADDR.
-    package func bindExclusively(to address: SocketAddress) throws(SystemCallError) {
-        try with(SOL_SOCKET, SO_REUSEADDR, 0) { () throws(SystemCallError) in try bind(to: address) }
+    /// Binds with or without SO_REUSEADDR, and leaves that option as it was.
+    package func bind(to address: SocketAddress, reusingAddress: Bool) throws(SystemCallError) {
+        try with(SOL_SOCKET, SO_REUSEADDR, reusingAddress ? 1 : 0) { () throws(SystemCallError) in try bind(to: address)
+        }
     }
 
-    /// Lets ``StreamSocket/make(sharing:)`` have the port of this socket for the time of `body`.
+    /// Lets ``StreamSocket/makeSharing(for:)`` have the port of this socket for the time of `body`.
     package func sharingPort(
         if isNeeded: Bool,
         _ body: () throws(SystemCallError) -> FileDescriptor
@@ -131,9 +132,9 @@ extension FileDescriptor {
         _ body: () throws(SystemCallError) -> Result
     ) throws(SystemCallError) -> Result {
         guard let old = option(level, name), old != value else { return try body() }
-        try set(level, name, value, "a passing option")
+        try set(level, name, value, "option \(name)")
         // The kernel takes back any value that it has returned.
-        defer { try? set(level, name, old, "a passing option") }
+        defer { try? set(level, name, old, "option \(name)") }
         return try body()
     }
 

@@ -15,12 +15,11 @@ package enum StreamSocket {
         try make(for: address, flags: SOCK_NONBLOCK.rawValue)
     }
 
-    /// Creates a nonblocking socket at an address that others with SO_REUSEADDR or SO_REUSEPORT may have too.
-    package static func make(sharing address: SocketAddress) throws(SystemCallError) -> FileDescriptor {
+    /// Creates a nonblocking socket whose port others with SO_REUSEADDR or SO_REUSEPORT may have too.
+    package static func makeSharing(for address: SocketAddress) throws(SystemCallError) -> FileDescriptor {
         let socket = try make(for: address)
         try socket.allowSharingPort()
         try socket.set(SOL_SOCKET, SO_REUSEPORT, 1, "SO_REUSEPORT")
-        try socket.bind(to: address)
         return socket
     }
 

@@ -264,7 +264,12 @@ package struct PortHolder: Equatable, Sendable {
 
     /// Finds who holds a socket; nil if it is another user, or if the socket is closed.
     package static func find(inode: UInt64) throws(SystemCallError) -> PortHolder? {
-        let holder = try ProcessStat.all().first { TCPSocket.inodes(heldBy: $0.pid).contains(inode) }
+        find(inode: inode, among: try ProcessStat.all())
+    }
+
+    /// Returns the first of these processes that holds a socket.
+    package static func find(inode: UInt64, among processes: [ProcessStat]) -> PortHolder? {
+        let holder = processes.first { TCPSocket.inodes(heldBy: $0.pid).contains(inode) }
         return holder.map { PortHolder(pid: $0.pid, command: $0.command) }
     }
 

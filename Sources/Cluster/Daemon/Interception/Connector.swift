@@ -163,7 +163,8 @@ extension Dial {
     {
         if source.port != 0 {
             do throws(SystemCallError) {
-                let socket = try StreamSocket.make(sharing: source.asSource(towards: address))
+                let socket = try StreamSocket.makeSharing(for: address)
+                try socket.bind(to: source.asSource(towards: address))
                 _ = try socket.connect(to: address)
                 return socket
             } catch let error where error.isAddressInUse || error.isMissingAddress || error.isPermissionDenied {
@@ -171,7 +172,7 @@ extension Dial {
                 // better than an error that it would not have had.
             }
         }
-        let socket = try StreamSocket.make(for: address)
+        let socket = try StreamSocket.makeSharing(for: address)
         if !source.isAny, source.ipFamily == address.ipFamily { try socket.bind(source: source) }
         _ = try socket.preferring(port: port) { () throws(SystemCallError) in try socket.connect(to: address) }
         return socket

@@ -72,7 +72,10 @@ final class RelayEnd: EventSource {
         if readiness.contains(.writable) { write() }
         let mayRead = interest.contains(.readable) || !readiness.isDisjoint(with: [.error, .hangUp])
         if mayRead, isRegistered, !hasEnded { read() }
-        if isRegistered, hasEnded, !readiness.isDisjoint(with: [.error, .hangUp]) { programIsGone() }
+        guard isRegistered, hasEnded, !readiness.isDisjoint(with: [.error, .hangUp]) else { return }
+        programIsGone()
+        // The program's kernel has answered the other one's bytes with a reset.
+        if readiness.contains(.error), peer?.hasEnded == false { peer?.finish(byReset: true) }
     }
 
     // MARK: Reading

@@ -49,6 +49,8 @@ package final class AddressBook {
     private var services = MachineServices()
     var detours = Detours()
     var sinks = DatagramSinks()
+    /// The ports from which nodes have dialled each other with a bound socket that lacks SO_REUSEADDR.
+    var exclusiveSources: Set<UInt16> = []
 
     package init(_ loopback: Loopback = Loopback()) {
         self.loopback = loopback

@@ -13,7 +13,7 @@ import Posix
 /// | actual | where the kernel has the socket | 127.77.4.1:61080, for a user who may not have port 80 |
 ///
 /// A copy has the same addresses as its cluster would, but other actual ports, from its ``PortMap``. So the kernel treats
-/// wildcards and families as it would in the cluster, and the copy never meets the cluster's sockets.
+/// wildcards and families as it would in the cluster, and both can run at once.
 package struct Loopback: Equatable {
     /// A temporary copy of a cluster.
     package struct Copy: Equatable {

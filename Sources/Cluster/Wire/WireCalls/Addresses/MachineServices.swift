@@ -26,7 +26,9 @@ struct MachineServices {
     ) -> Access {
         guard let inode = try? TCPSocket.inode(serving: address, transport) else { return Access(isAllowed: false) }
         if let access = known[inode] { return access }
-        let access = Self.judge(try? PortHolder.find(inode: inode), at: address, transport, from: copy)
+        // The youngest holder counts: whoever answers a program's call has a duplicate of its socket for a moment.
+        let processes = ((try? ProcessStat.all()) ?? []).sorted { ($0.startTicks, $0.pid) > ($1.startTicks, $1.pid) }
+        let access = Self.judge(PortHolder.find(inode: inode, among: processes), at: address, transport, from: copy)
         if known.count == Self.maxKnown { known = [:] }
         known[inode] = access
         return access

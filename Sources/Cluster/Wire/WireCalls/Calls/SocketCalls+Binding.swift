@@ -21,7 +21,7 @@ extension SocketCalls {
         do throws(SystemCallError) {
             let actual = try actualAddress(for: socket, transport, asked, of: call)
             if loopback.hosts != nil, actual.ipFamily == .ipv4 || actual.port == 0 { socket.allowMappedAddresses() }
-            try bindPatiently(socket, to: actual == asked ? given : actual.mapped(like: given), transport)
+            try bind(socket, to: actual == asked ? given : actual.mapped(like: given), transport)
             let origin: Binding.Origin = transport == .tcp ? .reserved : asked.port == 0 ? .kernel : .program
             _ = try enter(socket, transport, asked: asked, origin: origin)
             calls.end(call.id, .success)
@@ -78,6 +78,12 @@ extension SocketCalls {
                 let isOwn = copy.ports.actual(of: port) == nil && book.isChosenByKernel(port)
                 return isOwn ? published : published.with(port: try copy.ports.assign(port))
             } ?? loopback.actual(published)
+        // Nodes that share a port to hear broadcasts need one each, or faults could not tell them apart.
+        if first.isAny, transport == .udp, socket.sharesPort,
+            book.groupReceivers(on: port).contains(where: { $0.node != node && $0.actual.port == first.port })
+        {
+            return first.with(port: 0)
+        }
         guard loopback.node(at: first) != nil, let other = book.socket(transport, at: first), other.actual == first
         else { return first }
         // Two sockets that could live side by side on a host of their own must not meet at the translated address.
@@ -90,23 +96,35 @@ extension SocketCalls {
         return open.contains(other.inode) && (sharesDatagrams || !isRepeated) ? first.with(port: 0) : first
     }
 
-    /// Binds a socket, and retries once: ``Datagram/socket(borrowing:)`` may have borrowed the UDP port for a moment.
-    private func bindPatiently(
+    /// Binds a socket as if the wire had neither sockets nor options of its own on the port.
+    private func bind(
         _ socket: borrowing FileDescriptor,
         to address: SocketAddress,
         _ transport: IPProtocol
     ) throws(SystemCallError) {
-        guard transport == .udp else { return try socket.bind(to: address) }
-        // The SO_REUSEADDR that the wire has set on another socket must not let this one share its port.
-        let wildcard = address.ipFamily.any.with(port: address.port ?? 0)
-        let rivals = [wildcard] + (address.isAny ? [SocketAddress.IPFamily.ipv4.any.with(port: address.port ?? 0)] : [])
-        let isExclusive = rivals.contains { book.socket(.udp, at: $0)?.isExclusive == true }
+        var reuses = socket.reusesAddress
+        if reuses, transport == .udp, try meetsExclusiveWildcard(address) { reuses = false }
         do {
-            try isExclusive ? socket.bindExclusively(to: address) : socket.bind(to: address)
-        } catch let error where error.isAddressInUse && address.isAny {
+            try socket.bind(to: address, reusingAddress: reuses)
+        } catch let error where error.isAddressInUse && transport == .udp && address.isAny {
+            // A datagram may have borrowed the port for a moment.
             CurrentProcess.yieldProcessor()
-            try isExclusive ? socket.bindExclusively(to: address) : socket.bind(to: address)
+            try socket.bind(to: address, reusingAddress: reuses)
+        } catch let error
+            where error.isAddressInUse && transport == .tcp && book.exclusiveSources.contains(address.port ?? 0)
+        {
+            // The relay may still have the port of a closed connection. It shares the port, and the program's own sockets do not.
+            try socket.bind(to: address, reusingAddress: true)
         }
+    }
+
+    /// Returns whether an open UDP socket has the port on all addresses, and has not asked to share it.
+    private func meetsExclusiveWildcard(_ address: SocketAddress) throws(SystemCallError) -> Bool {
+        let families = address.isAny ? [address.ipFamily, .ipv4] : [address.ipFamily]
+        let rivals = families.compactMap { book.socket(.udp, at: $0.any.with(port: address.port ?? 0)) }
+        let inodes = rivals.filter(\.isExclusive).map(\.inode)
+        if inodes.isEmpty { return false }
+        return try TCPSocket.serving(.udp).contains { inodes.contains($0.inode) }
     }
 
     /// Returns a socket's own address without the translation of a copy.

@@ -51,6 +51,9 @@ extension SocketCalls {
         }
         let asked = book.socket(of: node, .tcp, actuallyAt: local.unmapped)?.asked ?? asked(for: local.unmapped)
         let source = loopback.hosts == nil ? asked : loopback.address(of: node, port: asked.port ?? 0)
+        if let port = local.port, port != 0, port == source.port, !socket.reusesAddress {
+            book.exclusiveSources.insert(port)
+        }
         let dial = Dial(from: node, to: to, dialled: dialled, target: destination.address, source: source)
         do {
             try traffic.connect(socket, dial) { finish(call, $0) }
@@ -109,13 +112,19 @@ extension SocketCalls {
         to peer: SocketAddress,
         insteadOf dialled: SocketAddress
     ) throws(SystemCallError) -> InterceptedCall.Result? {
+        var peer = peer
+        // A node may bind the port later, and the socket would stay connected to the closed one.
+        if let copy = loopback.copy, peer.port == copy.closedPort, let port = dialled.port {
+            peer = peer.with(port: try copy.ports.assign(port))
+        }
         let before = try socket.localAddress().unmapped
         let result = socket.connect(to: peer, insteadOf: dialled)
         guard result == .success else { return result }
         try book.note(socket, dialled: dialled, actual: peer)
         guard let known = node.flatMap({ book.socket(of: $0, .udp, actuallyAt: before) }) else { return result }
         // Connecting gives a socket on the wildcard a definite address.
-        let asked = loopback.hosts == nil ? asked(for: try socket.localAddress().unmapped) : known.asked
+        let asked =
+            loopback.hosts == nil ? try socket.localAddress().unmapped.with(port: known.asked.port ?? 0) : known.asked
         _ = try enter(socket, .udp, asked: asked, origin: known.origin)
         return result
     }

@@ -59,10 +59,16 @@ extension SocketCalls {
         let sender = try sender(socket, at: local.unmapped, of: call)
         let localhost = loopback.hosts == nil ? group.ipFamily.loopback : .loopbackIPv4(port: 0)
         if datagram.isZeroCopy { try sink(datagram, from: socket, insteadOf: localhost) }
+        // A broadcast on the loopback reaches all sockets with which a node shares a port; a unicast only one.
+        let everybody = loopback.hosts == nil && group.ipFamily == .ipv4 ? .ipv4(0x7FFF_FFFF, port: 0) : localhost
+        var reached: Set<SocketAddress> = []
         for receiver in receivers where receiver.node != node || !group.isMulticast || socket.loopsMulticast {
-            let address = receiver.actual.isAny ? localhost.with(port: receiver.actual.port ?? 0) : receiver.actual
+            let address = receiver.actual.isAny ? everybody.with(port: receiver.actual.port ?? 0) : receiver.actual
+            if reached.contains(address) { continue }
+            reached.insert(address)
             guard let sender else {
-                try Datagram(datagram.payload, to: address.mapped(like: local)).send(from: socket)
+                let single = address.isBroadcast ? localhost.with(port: address.port ?? 0) : address
+                try Datagram(datagram.payload, to: single.mapped(like: local)).send(from: socket)
                 continue
             }
             let destination = AddressBook.Destination(node: receiver.node, address: address, binding: receiver)

@@ -166,9 +166,12 @@ package final class SocketCalls {
         guard let transport = socket.ipProtocol, let local = try? socket.localAddress(), let port = local.port else {
             return calls.proceed(call.id)
         }
-        let asked = node.flatMap { book.socket(of: $0, transport, actuallyAt: local.unmapped) }?.asked
-        let group = loopback.hosts == nil && asked?.isGroup == true ? asked?.mapped(like: local) : nil
-        try tell(group ?? loopback.copy?.ports.port(at: port).map(local.with), call)
+        if let own = loopback.copy?.ports.port(at: port) { return try tell(local.with(port: own), call) }
+        // A socket for broadcasts or multicasts may have got any port.
+        guard loopback.hosts == nil, let node, let known = book.socket(of: node, transport, actuallyAt: local.unmapped),
+            known.asked != known.actual, known.inode == (try TCPSocket.inode(of: socket))
+        else { return calls.proceed(call.id) }
+        try tell(known.asked.mapped(like: local), call)
     }
 
     /// Shows a program the address that it has dialled.

@@ -195,7 +195,7 @@ import WireModel
             let (dialler, otherEnd) = try Program.connected()
             try bench.order(.relay(id: 3, from: "node-1", to: "node-2"), owning: [otherEnd, noTCP])
             #expect(bench.reports.contains(.closed(id: 2)) && bench.reports.contains(.closed(id: 3)))
-            try bench.wait { dialler.read().state == .ended }
+            try bench.wait { dialler.read().state == .reset }
         }
     }
 }

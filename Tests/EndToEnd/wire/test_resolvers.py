@@ -68,11 +68,12 @@ def resolvers(tmp_path_factory):
         ([], "192.0.2.53", []),
         ([], "::1", []),
         (ORDINARY, "127.0.0.53", ["c-ares", "musl"]),
+        (ORDINARY, "", ["c-ares", "musl"]),
         (ORDINARY, "192.0.2.53", ["c-ares", "musl"]),
     ],
 )
 def test_a_resolver_finds_a_node_or_is_named(cluster, tmp_path, resolvers, rights, server, failing):
-    (tmp_path / "resolv.conf").write_text(f"nameserver {server}\noptions timeout:2 attempts:1\n")
+    (tmp_path / "resolv.conf").write_text(f"nameserver {server}\n" * bool(server) + "options timeout:2 attempts:1\n")
     mounts = f'mount --bind {tmp_path}/resolv.conf /etc/resolv.conf && mount -t tmpfs none /var/run/ && exec "$@"'
     launcher = ["unshare", "--mount", "sh", "-c", mounts, "sh", *rights]
     hosts = Hosts(cluster, 2, f"hosts: separate\n{LINKLESS}", {"port": 7000}, launcher)

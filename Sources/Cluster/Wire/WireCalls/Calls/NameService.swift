@@ -35,7 +35,10 @@ package struct NameService {
     /// the name server; where none can come from there, gRPC has to ask the C library.
     package static let environment: [String: String] = {
         let servers = configuration.filter { $0.first == "nameserver" }.compactMap { $0.dropFirst().first }
-        let addresses = servers.compactMap { SocketAddress(literal: String($0), port: port) }
+        // Resolvers ask this machine if the file names no server.
+        let addresses = (servers.isEmpty ? ["127.0.0.1"] : servers).compactMap {
+            SocketAddress(literal: String($0), port: port)
+        }
         return addresses.allSatisfy { (try? responder(at: $0)) != nil } ? [:] : ["GRPC_DNS_RESOLVER": "native"]
     }()
 

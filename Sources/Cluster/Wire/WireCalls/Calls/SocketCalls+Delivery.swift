@@ -61,6 +61,8 @@ extension SocketCalls {
         if datagram.isZeroCopy { try sink(datagram, from: socket, insteadOf: localhost) }
         // A broadcast on the loopback reaches all sockets with which a node shares a port; a unicast only one.
         let everybody = loopback.hosts == nil && group.ipFamily == .ipv4 ? .ipv4(0x7FFF_FFFF, port: 0) : localhost
+        let header = datagram.header(from: socket, over: group.ipFamily, isMulticast: group.isMulticast)
+        let segments = datagram.segments(from: socket)
         var reached: Set<SocketAddress> = []
         for receiver in receivers where receiver.node != node || !group.isMulticast || socket.loopsMulticast {
             let address = receiver.actual.isAny ? everybody.with(port: receiver.actual.port ?? 0) : receiver.actual
@@ -73,8 +75,8 @@ extension SocketCalls {
             }
             let destination = AddressBook.Destination(node: receiver.node, address: address, binding: receiver)
             var route = DatagramRoute(from: sender, as: nil, to: destination, loopback)
-            route.header = datagram.header(from: socket, over: group.ipFamily, isMulticast: group.isMulticast)
-            try pass(datagram.segments(from: socket), route)
+            route.header = header
+            try pass(segments, route)
         }
         return true
     }

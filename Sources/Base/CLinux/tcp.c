@@ -88,7 +88,7 @@ static void copy_message(const struct nlmsghdr *answer, void *message) {
     memcpy(message, NLMSG_DATA(answer), sizeof(struct inet_diag_msg));
 }
 
-// Finds the socket that would get a packet from `remote`. If there is no such connection, that is the listener.
+// Finds the socket that would get a packet from `remote`. The kernel returns the listener if no connection matches.
 static int find(const struct sockaddr *local, const struct sockaddr *remote, struct inet_diag_msg *found) {
     struct inet_diag_req_v2 wanted = {.sdiag_family = local->sa_family, .sdiag_protocol = IPPROTO_TCP, .idiag_states = ~0u};
     set_end(local, &wanted.id.idiag_sport, wanted.id.idiag_src);

@@ -9,7 +9,7 @@ package final class NodeCommand {
         package var problem: String?
         /// The lines that it wrote. Of a long output, only the end is kept.
         package var lines: [String] = []
-        /// The lines of its standard output, if that was split off. ``lines`` then has only its standard error.
+        /// The command's standard output, with `splitsOutput`. ``lines`` then holds only its standard error.
         package var output: [String] = []
         /// Whether the beginning of the output is missing from ``lines``.
         package var isTruncated = false

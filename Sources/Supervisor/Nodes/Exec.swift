@@ -66,7 +66,7 @@ enum Exec {
         CurrentProcess.exit(126)
     }
 
-    /// Returns nil if the daemon refuses to hear of a sync, as it does without power cuts. That of a folder changes nothing.
+    /// Returns nil if the cluster has no power cuts. Reporting a sync of the folder tests that, and changes nothing.
     private static func syncObserver(_ invocation: Invocation, in folder: String) -> CommandCalls.SyncObserver? {
         let tell = { (path: String?) in try? ControlClient(invocation).request(APICall(.writeBack, ["file": path])) }
         guard tell(folder) != nil else { return nil }

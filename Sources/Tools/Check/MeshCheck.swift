@@ -56,7 +56,7 @@ struct MeshCheck {
     private func startNodes(_ count: Int) throws(Failure) {
         _ = try client.addNodes(AddNodes(.upTo(count)))
         guard mesh.plan.hooks.givesIDs else { return }
-        // The rules must not blame the program for the time that the hook `init` takes, or for its failure.
+        // The check waits for the hook `init` first, so that a slow or failed hook does not count as a broken rule.
         let limit = MonotonicClock.now() + mesh.plan.hooks.timeout * (count + 1)
         let (isDone, _) = try ClusterWatch(client).look(until: deadline ?? limit) { status throws(Failure) in
             guard let node = status.nodes.first(where: { $0.id == nil }) else { return true }

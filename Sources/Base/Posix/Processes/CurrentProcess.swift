@@ -123,7 +123,7 @@ package enum SpareMemory {
 }
 
 extension CurrentProcess {
-    /// Exits with this code, and returns in a copy of the process that has neither a terminal nor standard streams. The
+    /// Forks. The parent exits with this code, and the child returns without a terminal or standard streams. The
     /// process must have only one thread.
     package static func continueInBackground(exitingWith code: Int32) throws(SystemCallError) {
         _ = try systemCall("fork", "this process") { linux_continue_in_background(code) }

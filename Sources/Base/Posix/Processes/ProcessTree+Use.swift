@@ -14,7 +14,7 @@ extension ProcessTree {
         return ids.count > maxSurveyedThreads ? [:] : ids.reduce(into: [:]) { $0[$1] = ThreadUse(of: $1) }
     }
 
-    /// Returns how much these processes have written to any descriptor, less 8 bytes for each call: runtimes wake their
+    /// Returns the bytes that these processes have written, minus 8 for each call. Runtimes wake their
     /// own threads with writes of that size, also in a program that hangs.
     package static func writtenBytes(of pids: [Int32]) -> Int {
         pids.reduce(0) { sum, pid in
@@ -26,7 +26,7 @@ extension ProcessTree {
         }
     }
 
-    /// Returns the TCP and UDP sockets of these processes by their inodes. The kernel walks all sockets of the machine.
+    /// Returns the TCP and UDP sockets of these processes by inode. This is slow: the kernel scans every socket.
     package static func socketUse(of pids: [Int32]) throws(SystemCallError) -> [UInt64: SocketUse] {
         var sockets = Set(pids.flatMap(TCPSocket.inodes)).map { inode in
             var socket = linux_socket_use()

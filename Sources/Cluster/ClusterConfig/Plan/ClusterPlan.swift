@@ -211,7 +211,7 @@ package struct NodeOverride: Equatable, Sendable {
     package var isPublic = true
     /// Whether the node speaks WebSocket; one that does not speaks plain HTTP and must be public.
     package var usesWebSocket = true
-    /// The node's port, in place of the usual one. Its named ports stay where they would be.
+    /// The port that replaces the node's default port. It does not affect the named ports.
     package var port: Int?
     /// The program and its arguments, if it is not that of ``WorkerPlan``; never empty.
     package var command: [String]?

@@ -93,7 +93,7 @@ package struct NodeSettings: Equatable, Sendable {
 
     package var awaitsID: Bool { id?.isEmpty == true }
 
-    /// The additional ports. Those without a number lie a fixed distance above the usual port, so they never change.
+    /// The additional ports. A port without a configured number has a fixed offset from the node's default port.
     package var namedPorts: [NamedPort] {
         portNames.enumerated().map {
             NamedPort(name: $1, port: portNumbers[$1] ?? (usualPort ?? port) + ($0 + 1) * NamedPort.distance)

@@ -8,7 +8,7 @@ package struct MessageBatch: Sendable {
     /// The longest name or type in bytes; longer ones are cut.
     package static let maxNameLength = 255
 
-    /// How many of the first bytes are reported of a message that is not text: enough for the words behind a few ids.
+    /// The reported prefix of a binary message. It is long enough to include text that follows a few ids.
     package static let maxBinaryBytes = 192
 
     /// What else is known of a message. The values share a byte with ``Header/isLost``, which has the lowest bit.

@@ -6,7 +6,7 @@ import Posix
 
 /// Gives new nodes their ids. A node's files and command may name the ids of all others, so this takes two rounds:
 ///
-/// 1. ``Hooks`` runs `init` in one node after the other, and each result goes into the node's `InitRecord`.
+/// 1. ``Hooks`` runs `init` in each node in turn, and saves the result in the node's `InitRecord`.
 /// 2. Each node gets the template's files that contain ids. Then ``StartGate`` lets the nodes start.
 ///
 /// Only the records say how far this has come, so the next daemon continues where a killed one has stopped.
@@ -51,7 +51,7 @@ struct InitHook {
         return nil
     }
 
-    /// Records the output of a hook that has exited with code 0. Returns what is wrong, or nil.
+    /// Saves the id that a successful hook has printed. Returns an error message, or nil on success.
     func accept(_ output: [String], of node: Node) -> String? {
         switch PrintedID(lines: output) {
         case .invalid(let reason): return reason

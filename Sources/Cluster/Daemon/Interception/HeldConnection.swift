@@ -45,7 +45,7 @@ final class HeldConnection: EventSource {
         loop: EventLoop,
         done: @escaping (HeldConnection, consuming ConnectionEnds?) -> Void
     ) {
-        // If the target never listens, the program must not think that it has answered with nothing. This cannot fail.
+        // The program gets a reset, not an empty reply, if the target never listens. Setting the option cannot fail.
         try? program.resetWhenClosed()
         self.program = consume program
         self.call = call

@@ -70,7 +70,7 @@ struct WireRecovery {
         let book = cluster.interception.book
         DaemonLog.noting { () throws(SystemCallError) in
             let connected = try TCPSocket.connected()
-            // A relayed connection may come from the port at which its dialler listens. The wire has its other end.
+            // Relayed connections stay open. One that comes from a node's listening port would look like a direct dial.
             let ofNodes = Set(intercepted.flatMap { ProcessTree.members(under: $0.pid) }.flatMap(TCPSocket.inodes))
             let relayed = Set(connected.filter { !ofNodes.contains($0.inode) }.map { [$0.remote, $0.local] })
             let dialled = connected.filter { !relayed.contains([$0.local, $0.remote]) }.compactMap { socket in

@@ -79,7 +79,7 @@ extension Vitals {
         }
     }
 
-    /// Returns whether a thread has run, perhaps for a datagram or a short connection, of which the kernel keeps no count.
+    /// Returns whether a thread may have handled a datagram or a short connection. The kernel counts neither for us.
     private func mayHaveServedUnseen(since before: Vitals) -> Bool {
         let ports = Dictionary(grouping: (sockets ?? [:]).values, by: \.kind).filter { $0.key != .connection }
         let served = ports.filter { $0.value.allSatisfy { $0.waiting == 0 } }.keys

@@ -49,14 +49,14 @@ enum TypeMember {
         return best.type ?? (count == 1 ? variant : nil)
     }
 
-    /// Whether a member looks like `"RequestVote":{…}`. Rust's serde writes an enum as an object with only that member.
+    /// Returns whether a member looks like `"RequestVote":{…}`, which is how Rust's serde encodes an enum.
     private static func isVariant(_ name: UnsafeRawBufferPointer, _ member: JSONPeek.Members) -> Bool {
         guard let first = name.first, (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(first) else { return false }
         var inner = member.inner
         return isName(name) && inner.next() != nil
     }
 
-    /// Returns a number of up to three digits, as enums of Go and C have. A longer one is rather a time or a counter.
+    /// Returns the value if it is a number of up to three digits. Go and C send enums that way; longer numbers are usually data.
     private static func code(_ value: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
         let digits = value.prefix { $0 > UInt8(ascii: " ") }
         let isCode = digits.count <= 3 && digits.allSatisfy((UInt8(ascii: "0")...UInt8(ascii: "9")).contains)

@@ -321,7 +321,7 @@ package final class WireProcess: EventSource {
         report(.traffic(nodes))
     }
 
-    /// Lets a later node of the same name begin at zero. The counts of its peers stay, so that they never fall.
+    /// Clears a removed node's byte counts. Its peers keep theirs, because a counter must never decrease.
     private func forgetTraffic(of node: String) {
         for link in links[node, default: [:]].values { link.bytes.sent = 0 }
         for outgoing in links.values { outgoing[node]?.bytes.received = 0 }

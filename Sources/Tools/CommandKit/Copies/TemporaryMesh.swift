@@ -126,7 +126,7 @@ package struct TemporaryMesh {
             throw Failure(.configuration, "`hosts: separate` needs the wire, which cannot run here: \(obstacle)")
         }
         var own = own
-        // Without a loopback of its own, the copy would take a fixed port from the user's cluster and from other copies.
+        // A copy that cannot translate ports ignores fixed ones, which would collide with the cluster and other copies.
         if obstacle != nil { for number in own.overrides.keys { own.overrides[number]?.port = nil } }
         ports = try obstacle == nil ? PortClaim(offsets: [0]) : PortClaim(for: own)
         let closedPort = obstacle == nil ? UInt16(ports.basePort) : nil

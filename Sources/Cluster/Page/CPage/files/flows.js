@@ -1,7 +1,7 @@
 'use strict';
 
-// Who has sent how many bytes to whom. Of a program without transactions, or one that encrypts, this is all that can be
-// shown: an arrow for each direction of a link, as wide as its bytes, and strong while bytes pass.
+// Draws the traffic between nodes. If a program encrypts or has no transactions, the page can show only its byte
+// counts. Each direction of a link gets an arrow, which widens with its bytes and fades while none pass.
 
 /**
  * @typedef {{x: number, y: number}} FlowPoint

@@ -129,7 +129,7 @@ package final class AddressBook {
             let binding = socket(transport, at: wanted)
             return Destination(node: binding?.node ?? node, address: wanted, binding: binding)
         }
-        // A connection may be held until the node listens. If no port can be assigned, the node's `bind` says so.
+        // A held connection needs the actual port before the node listens. If none is free, the node's `bind` fails too.
         if assigned == nil, node != nil, transport == .tcp { assigned = try? copy.ports.assign(port) }
         let actual = wanted.with(port: assigned ?? copy.closedPort)
         if assigned != nil, node != nil || (try? TCPSocket.inode(serving: actual, transport)) != nil {

@@ -2,7 +2,7 @@ import Posix
 
 /// Remembers what the latest redirected sockets have dialled, so that `getpeername` can say it.
 ///
-/// Closing a socket is not intercepted. So there are two generations, and a full one replaces the older.
+/// The wire does not see sockets close, so entries expire by age: when the newer table is full, it replaces the older one.
 struct Detours {
     static let generationSize = 8_192
 

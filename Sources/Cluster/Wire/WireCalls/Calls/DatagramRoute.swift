@@ -14,9 +14,9 @@ package struct DatagramRoute: Equatable, Sendable {
     let destination: SocketAddress
     /// Whether the receiver has a socket there.
     package let hasReceiver: Bool
-    /// Whether the sender's own socket has sent the datagram, so that it only has to be reported.
+    /// Whether the sender's own socket has already sent the datagram. The wire then only reports it.
     var isSent = false
-    /// Nil if the datagram is sent, or if an earlier release has read it.
+    /// The header for the duplicate; nil with ``isSent``, and in a route from the daemon of an earlier release.
     var header: Datagram.Header?
 
     /// Sends a datagram without the sender's socket, which may be closed by now. Keeping a duplicate of that socket

@@ -3,7 +3,7 @@ import Posix
 /// Sockets that take datagrams and never read them.
 ///
 /// A datagram that the wire delays or drops does not leave from the program's socket. So that socket sends it to a sink,
-/// and the kernel does all that it owes the sender: it refuses wrong arguments, returns pending errors, and queues
+/// and the kernel handles the call as usual: it refuses wrong arguments, returns pending errors, and queues
 /// timestamps and the completions of MSG_ZEROCOPY.
 struct DatagramSinks {
     private final class Sink {

@@ -31,8 +31,8 @@ package struct NameService {
         return Set(domains.map { $0.split(separator: ".").joined(separator: ".") })
     }()
 
-    /// The variables that nodes need to find each other by name. gRPC's own resolver, c-ares, takes an answer only from
-    /// the name server; where none can come from there, gRPC has to ask the C library.
+    /// The environment variables that make names work in gRPC. Its resolver, c-ares, accepts answers only from
+    /// the name server's address. If the supervisor cannot send from there, gRPC has to use the C library instead.
     package static let environment: [String: String] = {
         let servers = configuration.filter { $0.first == "nameserver" }.compactMap { $0.dropFirst().first }
         // Resolvers ask this machine if the file names no server.
@@ -52,7 +52,7 @@ package struct NameService {
         self.asker = asker
     }
 
-    /// Delivers an answer to a resolver's socket, from as much of the name server's address as this user may have.
+    /// Delivers an answer to a resolver's socket, from the name server's address and port if this user may use them.
     ///
     /// Many resolvers check the sender. For older releases of c-ares its address suffices, without the port.
     mutating func send(
@@ -62,7 +62,7 @@ package struct NameService {
         at local: SocketAddress
     ) throws(SystemCallError) {
         let resolver = local.isAny ? server.ipFamily.loopback.with(port: local.port ?? 0) : local.unmapped
-        // An attempt fails for lack of a right or of a route, and the next one needs less.
+        // A source may need a right or a route that is missing, so the loop falls back to simpler ones.
         for source in [server, server.with(port: 0), resolver.with(port: 0)] {
             guard (try? Self.send(answer, from: source, to: socket, at: resolver)) != nil else { continue }
             if source != server { try remarkIfIgnored(answer, by: socket) }
@@ -120,7 +120,7 @@ package struct NameService {
         book.remark(text, on: asker.map { [$0] } ?? [], limitsFaults: false)
     }
 
-    /// Returns the answer to a datagram for a name server; nil unless it asks about a node.
+    /// Returns the answer to a DNS query about a node; nil for any other datagram.
     func answer(to question: UnsafeRawBufferPointer) -> [UInt8]? {
         guard let hosts = book.loopback.hosts, let query = NameQuery(question) else { return nil }
         if let address = query.reversedAddress {

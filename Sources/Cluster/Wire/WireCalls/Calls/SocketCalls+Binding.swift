@@ -113,7 +113,7 @@ extension SocketCalls {
         } catch let error
             where error.isAddressInUse && transport == .tcp && book.exclusiveSources.contains(address.port ?? 0)
         {
-            // The relay may still have the port of a closed connection. It shares the port, and the program's own sockets do not.
+            // The relay may still hold this port. SO_REUSEADDR skips its socket, but not the program's, which lack the option.
             try socket.bind(to: address, reusingAddress: true)
         }
     }

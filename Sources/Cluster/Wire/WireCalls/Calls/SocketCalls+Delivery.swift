@@ -7,7 +7,7 @@ import Posix
 extension SocketCalls {
     private static let maxPlainSenders = 256
 
-    /// Sends a datagram of which a command or a service of the machine has one end.
+    /// Sends a datagram whose sender or receiver is not a node.
     func send(
         _ datagram: Datagram,
         unobservedTo destination: AddressBook.Destination,
@@ -90,7 +90,7 @@ extension SocketCalls {
         of call: InterceptedCall
     ) throws(SystemCallError) {
         var route = DatagramRoute(from: sender, as: datagram.chosenSource, to: destination, loopback)
-        // With MSG_ZEROCOPY, the receiver could get what is in this process's buffer later.
+        // A zero-copy datagram goes to the sink, because the kernel may read our buffer after we have freed it.
         let mayLeave = !datagram.isZeroCopy && (route.to == route.from || traffic?.isClear(route) == true)
         if mayLeave, loopback.copy != nil, sender.peer != nil || socket.receivesErrors,
             Datagram.hasReceiver(at: route.destination, from: route.source) == false
@@ -125,7 +125,7 @@ extension SocketCalls {
         try lost.send(from: socket)
     }
 
-    /// Passes a datagram to the ``NodeTraffic``, one segment after the other, and sends what that lets pass.
+    /// Gives each segment to the ``NodeTraffic``, and sends those that no fault delays or drops.
     private func pass(_ segments: [UnsafeRawBufferPointer], _ route: DatagramRoute) throws(SystemCallError) {
         for segment in segments {
             if route.to == route.from || traffic?.carry(segment, route) == true {

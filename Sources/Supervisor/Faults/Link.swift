@@ -11,26 +11,25 @@ extension Verb {
         operands: "NODE NODE",
         operandCount: 2...2,
         options: [
-            Link.like, Link.delay, Link.rate, Link.loss, Link.resend, Link.drop, Link.first, Link.duplicate,
-            Link.reorder,
-            Link.oneWay, Link.down, Link.silent, Link.seed,
+            Link.like, Link.delay, Link.rate, Link.packetLoss, Link.messageLoss, Link.drop, Link.first, Link.duplicate,
+            Link.reorder, Link.oneWay, Link.down, Link.silent, Link.seed,
         ],
+        formerOptions: [Link.loss, Link.resend],
         details: """
             Replaces the faults of the link, in both directions unless --one-way is given. Without options it shows them.
             Lists such as 1,3 or 2-5, and `all`, select several links. `heal A B` clears the faults.
 
-            --loss loses whole messages, which a story of the hunt calls drop. A story's loss is --loss with --resend: TCP
-            sends the lost packets again, so every message arrives, but late. Built-in nodes need `wire: all` for that.
+            Under --packet-loss every message over TCP arrives, but late. Built-in nodes need `wire: all` for that.
             Nothing sends a lost UDP datagram again, and only datagrams can be duplicated or reordered.
 
             \(Link.networks) Other options replace a part of that.
             """,
         examples: [
-            ("link 1 3 --delay 50ms --loss 10%", "a slow and lossy link"),
+            ("link 1 3 --delay 50ms --message-loss 10%", "a slow and lossy link"),
             ("link all all --like 4g", "every link as between phones"),
             ("link 1 2 --drop TRANSACTION --first 2", "lose the next two transactions in each direction"),
             ("link 1 3 --down", "no link"),
-            ("link 2 all --loss 100% --one-way", "node-2 hears the others, but they do not hear node-2"),
+            ("link 2 all --message-loss 100% --one-way", "node-2 hears the others, but they do not hear node-2"),
             ("link 1 3", "show the faults"),
         ],
         run: Link.run
@@ -46,8 +45,11 @@ enum Link {
     )
     static let delay = CommandOption("delay", value: "TIME", "delay each message, such as 50ms; up to 1m")
     static let rate = CommandOption("rate", value: "SIZE", "let this many bytes pass in a second, such as 100KB/s")
-    static let loss = CommandOption("loss", value: "SHARE", "lose this share of the messages, such as 10%")
-    static let resend = CommandOption("resend", "with --loss: lose packets instead, which TCP sends again")
+    static let packetLoss = CommandOption("packet-loss", value: "SHARE", "lose this share of the packets, such as 10%")
+    static let messageLoss = CommandOption("message-loss", value: "SHARE", "lose this share of the messages")
+    static let loss = CommandOption("loss", value: "SHARE", "now --message-loss")
+    static let resend = CommandOption("resend", "with --loss: now --packet-loss")
+    fileprivate static let losses = [packetLoss, messageLoss, loss]
     static let drop = CommandOption("drop", value: "TYPE", "lose messages of this type, such as TRANSACTION")
     static let first = CommandOption("first", value: "COUNT", "with --drop: only the first ones in each direction")
     static let duplicate = CommandOption("duplicate", value: "SHARE", "deliver this share of the datagrams twice")
@@ -69,7 +71,7 @@ enum Link {
         if order == .show { return try show(ends, invocation) }
         let change = try FaultChange(invocation)
         // An earlier daemon would ignore the option, and lose the messages.
-        if invocation.arguments.has(resend) { try change.requireDaemon(since: "0.3.1") }
+        if invocation.arguments.losesPackets { try change.requireDaemon(since: "0.3.1") }
         let needsDatagrams = [duplicate, reorder].contains(where: invocation.arguments.has)
         if needsDatagrams { try change.requireDaemon(since: "0.5.0") }
         func carryOut(_ order: LinkOrder) throws(Failure) -> (before: ClusterStatus, faults: Faults) {
@@ -119,9 +121,8 @@ enum LinkOrder: Equatable {
     case impair(LinkImpairment, oneWay: Bool, seed: UInt64?)
 
     init(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) {
-        let impairing = [Link.like, Link.delay, Link.rate, Link.loss, Link.drop, Link.duplicate, Link.reorder].filter(
-            arguments.has
-        )
+        let impairing = ([Link.like, Link.delay, Link.rate] + Link.losses + [Link.drop, Link.duplicate, Link.reorder])
+            .filter(arguments.has)
         for (option, needed, example) in [
             (Link.silent, Link.down, "--down --silent"), (Link.first, Link.drop, "--drop TRANSACTION --first 2"),
             (Link.resend, Link.loss, "--loss 30% --resend"),
@@ -134,7 +135,7 @@ enum LinkOrder: Equatable {
                 throw .usage("nothing passes a link that is down: leave out --down, or \(names)", of: verb)
             }
             guard !arguments.has(Link.oneWay) else {
-                throw .usage("--down cuts both directions; to cut one, use --loss 100% --one-way", of: verb)
+                throw .usage("--down cuts both directions; to cut one, use --message-loss 100% --one-way", of: verb)
             }
             self = .takeDown(silently: arguments.has(Link.silent))
         } else if impairing.isEmpty {
@@ -179,16 +180,25 @@ extension LinkOrder {
         let typical = network?.impairment ?? .none
         var impairment = LinkImpairment(
             delayMilliseconds: try milliseconds(arguments, of: verb) ?? typical.delayMilliseconds,
-            loss: arguments.has(Link.loss) ? try arguments.share(Link.loss, mayBeAll: true, of: verb) : typical.loss,
+            loss: try loss(arguments, of: verb) ?? typical.loss,
             bytesPerSecond: try rate(arguments, of: verb) ?? typical.bytesPerSecond,
             drops: try drops(arguments, of: verb)
         )
-        impairment.retransmits = arguments.has(Link.resend) && impairment.loss > 0
+        impairment.retransmits = arguments.losesPackets && impairment.loss > 0
         for (option, share) in [(Link.duplicate, \LinkImpairment.duplication), (Link.reorder, \.reordering)]
         where arguments.has(option) {
             impairment[keyPath: share] = try arguments.share(option, mayBeAll: true, of: verb)
         }
         return impairment
+    }
+
+    private static func loss(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) -> Double? {
+        let given = Link.losses.filter(arguments.has)
+        guard let option = given.first else { return nil }
+        guard given.count == 1 else {
+            throw .usage("a link has one kind of loss: leave out --\(option.name) or --\(given[1].name)", of: verb)
+        }
+        return try arguments.share(option, mayBeAll: true, of: verb)
     }
 
     private static func milliseconds(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) -> Int? {
@@ -208,8 +218,8 @@ extension LinkOrder {
         let bytes = ByteSizeFormat.parse(size.hasSuffix("/s") ? String(size.dropLast(2)) : size)
         if let bytes, LinkImpairment.rates.contains(bytes) { return bytes }
         if bytes == 0 { throw .usage("--rate 0 would let nothing pass; to cut the link, use --down", of: verb) }
-        let (least, most) = (LinkImpairment.rates.lowerBound, LinkImpairment.rates.upperBound)
-        let range = "from \(ReadableText.rate(least)) to \(ReadableText.rate(most))"
+        let rates = LinkImpairment.rates
+        let range = "from \(ReadableText.rate(rates.lowerBound)) to \(ReadableText.rate(rates.upperBound))"
         throw .usage("--rate takes bytes per second such as 100KB/s, \(range), not \"\(text)\"", of: verb)
     }
 
@@ -223,6 +233,10 @@ extension LinkOrder {
         }
         return [MessageDrop(type: type, limit: try arguments.number(Link.first, in: MessageDrop.counts, of: verb))]
     }
+}
+
+extension ParsedArguments {
+    fileprivate var losesPackets: Bool { has(Link.packetLoss) || has(Link.resend) }
 }
 
 /// The links of each node on one side with each node on the other.

@@ -72,7 +72,7 @@ extension Faults {
 
     /// Returns the answer to a request that has set these faults.
     ///
-    /// - Parameter contacts: what the replaced faults have met.
+    /// - Parameter contacts: what the replaced faults have affected.
     package func json(met contacts: Set<FaultContact>) -> JSONValue {
         contacts.isEmpty ? json : json.adding("met", .array(contacts.sorted().map(\.json)))
     }

@@ -189,7 +189,7 @@ package struct LinkImpairment: Hashable, Sendable {
 
     package static let none = LinkImpairment()
 
-    /// Whether anything happens that only datagrams can meet.
+    /// Whether any of the faults affects only datagrams.
     package var needsDatagrams: Bool { duplication > 0 || reordering > 0 }
 
     /// Whether messages can be lost, for whatever reason.

@@ -155,7 +155,7 @@ extension Route.Operation {
         case .submit: .json("Submitted", "The transaction is stored.")
         case .submitBatch: .json("SubmittedBatch", "Each transaction is stored or refused.")
         case .faults: .json("Faults", "The faults that hold now.")
-        case .setFaults, .heal: .json("Faults", "The faults that hold now, and what the replaced ones have met.")
+        case .setFaults, .heal: .json("Faults", "The faults that hold now, and what the replaced ones have affected.")
         case .setTrap: .json("HeldMessage", "The message is held.")
         case .releaseTrap: .json("ReleasedTrap", "Whether the trap was set.")
         case .down: .json("DownResult", "All is stopped.")

@@ -6,7 +6,7 @@ import Posix
 //
 //     links, without a wire   each ReportingNode sends its node's share, and the node applies it
 //     links, with a wire      the Connector blocks new connections on cut links; the wire process impairs open ones
-//     what they have met      FaultContacts gathers it from both, for the reply to the next change
+//     what they affected      FaultContacts gathers it from both, for the reply to the next change
 //     single messages         TrapRequests arms traps in the wire process
 //     a node's clock          ClockChange writes a ClockPatch into each of the node's processes
 //     a node's disk           SlowDisk delays the answer to intercepted calls of `fsync`

@@ -65,7 +65,7 @@ extension ControlServer {
         throw APIError(
             .badRequest,
             "\(one) and \(other) speak \(form?.name ?? "in datagrams without a type"), and only messages of WebSocket "
-                + "and of JSON can be dropped by type; use --loss, --delay or --down"
+                + "and of JSON can be dropped by type; use --packet-loss, --delay or --down"
         )
     }
 }

@@ -1,8 +1,8 @@
 import ControlAPI
 
-/// Gathers what the faults of links have met, for the answer to the request that replaces them.
+/// Gathers what the faults of links have affected, for the answer to the request that replaces them.
 ///
-/// The daemon itself sees the dials that meet a cut. The wire process reports the rest when it gets the next faults, and so
+/// The daemon itself sees the dials that a cut stops. The wire process reports the rest when it gets the next faults, and so
 /// before it confirms them.
 struct FaultContacts {
     /// What the daemon has seen of the current faults, and of those before the latest change.

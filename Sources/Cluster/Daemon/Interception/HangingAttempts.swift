@@ -1,6 +1,6 @@
 import ControlAPI
 
-/// The attempts to connect that have met a silent cut. The daemon ends them when their link heals, so that the programs
+/// The attempts to connect that hang in a silent cut. The daemon ends them when their link heals, so that the programs
 /// dial again.
 struct HangingAttempts {
     /// How many attempts from one node to another are remembered. The kernel times older ones out.

@@ -35,7 +35,7 @@ package final class LinkDirection {
     /// Notes that a fault has had an effect on traffic.
     package func note(_ effect: FaultContact.Effect) { effects |= effect.bit }
 
-    /// Returns and forgets what the faults have met.
+    /// Returns and forgets what the faults have affected.
     package func takeContacts() -> [FaultContact] {
         let noted = exchange(&effects, with: 0)
         if noted == 0 { return [] }

@@ -24,7 +24,7 @@ package enum WireOrder: Equatable, Sendable {
     case pipes(PipeOrder)
     /// Drop all messages on pipes, and empty the services. No node runs.
     case forgetPipes
-    /// Replace the current faults, and report ``WireReport/met(revision:_:)`` if they have met any traffic.
+    /// Replace the current faults, and report ``WireReport/met(revision:_:)`` if they affected any traffic.
     case faults(Faults)
     /// Hold a message, and report ``WireReport/sprung(trap:from:to:type:summary:)``. A trap ends with the daemon that has set it.
     case trap(Trap)

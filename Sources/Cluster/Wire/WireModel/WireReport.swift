@@ -33,7 +33,7 @@ package enum WireReport: Equatable, Sendable {
     case speaks(id: Int, StreamProtocol)
     /// A trap holds a message. Before revision 3, its ``TrappedMessage/summary`` is empty.
     case sprung(trap: Int, from: String, to: String, type: String, summary: String)
-    /// What the faults had met when those with this revision replaced them.
+    /// What the faults had affected when those with this revision replaced them.
     case met(revision: Int, [FaultContact])
     /// The nodes that send each other the same transactions without end; empty once their connections have closed.
     case loop(senders: [String])
@@ -46,7 +46,7 @@ package enum WireReport: Equatable, Sendable {
     /// of report needs no new version: a daemon skips those that it does not know.
     package static let version = Version.first
     /// Counts the additions within a ``version``. Revision 1 has traps, retransmissions, and drops lines of JSON.
-    /// Revision 2 has datagrams and the address book. Revision 3 reports what faults have met, summarises held messages,
+    /// Revision 2 has datagrams and the address book. Revision 3 reports what faults affected, summarises held messages,
     /// and knows of delayed syncs. Revision 4 has traps that hold all matching messages. Revision 5 has pipes.
     /// Revision 6 knows whether a client reads the messages. Revision 7 counts bytes.
     package static let revision = 7

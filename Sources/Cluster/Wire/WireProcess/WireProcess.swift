@@ -279,7 +279,7 @@ package final class WireProcess: EventSource {
     }
 
     private func apply(_ faults: Faults) {
-        // A new daemon repeats the faults that hold, which must not clear what they have met.
+        // A new daemon repeats the faults that hold, which must not clear what they have affected.
         if faults != self.faults { reportContacts(before: faults.revision ?? 0) }
         self.faults = faults
         for link in links.values.flatMap(\.values) {

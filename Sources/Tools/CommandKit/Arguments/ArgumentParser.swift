@@ -109,7 +109,7 @@ package struct ArgumentParser {
         arguments.set(option, to: value)
     }
 
-    private var known: [CommandOption] { (verb?.options ?? []) + CommandOption.global }
+    private var known: [CommandOption] { (verb?.options ?? []) + (verb?.formerOptions ?? []) + CommandOption.global }
 
     /// - Parameter typed: the option with its dashes.
     private func unknownOption(_ typed: String) -> Failure {

@@ -10,6 +10,8 @@ package struct Verb: Sendable {
     package let operands: String
     let operandCount: ClosedRange<Int>
     package let options: [CommandOption]
+    /// The options of earlier releases that have new names. They still work, but help and completions leave them out.
+    let formerOptions: [CommandOption]
     /// Whole sentences. An empty line separates paragraphs; other line breaks do not count.
     package let details: String
     /// Commands, without `supervisor`, and what each does.
@@ -25,6 +27,7 @@ package struct Verb: Sendable {
         operands: String = "",
         operandCount: ClosedRange<Int> = 0...0,
         options: [CommandOption] = [],
+        formerOptions: [CommandOption] = [],
         details: String = "",
         examples: [(command: String, meaning: String)],
         isHidden: Bool = false,
@@ -36,6 +39,7 @@ package struct Verb: Sendable {
         self.operands = operands
         self.operandCount = operandCount
         self.options = options
+        self.formerOptions = formerOptions
         self.details = details
         self.examples = examples
         self.isHidden = isHidden
@@ -88,7 +92,7 @@ package struct Verb: Sendable {
         "unpause": "resume", "watch": "top",
         // Faults of the hunt.
         "drop": "link", "duplicate": "link", "loss": "link", "reorder": "link", "oneway": "link",
-        "silence": "partition",
+        "message-loss": "link", "packet-loss": "link", "silence": "partition",
     ]
 }
 

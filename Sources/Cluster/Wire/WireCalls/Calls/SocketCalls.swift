@@ -39,7 +39,7 @@ package final class SocketCalls {
     let book: AddressBook
     /// The node whose `localhost` the processes have; nil if they have none of their own.
     let host: Int?
-    /// Nil for a command, whose sockets belong to no node and meet no faults.
+    /// Nil for a command, whose sockets belong to no node, so that no fault affects them.
     package weak var traffic: (any NodeTraffic)?
     lazy var names = NameService(book, asker: host)
     /// The thread that has last sent a datagram.

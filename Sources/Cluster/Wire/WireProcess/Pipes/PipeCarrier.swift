@@ -14,7 +14,7 @@ import WireModel
 //     NodePipes     one process of a node: greets it, reads its lines, and notices when it is stuck
 //     ClientPort    the node's port, at which clients send requests as lines
 //
-// A message between two nodes passes the same DatagramLink as a datagram, so it meets the same faults, traps and recorder.
+// A message between two nodes passes the same DatagramLink as a datagram, so it has the same faults, traps and recorder.
 
 /// Carries the messages of nodes that speak Maelstrom's protocol.
 final class PipeCarrier {
@@ -169,7 +169,7 @@ final class PipeCarrier {
         throw .flood(of: slowest.map { plan.id(of: $0.node) })
     }
 
-    /// Records a message that no fault can meet.
+    /// Records a message that no fault can affect.
     private func record(_ body: UnsafeRawBufferPointer, from source: Party, to destination: Party) {
         func name(of party: Party) -> String {
             if case .node(let number) = party { NodeName.name(of: number) } else { plan.name(of: party) }

@@ -5,7 +5,7 @@ import YAML
 ///
 /// The format has no standard, and a node's program may read the same file with Node's `--env-file` or a dotenv
 /// library. So no line is an error: one that is unreadable, or that those readers disagree on, gets a remark and affects
-/// no other line. docs/reference/text-files.md lists the forms.
+/// no other line. docs/reference/files.md lists the forms.
 package struct DotEnv: Equatable, Sendable {
     /// What the user should know about a line. It never quotes a value, which may be secret.
     package struct Remark: Hashable, Sendable {

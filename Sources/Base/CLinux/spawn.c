@@ -34,7 +34,7 @@ static int intercept(struct start *start) {
     prctl(PR_SET_PTRACER, PR_SET_PTRACER_ANY, 0, 0, 0);
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) return fail(start, "prctl");
     // Install the filter while the child still shares the parent's descriptor table, so that the parent gets the
-    // filter's descriptor.
+    // filter's descriptor. With a launcher program that installs the filter, a start would take four times as long.
     start->intercepted = linux_install_filter(start->wanted->intercepts);
     if (start->intercepted < 0) return fail(start, "seccomp");
     // This empty range closes nothing, but gives the child its own descriptor table. unshare(2) is only the fallback

@@ -4,6 +4,9 @@ import Posix
 import WireCalls
 
 /// Connects the sockets of programs to the daemon, instead of to the address that they have dialled.
+///
+/// The daemon connects the program's own socket. Replacing the socket breaks programs that have already added it to an
+/// epoll set, and overwriting the address in the program's memory crashes the JVM.
 final class Redirection {
     /// How long to wait for a redirected connection. On the loopback it normally arrives at once.
     private static let timeout: Duration = .seconds(2)

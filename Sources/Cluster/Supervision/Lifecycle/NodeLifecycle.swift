@@ -49,8 +49,7 @@ import Basics
 /// | cleanup | group emptied | → spawning, backoff, stopped, failed or removed |
 /// | backoff | deadline: restart due | → spawning |
 ///
-/// Users see spawning as `starting`, and cleanup as `backoff` if a restart follows, otherwise as `stopping`. For all
-/// states and events with their actions see docs/internals/lifecycle-table.md.
+/// Users see spawning as `starting`, and cleanup as `backoff` if a restart follows, otherwise as `stopping`.
 package struct NodeLifecycle: Sendable {
     package let policy: LifecyclePolicy
     /// The number of restarts by policy; requests do not count.

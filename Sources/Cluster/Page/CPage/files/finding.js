@@ -1,6 +1,6 @@
 'use strict';
 
-// The page of a finding shows one life in which a hunt has found a promise broken. docs/internals/finding-page.md has its rules.
+// The page of a finding shows one life in which a hunt has found a promise broken.
 //
 //     finding.js           reads the saved run: calls, faults, messages and steps on one clock
 //     findingwords.js      labels them

@@ -13,7 +13,8 @@ import Posix
 /// | actual | where the kernel has the socket | 127.77.4.1:61080, for a user who may not have port 80 |
 ///
 /// A copy has the same addresses as its cluster would, but other actual ports, from its ``PortMap``. So the kernel treats
-/// wildcards and families as it would in the cluster, and both can run at once.
+/// wildcards and families as it would in the cluster, and both can run at once. Another address with the same port
+/// would not do: a node of the cluster that listens on all addresses would block the port, or get the copy's connections.
 package struct Loopback: Equatable {
     /// A temporary copy of a cluster.
     package struct Copy: Equatable {

@@ -54,7 +54,8 @@ package struct NameService {
 
     /// Delivers an answer to a resolver's socket, from the name server's address and port if this user may use them.
     ///
-    /// Many resolvers check the sender. For older releases of c-ares its address suffices, without the port.
+    /// Many resolvers check the sender. For older releases of c-ares its address suffices, without the port. Forging the
+    /// sender in `recvfrom` would need no rights, but would suspend every receive of every UDP socket.
     mutating func send(
         _ answer: [UInt8],
         from server: SocketAddress,

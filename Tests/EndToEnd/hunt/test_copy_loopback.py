@@ -31,6 +31,13 @@ with contextlib.suppress(OSError), socket.socket() as early:
     early.sendto(b"GET\\n", socket.MSG_FASTOPEN, ("127.0.0.1", {port}))
     early.recv(100)
 """
+PASSED_SOCKET = """
+import os, socket
+made, (near, far) = socket.socket(type=socket.SOCK_DGRAM), socket.socketpair()
+made.connect(("127.0.0.1", {port}))
+socket.send_fds(near, [b"."], [made.fileno()])
+os.write(socket.recv_fds(far, 1, 1)[1][0], b"unseen")
+"""
 PYTHON = f"{sys.executable}, -S"
 
 
@@ -157,6 +164,18 @@ def test_a_datagram_to_a_node_that_the_copy_lacks_is_lost(project):
     project.write("hunt/1.story", "nodes 2\n0ms write v1 at node-1\n")
     project.hunt(*AGAIN)
     project.assert_untouched()
+
+
+def test_a_passed_udp_socket_does_not_reach_the_cluster(project):
+    """The wire does not see what is written to it."""
+    project.configure()
+    program = (project.cluster.directory / "node.py").read_text()
+    project.write("node.py", PASSED_SOCKET.format(port=project.cluster.port(1)) + program)
+    with socket.socket(type=socket.SOCK_DGRAM) as users:
+        users.bind(("127.0.0.1", project.cluster.port(1)))
+        project.hunt(*AGAIN)
+        with pytest.raises(BlockingIOError):
+            users.recv(100, socket.MSG_DONTWAIT)
 
 
 def test_tcp_fast_open_does_not_reach_the_cluster(project):

@@ -87,12 +87,14 @@ extension SocketCalls {
         if loopback.isPlain { return nil }
         try bindToOwnHost(socket, at: try socket.localAddress(), towards: destination)
         // A socket receives only from its peer, and datagrams of nodes come from their published ports. So the peer keeps
-        // the port that was dialled, if the wire sees what the socket sends and can answer from there.
+        // the port that was dialled, if the wire sees what the socket sends and can answer from there. The wire misses
+        // what is sent after a socket was passed to another process, so the user's own cluster must not be at that port.
         let published = destination.address.with(port: dialled.port ?? 0)
         let keepsPort =
             published != destination.address
             && (node != nil && destination.node != nil || loopback.copy != nil && Datagram.canFindReceivers)
             && InterceptedCall.watchedDescriptors.contains(call.descriptor) && Datagram.canBorrow(published)
+            && (loopback.copy == nil || Datagram.hasReceiver(at: published, from: published) != true)
         let result = try setPeer(of: socket, to: keepsPort ? published : destination.address, insteadOf: dialled)
         // A machine without a network has no route to its name server, and the resolver would not even ask.
         guard case .failure = result, loopback.hosts != nil, dialled.port == NameService.port else { return result }

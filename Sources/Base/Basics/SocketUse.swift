@@ -1,9 +1,11 @@
-/// What a process has done with a TCP or UDP socket.
+/// What a process has done with a socket.
 package struct SocketUse: Sendable {
     package enum Kind: Hashable, Sendable {
-        case connection
+        /// The port is 0 if the other end has another address.
+        case connection(toLocalPort: UInt16)
         case listener(port: UInt16)
         case datagrams(port: UInt16)
+        case unix
 
         package var takesDatagrams: Bool { if case .datagrams = self { true } else { false } }
     }

@@ -8,6 +8,7 @@
 #include <linux/rtnetlink.h>
 #include <linux/sock_diag.h>
 #include <linux/tcp.h>
+#include <linux/unix_diag.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <string.h>
@@ -40,10 +41,15 @@ static int read_answers(int netlink, take_answer *take, void *context) {
     }
 }
 
-static int ask(struct inet_diag_req_v2 wanted, int flags, take_answer *take, void *context) {
+union query {
+    struct inet_diag_req_v2 ip;
+    struct unix_diag_req local;
+};
+
+static int ask(union query wanted, int flags, take_answer *take, void *context) {
     struct {
         struct nlmsghdr header;
-        struct inet_diag_req_v2 wanted;
+        union query wanted;
     } request = {{.nlmsg_len = sizeof request, .nlmsg_type = SOCK_DIAG_BY_FAMILY, .nlmsg_flags = NLM_F_REQUEST | flags}, wanted};
     int netlink = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
     if (netlink < 0) return -1;
@@ -96,7 +102,7 @@ static int find(const struct sockaddr *local, const struct sockaddr *remote, str
     // A socket with SO_BINDTODEVICE matches only packets from its device, and all other sockets match any.
     wanted.id.idiag_if = device_of(local->sa_family, wanted.id.idiag_src);
     wanted.id.idiag_cookie[0] = wanted.id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
-    return ask(wanted, 0, copy_message, found);
+    return ask((union query){wanted}, 0, copy_message, found);
 }
 
 int linux_find_tcp_socket(const struct sockaddr *local, const struct sockaddr *remote, struct linux_tcp_socket *found) {
@@ -113,7 +119,7 @@ int linux_find_udp_socket(const struct sockaddr *source, const struct sockaddr *
     set_end(destination, &wanted.id.idiag_dport, wanted.id.idiag_dst);
     wanted.id.idiag_if = device_of(destination->sa_family, wanted.id.idiag_dst);
     wanted.id.idiag_cookie[0] = wanted.id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
-    return ask(wanted, 0, copy_message, &(struct inet_diag_msg){0});
+    return ask((union query){wanted}, 0, copy_message, &(struct inet_diag_msg){0});
 }
 
 int linux_tcp_user(const struct sockaddr *own, const struct sockaddr *other, uid_t *uid) {
@@ -137,13 +143,33 @@ struct survey {
     int protocol;
 };
 
-static void note_use(const struct nlmsghdr *answer, void *context) {
-    const struct survey *survey = context;
+// Returns the entry of a socket that the kernel has listed, and marks it as found; NULL if it was not asked for.
+static struct linux_socket_use *mark_found(const struct survey *survey, uint64_t inode) {
+    for (struct linux_socket_use *use = survey->sockets; use < survey->sockets + survey->count; use++) {
+        if (use->inode != inode) continue;
+        use->protocol = survey->protocol;
+        return use;
+    }
+    return NULL;
+}
+
+static void note_unix_use(const struct nlmsghdr *answer, void *survey) {
+    const struct unix_diag_msg *message = NLMSG_DATA(answer);
+    struct linux_socket_use *use = mark_found(survey, message->udiag_ino);
+    if (!use) return;
+    int length = (int)NLMSG_PAYLOAD(answer, sizeof *message);
+    for (struct rtattr *part = (void *)(message + 1); RTA_OK(part, length); part = RTA_NEXT(part, length)) {
+        if (part->rta_type == UNIX_DIAG_PEER) use->peer_inode = *(const uint32_t *)RTA_DATA(part);
+    }
+}
+
+static void note_use(const struct nlmsghdr *answer, void *survey) {
     const struct inet_diag_msg *message = NLMSG_DATA(answer);
-    struct linux_socket_use *use = survey->sockets, *end = use + survey->count;
-    while (use < end && use->inode != message->idiag_inode) use++;
-    if (use == end) return;
-    use->protocol = survey->protocol;
+    struct linux_socket_use *use = mark_found(survey, message->idiag_inode);
+    if (!use) return;
+    if (memcmp(message->id.idiag_src, message->id.idiag_dst, sizeof message->id.idiag_src) == 0) {
+        use->local_peer_port = ntohs(message->id.idiag_dport);
+    }
     use->port = ntohs(message->id.idiag_sport);
     use->is_listener = message->idiag_state == STATE_LISTEN;
     use->waiting = message->idiag_rqueue;
@@ -157,11 +183,35 @@ static void note_use(const struct nlmsghdr *answer, void *context) {
 }
 
 int linux_survey_sockets(int family, int protocol, struct linux_socket_use *sockets, size_t count) {
+    if (family == AF_UNIX) {
+        union query wanted = {.local = {.sdiag_family = AF_UNIX, .udiag_states = ~0u, .udiag_show = UDIAG_SHOW_PEER}};
+        return ask(wanted, NLM_F_DUMP, note_unix_use, &(struct survey){sockets, count, AF_UNIX});
+    }
     struct inet_diag_req_v2 wanted = {
         .sdiag_family = family,
         .sdiag_protocol = protocol,
         .idiag_ext = 1 << (INET_DIAG_INFO - 1),
         .idiag_states = ~(1u << STATE_TIME_WAIT),
     };
-    return ask(wanted, NLM_F_DUMP, note_use, &(struct survey){sockets, count, protocol});
+    return ask((union query){wanted}, NLM_F_DUMP, note_use, &(struct survey){sockets, count, protocol});
+}
+
+struct closed {
+    uint16_t *ports;
+    size_t count, capacity;
+};
+
+static void note_closed(const struct nlmsghdr *answer, void *context) {
+    struct closed *closed = context;
+    const struct inet_diag_msg *message = NLMSG_DATA(answer);
+    if (closed->count == closed->capacity) return;
+    uint16_t *pair = closed->ports + 2 * closed->count++;
+    pair[0] = ntohs(message->id.idiag_sport);
+    pair[1] = ntohs(message->id.idiag_dport);
+}
+
+int linux_closed_connections(int family, uint16_t *ports, size_t max_connections) {
+    union query wanted = {{.sdiag_family = family, .sdiag_protocol = IPPROTO_TCP, .idiag_states = 1u << STATE_TIME_WAIT}};
+    struct closed closed = {ports, 0, max_connections};
+    return ask(wanted, NLM_F_DUMP, note_closed, &closed) < 0 ? -1 : (int)closed.count;
 }

@@ -45,24 +45,35 @@ WORKING = {
     "u = udp(); repeat(lambda: u.sendto(b'.', ('127.0.0.1', port + 80)))": "keeps running",
     "beside(lambda: repeat(int))\nwhile True: client.recv(9999)": "it waits for the network",
     "while True: client.recv(9999)": "it waits for the network",
+    "u = socket.socket(socket.AF_UNIX); u.connect('../service'); repeat(lambda: u.send(b'.'))": "keeps running",
+    "other = socket.create_server(('127.0.0.1', 0)); repeat(lambda: socket.create_connection(other.getsockname()).close() or other.accept())": "keeps running",
     "listener.close(); time.sleep(600)": "cannot tell whether it hangs",
 }
 #: The same for nodes that hang while messages pile up, and what is said of them.
 HANGING = {
     "deadlock()": "it was waiting for another of its threads",
-    "beside(lambda: repeat(int)); deadlock()": "in its main thread it was waiting for another",
+    "socket.create_connection(here).recv(1)": "it was",
     "time.sleep(600)": "it was asleep",
-    "wake = os.eventfd(0); repeat(lambda: os.eventfd_write(wake, 1))": "it was",
     "beside(lambda: exec('while True: pass')); time.sleep(600)": "it was computing",
     "listener.close(); os.kill(os.getpid(), signal.SIGSTOP)": "it was stopped by a signal",
     "listener.close(); u = udp(); u.sendto(b'.', here); deadlock()": "it was waiting for another of its threads",
+}
+#: The same for nodes in which a thread still wakes up. Without the wire, the connections of other tests may be theirs.
+TICKING = {
+    "beside(lambda: repeat(int)); deadlock()": "in its main thread it was waiting for another",
+    "wake = os.eventfd(0); repeat(lambda: os.eventfd_write(wake, 1))": "it was",
+    "a, b = socket.socketpair(); repeat(lambda: a.send(b'.') and b.recv(1))": "it was",
+    "import socketserver; beside(socketserver.TCPServer(('127.0.0.1', port + 50), None).serve_forever); deadlock()": "in its main thread",
 }
 
 
 @pytest.mark.parametrize("wire", ["on", "off"])
 def test_only_nodes_that_hang_are_killed(new_cluster, request, wire):
-    cases = [*WORKING, *HANGING]
+    hanging = HANGING | TICKING if wire == "on" else HANGING
+    cases = [*WORKING, *hanging]
     cluster = cluster_of(new_cluster, [f"await_client()\n{case}" for case in cases], f"wire: {wire}\nrestart: {{policy: never}}")
+    service = socket.create_server(str(cluster.directory / "service"), family=socket.AF_UNIX)
+    request.addfinalizer(service.close)
     cluster.do("up", len(cases))
     for number in range(1, len(cases) + 1):
         client = socket.create_connection(("127.0.0.1", cluster.port(number)))
@@ -72,13 +83,13 @@ def test_only_nodes_that_hang_are_killed(new_cluster, request, wire):
 
     def are_judged():
         nodes.update(zip(cases, cluster.status()["nodes"]))
-        assert not [case for case in HANGING if not nodes[case]["last_exit"]]
+        assert not [case for case in hanging if not nodes[case]["last_exit"]]
         for case, why in WORKING.items():
             assert why in (nodes[case]["reason"] or ""), case
         return True
 
     eventually(are_judged, "the hanging nodes are killed, and the others have a remark", within=90)
-    for case, said in HANGING.items():
+    for case, said in hanging.items():
         assert said in nodes[case]["last_exit"]["hung"], case
 
 

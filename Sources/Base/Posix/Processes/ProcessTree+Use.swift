@@ -6,6 +6,7 @@ import Glibc
 extension ProcessTree {
     /// Reading more threads each second would stall the caller.
     private static let maxSurveyedThreads = 2_000
+    private static let maxClosedConnections = 32_768
 
     /// Returns the threads of these processes by their ids; none if there are too many.
     package static func threadUse(of pids: [Int32]) -> [Int32: ThreadUse] {
@@ -26,27 +27,43 @@ extension ProcessTree {
         }
     }
 
-    /// Returns the TCP and UDP sockets of these processes by inode. This is slow: the kernel scans every socket.
+    /// Returns the sockets by which these processes can talk to other programs, by inode. This is slow: the kernel scans
+    /// every socket.
     package static func socketUse(of pids: [Int32]) throws(SystemCallError) -> [UInt64: SocketUse] {
-        var sockets = Set(pids.flatMap(TCPSocket.inodes)).map { inode in
+        let inodes = Set(pids.flatMap(TCPSocket.inodes))
+        var sockets = inodes.map { inode in
             var socket = linux_socket_use()
             socket.inode = inode
             return socket
         }
-        let count = sockets.count
-        for family in [AF_INET, AF_INET6] {
-            for transport in [Int32(IPPROTO_TCP), Int32(IPPROTO_UDP)] {
-                do throws(SystemCallError) {
-                    _ = try systemCall("sock_diag", "sockets") {
-                        linux_survey_sockets(family, transport, &sockets, count)
-                    }
-                } catch let error where error.code == ENOENT && (family == AF_INET6 || transport == IPPROTO_UDP) {
-                    // Each of these is a module that a kernel may lack.
-                    continue
+        let transports = [AF_INET, AF_INET6].flatMap { [($0, Int32(IPPROTO_TCP)), ($0, Int32(IPPROTO_UDP))] }
+        for (family, transport) in transports + [(AF_UNIX, 0)] {
+            do throws(SystemCallError) {
+                _ = try systemCall("sock_diag", "sockets") {
+                    linux_survey_sockets(family, transport, &sockets, inodes.count)
                 }
+            } catch let error where error.code == ENOENT && (family != AF_INET || transport == IPPROTO_UDP) {
+                // Each of these is a module that a kernel may lack.
+                continue
             }
         }
-        return sockets.filter { $0.protocol != 0 }.reduce(into: [:]) { $0[$1.inode] = SocketUse($1) }
+        // Runtimes wake their own threads through Unix sockets, and the caller knows what arrives at its own.
+        let inner = inodes.union([getpid()].flatMap(TCPSocket.inodes))
+        return sockets.filter { $0.protocol != 0 && !inner.contains($0.peer_inode) }
+            .reduce(into: [:]) { $0[$1.inode] = SocketUse($1) }
+    }
+
+    /// Returns the ports of each TCP connection of this machine that was closed in the last minute; nil if the kernel
+    /// does not tell, or if there are too many. They are the only trace of a short connection, and name no process.
+    package static func closedConnections() -> Set<SIMD2<UInt16>>? {
+        var ports = [UInt16](repeating: 0, count: 2 * maxClosedConnections)
+        var closed: Set<SIMD2<UInt16>> = []
+        for family in [AF_INET, AF_INET6] {
+            let count = Int(linux_closed_connections(family, &ports, maxClosedConnections))
+            guard (0..<maxClosedConnections).contains(count) else { return nil }
+            for index in 0..<count { closed.insert(SIMD2(ports[2 * index], ports[2 * index + 1])) }
+        }
+        return closed
     }
 
     /// Returns the process for which a chain of shells waits; the process itself if it is no such shell.
@@ -68,12 +85,14 @@ extension ProcessTree {
 
 extension SocketUse {
     fileprivate init(_ raw: linux_socket_use) {
-        let tcp: Kind = raw.is_listener == 0 ? .connection : .listener(port: raw.port)
-        self.init(
-            raw.protocol == IPPROTO_TCP ? tcp : .datagrams(port: raw.port),
-            waiting: Int(raw.waiting),
-            movedBytes: tcp == .connection ? raw.moved_bytes : 0
-        )
+        let waiting = Int(raw.waiting)
+        switch Int(raw.protocol) {
+        case IPPROTO_UDP: self.init(.datagrams(port: raw.port), waiting: waiting)
+        case IPPROTO_TCP where raw.is_listener != 0: self.init(.listener(port: raw.port), waiting: waiting)
+        case IPPROTO_TCP:
+            self.init(.connection(toLocalPort: raw.local_peer_port), waiting: waiting, movedBytes: raw.moved_bytes)
+        default: self.init(.unix)
+        }
     }
 }
 

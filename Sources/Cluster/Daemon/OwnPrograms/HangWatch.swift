@@ -63,7 +63,10 @@ final class HangWatch {
         // A program may listen long before it has loaded.
         vitals.isAwaited = node.lifecycle.silence?.isLoading == false && node.driver.owesAnswer
         // The sockets are costly to read, and matter only then. If they are unknown, the judge spares the program.
-        if vitals.isAwaited { vitals.sockets = try? ProcessTree.socketUse(of: processes) }
+        if vitals.isAwaited {
+            vitals.sockets = try? ProcessTree.socketUse(of: processes)
+            vitals.closedConnections = ProcessTree.closedConnections()
+        }
         if node.cluster.observer != nil, node.cluster.wire.isActive { vitals.traffic = traffic }
         return vitals
     }

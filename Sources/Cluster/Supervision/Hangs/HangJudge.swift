@@ -62,7 +62,9 @@ extension Vitals {
         guard isAwaited, before.isAwaited, !states.isEmpty, sockets != nil else { return .unknown }
         // A server that takes one client at a time accepts nobody while that client is quiet, or a fault delays it.
         let main = threads.filter { $0.value.state != .awaitsChild }.min { $0.key < $1.key }?.value
-        if main?.state == .awaitsNetwork, Set(states).isSubset(of: [.awaitsNetwork, .awaitsChild, .asleep]) {
+        if main?.state == .awaitsNetwork, Set(states).isSubset(of: [.awaitsNetwork, .awaitsChild, .asleep]),
+            !awaitsItself
+        {
             return .waitsForNetwork
         }
         return mayHaveServedUnseen(since: before) ? .unknown : nil
@@ -79,15 +81,26 @@ extension Vitals {
         }
     }
 
-    /// Returns whether a thread may have handled a datagram or a short connection. The kernel counts neither for us.
+    /// Returns whether a thread may have handled a datagram, a short connection, or a message on a Unix socket. The
+    /// kernel counts none of these for a process.
     private func mayHaveServedUnseen(since before: Vitals) -> Bool {
-        let ports = Dictionary(grouping: (sockets ?? [:]).values, by: \.kind).filter { $0.key != .connection }
-        let served = ports.filter { $0.value.allSatisfy { $0.waiting == 0 } }.keys
-        return threads.contains { id, thread in
-            // A datagram may have gone to a program that is no node. With the wire, this does not excuse a busy loop.
-            let maySend = served.contains(where: \.takesDatagrams) && (traffic == nil || thread.state != .runnable)
-            let mayServe = maySend || thread.state == .awaitsNetwork && !served.isEmpty
-            return mayServe && (thread.runTime == nil || thread.runTime != before.threads[id]?.runTime)
+        let woken = threads.filter { $1.runTime == nil || $1.runTime != before.threads[$0]?.runTime }.map(\.value.state)
+        guard !woken.isEmpty else { return false }
+        let isBusyLoop = woken.allSatisfy { $0 == .runnable }
+        let closed = before.closedConnections.flatMap { closedConnections?.subtracting($0) }
+        // Only the wire knows who has dialled.
+        if traffic == nil, !isBusyLoop, closed?.isEmpty != true { return true }
+        let served = Dictionary(grouping: (sockets ?? [:]).values, by: \.kind).filter {
+            $1.allSatisfy { $0.waiting == 0 }
+        }
+        return served.keys.contains { kind in
+            switch kind {
+            case .connection: false
+            case .unix: true
+            // A datagram may have gone to a program that is no node.
+            case .datagrams: traffic == nil || !isBusyLoop
+            case .listener(let port): !isBusyLoop && closed?.contains { $0.x == port || $0.y == port } != false
+            }
         }
     }
 

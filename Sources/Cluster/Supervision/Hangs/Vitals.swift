@@ -14,6 +14,8 @@ package struct Vitals: Sendable {
     package var threads: [Int32: ThreadUse] = [:]
     /// By their inodes; nil if they are unknown.
     package var sockets: [UInt64: SocketUse]?
+    /// The two ports of each connection that any process of the machine has lately closed; nil if they are unknown.
+    package var closedConnections: Set<SIMD2<UInt16>>?
     /// Nil without the wire.
     package var traffic: Traffic?
     package var processorTime = Duration.zero
@@ -29,6 +31,15 @@ package struct Vitals: Sendable {
     package var isStuck: Bool {
         let states = threads.values.map(\.state).filter { $0 != .awaitsChild }
         return !states.isEmpty && states.allSatisfy { $0 == .stopped || $0 == .awaitsLock }
+    }
+
+    /// Whether the program has dialled a port of its own at which connections wait.
+    var awaitsItself: Bool {
+        let all = (sockets ?? [:]).values
+        return all.contains { socket in
+            guard case .listener(let port) = socket.kind, socket.waiting > 0 else { return false }
+            return all.contains { $0.kind == .connection(toLocalPort: port) }
+        }
     }
 
     package var hasUnreadDatagrams: Bool {

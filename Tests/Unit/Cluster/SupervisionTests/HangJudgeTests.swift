@@ -14,6 +14,7 @@ struct HangJudgeTests {
         for (id, state) in states.enumerated() { vitals.threads[Int32(id)] = ThreadUse(state) }
         vitals.sockets = [1: SocketUse(.listener(port: 1), waiting: 1)]
         vitals.traffic = Vitals.Traffic()
+        vitals.closedConnections = []
         vitals.isAwaited = true
         var judge = HangJudge()
         for step in 0...10 {
@@ -62,13 +63,24 @@ struct HangJudgeTests {
         #expect(judge(.asleep) { $0.traffic?.sentMessages = $1 / 8 }.hungTime == .seconds(2))
     }
 
-    @Test(arguments: [1, 2] as [UInt16])
-    func aThreadThatWakesUpMayServeAnotherPort(port: UInt16) {
+    @Test(arguments: [1, 2, 3] as [UInt16])
+    func aThreadThatWakesUpMayServeAnotherPortThatHasClients(dialled: UInt16) {
         let judge = judge(.awaitsLock, .awaitsNetwork) {
-            $0.sockets?[2] = SocketUse(.listener(port: port))
+            $0.sockets?[2] = SocketUse(.listener(port: 2))
+            $0.closedConnections?.insert([UInt16(40_000 + $1), dialled])
             $0.threads[1]?.runTime = .milliseconds($1)
         }
-        #expect(judge.finding == (port == 1 ? .hangs : .unknown))
+        #expect(judge.finding == (dialled == 2 ? .unknown : .hangs))
+    }
+
+    @Test(arguments: [true, false])
+    func withoutTheWireAnyShortConnectionMayBeTheProgramsOwn(hasNewOnes: Bool) {
+        let judge = judge(.asleep) {
+            $0.traffic = nil
+            $0.closedConnections?.insert([hasNewOnes ? UInt16(40_000 + $1) : 40_000, 9])
+            $0.threads[0]?.runTime = .milliseconds($1)
+        }
+        #expect(judge.finding == (hasNewOnes ? .unknown : .hangs))
     }
 
     @Test func whatTheKernelHidesIsNoEvidence() {

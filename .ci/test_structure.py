@@ -76,7 +76,7 @@ def test_the_table_of_processes_has_every_hidden_verb():
 
 
 def test_each_station_of_a_way_is_a_file():
-    ways = ARCHITECTURE.split("## Seven ways")[1].split("```")[1]
+    ways = ARCHITECTURE.split("## Ways through the code")[1].split("```")[1]
     assert set(re.findall(r"\b[A-Z][\w+]+", ways)) - {file.stem for file in files_with("")} == set()
 
 

@@ -1,31 +1,23 @@
 @testable import Supervision
 
-/// The table of situations and events in docs/internals/lifecycle-table.md, as the code has it.
+/// What each event does in each situation. Events without effect are left out.
 enum LifecycleTable {
-    static var markdown: String {
-        Situation.allCases.map(section).joined(separator: "\n")
+    static var text: String {
+        Situation.allCases.map(section).joined()
     }
 
     private static func section(for situation: Situation) -> String {
-        var rows: [String] = []
-        var ignored: [String] = []
-        var refused: [String] = []
+        var text = "\(situation.rawValue)\n"
         for event in Event.allCases {
             var node = situation.node
             let actions = event.apply(to: &node, Situation.process, at: Situation.now)
             if case .refuse(let refusal)? = actions.first {
-                refused.append("\(event.rawValue) (\(refusal))")
-            } else if actions.isEmpty, node.fingerprint == situation.node.fingerprint {
-                ignored.append(event.rawValue)
-            } else {
-                rows.append("| \(event.rawValue) | \(words(actions)) | \(outcome(node)) |")
+                text += "  \(event.rawValue): refused (\(refusal))\n"
+            } else if !actions.isEmpty || node.fingerprint != situation.node.fingerprint {
+                text += "  \(event.rawValue): \(words(actions)) → \(outcome(node))\n"
             }
         }
-        var lines = ["## \(situation.rawValue)", ""]
-        if !rows.isEmpty { lines += ["| event | actions | then |", "|---|---|---|"] + rows + [""] }
-        if !refused.isEmpty { lines += ["Refused: \(refused.joined(separator: ", ")).", ""] }
-        lines += ["Without effect: \(ignored.joined(separator: ", ")).", ""]
-        return lines.joined(separator: "\n")
+        return text
     }
 
     private static func words(_ actions: [LifecycleAction]) -> String {

@@ -7,11 +7,10 @@ import Testing
 
 @Suite("The table of the node's lifecycle")
 struct LifecycleTableTests {
-    /// The documentation is the expectation: a changed cell is a changed document, for somebody to read.
-    @Test func everyCellIsDocumented() throws {
-        let documented = try String(contentsOf: Self.document, encoding: .utf8)
-        let cells = LifecycleTable.markdown
-        #expect(documented.hasSuffix(cells), "docs/internals/lifecycle-table.md should end with:\n\(cells)")
+    @Test func everyTransitionIsAsRecorded() throws {
+        let path = "Tests/Support/lifecycle.txt"
+        let recorded = try String(contentsOfFile: repositoryPath(path), encoding: .utf8)
+        #expect(recorded == LifecycleTable.text, "if the change is intended, \(path) becomes:\n\(LifecycleTable.text)")
     }
 
     @Test(arguments: Situation.allCases)
@@ -53,8 +52,6 @@ struct LifecycleTableTests {
         let shown = situation == .removed ? .stopped : NodeState(rawValue: String(name))
         #expect(situation.node.state == shown)
     }
-
-    private static let document = URL(filePath: repositoryPath("docs/internals/lifecycle-table.md"))
 }
 
 extension LifecycleAction {

@@ -6,10 +6,12 @@ import Supervision
 /// The parser reads the text back as the same plan.
 extension ClusterPlan {
     /// The plan as the text of a cluster.yaml.
-    package var yaml: String { YAMLText.text(of: json) }
+    package var yaml: String { YAMLText.text(of: json(health: lifecycle.health?.jsonKeepingStrictness)) }
 
     /// The plan with the keys and notations of cluster.yaml.
-    package var json: JSONValue {
+    package var json: JSONValue { json(health: lifecycle.health?.json) }
+
+    private func json(health: JSONObject?) -> JSONValue {
         var members: JSONObject = [
             "name": .string(name), "nodes": .number(JSONNumber(nodes)), "base_port": .number(JSONNumber(basePort)),
             "hosts": .string(hosts.rawValue), "template": .string(template), "worker": worker.json,
@@ -18,7 +20,7 @@ extension ClusterPlan {
             "ui": page,
             "restart": lifecycle.restartJSON,
             "stop": ["signal": .string(lifecycle.stop.signal.name), "timeout": .duration(lifecycle.stop.timeout)],
-            "health": health, "hooks": hooks.json,
+            "health": healthSection(health), "hooks": hooks.json,
             "logs": [
                 "max_size": .string(ByteSizeFormat.text(logs.maxSizeBytes)), "keep": .number(JSONNumber(logs.keep)),
             ],
@@ -39,8 +41,8 @@ extension ClusterPlan {
         ]
     }
 
-    private var health: JSONValue {
-        var members: JSONObject = lifecycle.health.map(\.json) ?? ["check": "none"]
+    private func healthSection(_ policy: JSONObject?) -> JSONValue {
+        var members: JSONObject = policy ?? ["check": "none"]
         members["ready"] = readiness.map(JSONValue.strings)
         return .object(members)
     }
@@ -99,6 +101,18 @@ extension HealthPolicy {
             "check": "auto", "interval": .duration(interval), "timeout": .duration(timeout),
             "startup": .duration(startup),
         ]
+    }
+
+    /// The parser takes a default deadline as strict only in an incomplete section, so this omits keys where needed.
+    fileprivate var jsonKeepingStrictness: JSONObject {
+        let usual = HealthPolicy()
+        guard isTimeoutStrict && timeout == usual.timeout || isStartupStrict && startup == usual.startup else {
+            return json
+        }
+        var members: JSONObject = ["interval": .duration(interval)]
+        if isTimeoutStrict { members["timeout"] = .duration(timeout) }
+        if isStartupStrict { members["startup"] = .duration(startup) }
+        return members
     }
 }
 

@@ -387,9 +387,21 @@ def test_a_database_keeps_its_commits_whichever_sync_the_cut_meets(cluster, data
         do(cluster, database + f"assert count() >= {content(cluster, 'acknowledged')} >= {commits}")
 
 
-def test_sqlite_without_syncs_loses_its_commit(cluster):
-    database = SQLITE.format("wal", "normal")
-    do(cluster, database + "commit()")
+@pytest.mark.parametrize(
+    ("careful", "careless", "kept"),
+    [
+        *[
+            pytest.param(SQLITE.format(journal, "full"), SQLITE.format(journal, level), 1, id=f"sqlite-{journal}")
+            for journal, level in [("delete", "off"), ("truncate", "off"), ("wal", "normal")]
+        ],
+        # Without `writemap`, LMDB opens its file a second time with O_DSYNC, and such a file loses nothing.
+        pytest.param(LMDB.format(""), LMDB.format("sync=False"), 2, id="lmdb"),
+        pytest.param(LMDB.format("writemap=True"), LMDB.format("writemap=True, sync=False"), 1, id="lmdb-writemap"),
+    ],
+)
+def test_a_database_loses_only_the_commit_without_syncs(cluster, careful, careless, kept):
+    do(cluster, careful + "commit(); db.close()")
+    do(cluster, careless + "commit(); assert count() == 2")
     cut(cluster)
     cluster.do("start", 1)
-    do(cluster, database + "assert count() == 0")
+    do(cluster, careful + f"assert count() == {kept}, count()")

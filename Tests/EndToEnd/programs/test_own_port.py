@@ -34,6 +34,7 @@ def test_the_others_find_the_seed_and_faults_reach_it(new_cluster: MakeCluster, 
     cluster = new_cluster(SEED + config + "mesh: {known_peers: [1]}")
     cluster.do("up")
     assert [socket["port"] for socket in cluster.node(1)["listens"]][:1] == [8468]
+    assert cluster.node(1)["peers"] == ["node-2", "node-3"]
     cluster.do("partition", 1)
     assert cluster.node(1)["peers"] == []
 

@@ -1,4 +1,4 @@
-"""Only its sender ends a stream in order. Whatever else ends it is an error to both programs."""
+"""A stream ends cleanly only if its sender closes it. After any other end, both programs get an error."""
 
 import pytest
 

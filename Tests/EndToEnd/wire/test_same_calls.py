@@ -4,6 +4,7 @@ import functools
 import json
 import socket
 import sys
+from itertools import zip_longest
 
 import pytest
 
@@ -72,7 +73,7 @@ def test_every_call_returns_the_same(transcript, hosts, model, setting):
     expected, found = transcript(hosts, model), transcript(hosts, setting)
     assert len(found) == len(expected) > 500
     differences = [
-        next(f"{name}\n{model:>10}: {one}\n{setting:>10}: {other}" for one, other in zip(lines, found[name]) if one != other)
+        next(f"{name}\n{model:>10}: {one}\n{setting:>10}: {other}" for one, other in zip_longest(lines, found[name]) if one != other)
         for name, lines in expected.items()
         if lines != found[name]
     ]

@@ -89,6 +89,10 @@ package struct Layout: Equatable, Sendable {
 
     package func nodePath(_ name: String) -> String { "\(directory)/\(name)" }
 
+    package func hasPoolFile(of name: String) -> Bool {
+        (try? FileInfo(at: "\(nodePath(name))/transactions.json")) != nil
+    }
+
     /// A node's standard output and standard error.
     package func logPath(of name: String) -> String { "\(nodePath(name))/node.log" }
 

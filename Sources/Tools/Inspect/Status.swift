@@ -204,7 +204,7 @@ extension ClusterRecord {
             mesh: mesh,
             nodes: statuses
         )
-        status.hasPools = statuses.contains { (try? FileInfo(at: "\($0.directory)/transactions.json")) != nil }
+        status.hasPools = statuses.contains { layout.hasPoolFile(of: $0.name) }
         status.takesSubmissions = false
         return status
     }

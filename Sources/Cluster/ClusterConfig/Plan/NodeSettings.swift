@@ -68,6 +68,23 @@ package struct NodeProgram: Hashable, Sendable {
 
 /// The settings of one node, derived from the plan.
 package struct NodeSettings: Equatable, Sendable {
+    /// What the hook `init` prints in the node.
+    package enum ID: Equatable, Sendable {
+        /// The cluster has no such hook.
+        case unused
+        case awaited
+        case known(String)
+
+        /// The value of the placeholder. An awaited id is empty, so that texts can be checked before the hook runs.
+        package var placeholderValue: String? {
+            switch self {
+            case .unused: nil
+            case .awaited: ""
+            case .known(let id): id
+            }
+        }
+    }
+
     package var number: Int
     /// `node-3`, also the name of the node's folder.
     package var name: String
@@ -86,12 +103,11 @@ package struct NodeSettings: Equatable, Sendable {
     var portNumbers: [String: Int] = [:]
     /// The port that the node would have without its override; nil unless that sets ``port``.
     package var usualPort: Int?
-    /// What the hook `init` has printed. Empty until the node is initialised, and nil in a cluster without that hook.
-    package var id: String?
+    package var id = ID.unused
 
     package static let sharedHost = "localhost"
 
-    package var awaitsID: Bool { id?.isEmpty == true }
+    package var awaitsID: Bool { id == .awaited }
 
     /// The additional ports. A port without a configured number has a fixed offset from the node's default port.
     package var namedPorts: [NamedPort] {
@@ -132,7 +148,7 @@ extension ClusterPlan {
             portNames: worker.ports,
             portNumbers: worker.portNumbers,
             usualPort: override.port == nil ? nil : usualPort,
-            id: hooks.givesIDs ? "" : nil
+            id: hooks.givesIDs ? .awaited : .unused
         )
     }
 

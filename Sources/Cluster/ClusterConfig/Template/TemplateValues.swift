@@ -119,7 +119,7 @@ package struct TemplateValues: Equatable, Sendable {
         switch placeholder {
         case "name": return node.name
         case "host": return node.host
-        case "id": if let id = node.id { return id }
+        case "id": if let id = node.id.placeholderValue { return id }
         case "address": return node.address
         case "known_peers" where place != .list: return NodeList().joined(knownNodes.map(\.address))
         default: break
@@ -204,7 +204,7 @@ package struct TemplateValues: Equatable, Sendable {
 
     /// The placeholders that can be used in a place.
     private var names: [String] {
-        let own = ["port", "port.X", "name", "number", "host", "address"] + (node.id == nil ? [] : ["id"])
+        let own = ["port", "port.X", "name", "number", "host", "address"] + (node.id == .unused ? [] : ["id"])
         return switch place {
         case .list: own
         case .variable: own + ["known_peers", "list.X"]

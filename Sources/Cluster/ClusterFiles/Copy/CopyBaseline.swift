@@ -16,7 +16,7 @@ package struct CopyBaseline {
     private let enclosure: Enclosure
     private let directory: String
     private var top: [Entry] = []
-    /// Where the contents of files are that the snapshot lacks, by the file's path.
+    /// Maps each file that differs from the snapshot to its saved copy.
     private var sources: [String: String] = [:]
 
     /// Looks at the files as they are now.
@@ -26,7 +26,7 @@ package struct CopyBaseline {
         top = [try scan(enclosure.mirror), try scan(enclosure.temporaryFolder)]
     }
 
-    /// Takes the files as they are now for the baseline. The snapshot stays as it is, because other copies share it.
+    /// Makes the present files the baseline. The snapshot stays as it is, because other copies share it.
     package mutating func keepChanges(copyingTo folder: String) throws(SystemCallError) {
         let before = Dictionary(top.flatMap(\.files).map { ($0.path, $0.info) }) { first, _ in first }
         top = try top.map(\.path).map(scan)

@@ -53,7 +53,7 @@ package struct InitRecord {
         try File.replace(path(of: .printed), with: Array("\(id)\n".utf8), isDurable: false)
     }
 
-    /// Does nothing until the hook has succeeded.
+    /// Changes the stage. Does nothing if the node has no id yet.
     package func move(to stage: Stage) throws(SystemCallError) {
         if let present = try read()?.stage { try File.rename(path(of: present), to: path(of: stage)) }
     }

@@ -42,7 +42,7 @@ package struct PeerTraffic: Equatable, Sendable {
 
     package var peerCount: Int { counts.count }
 
-    /// Ordered by number.
+    /// The peers' names, ordered by node number.
     package var peers: [String] { counts.keys.sorted(by: NodePair.isBefore) }
 
     package var total: ByteCounts { counts.values.reduce(into: ByteCounts()) { $0.add($1) } }

@@ -33,6 +33,8 @@ package struct NodeStatus: Equatable, Sendable {
     package var lastExit: LastExit?
     /// Why the node has failed, is not ready yet or cannot be reached; nil if all is well, or if the reason is unknown.
     package var reason: String?
+    /// Whether the start is overdue for no known cause, so that ``reason`` names nothing to fix.
+    package var isSlowToStart = false
     /// The files that the latest requested start has taken over from the template, because they had changed there.
     package var updated: [String] = []
     /// The files that had changed in the template at that start, and that the node has kept as they were.
@@ -80,6 +82,7 @@ package struct NodeStatus: Equatable, Sendable {
         isPublic = try fields.bool("public")
         peers = try fields.optional("peers", fields.strings)
         transactions = try fields.optional("transactions") { name throws(DocumentError) in try fields.integer(name) }
+        isSlowToStart = try fields.optional("slow_start", fields.bool) ?? false
         hasStoredNothing = try fields.optional("stored_nothing", fields.bool) ?? false
         restarts = try fields.integer("restarts")
         lastExit = fields.has("last_exit") ? try LastExit(try fields.object("last_exit")) : nil
@@ -120,6 +123,7 @@ package struct NodeStatus: Equatable, Sendable {
         members["bytes_sent"] = JSONValue.optional(total?.sent, JSONValue.integer)
         members["bytes_received"] = JSONValue.optional(total?.received, JSONValue.integer)
         members["traffic"] = JSONValue.optional(traffic, \.json)
+        if isSlowToStart { members["slow_start"] = .bool(true) }
         members["maelstrom_id"] = protocolID.map(JSONValue.string)
         return .object(members)
     }

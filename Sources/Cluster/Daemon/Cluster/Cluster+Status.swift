@@ -1,4 +1,5 @@
 import Basics
+import ClusterFiles
 import ControlAPI
 import Posix
 import Supervision
@@ -51,15 +52,11 @@ extension Cluster {
         let links = interception.links
         let mayGossip = status.takesTransactions && (links.hasSeenWebSocket || !links.hasSeenOtherProtocol)
         status.hasPools = status.nodes.contains { node in
-            node.transactions ?? 0 > 0 || mayGossip && (node.transactions != nil || hasPoolFile(node))
+            node.transactions ?? 0 > 0 || mayGossip && (node.transactions != nil || layout.hasPoolFile(of: node.name))
         }
         status.takesSubmissions =
             status.hasPools || status.sample != nil || links.hasSeenWebSocket
             || status.nodes.contains { !$0.speaksWebSocket }
-    }
-
-    private func hasPoolFile(_ node: NodeStatus) -> Bool {
-        (try? FileInfo(at: "\(node.directory)/transactions.json")) != nil
     }
 
     /// Names what the built-in nodes of the first release cannot do; nil if none of them runs.

@@ -24,7 +24,7 @@ struct InitHook {
     func loadID(of node: Node) {
         guard node.settings.awaitsID else { return }
         DaemonLog.noting { () throws(SystemCallError) in
-            if let found = try record(of: node).read(), found.stage == .complete { node.settings.id = found.id }
+            if let found = try record(of: node).read(), found.stage == .complete { node.settings.id = .known(found.id) }
         }
     }
 
@@ -73,7 +73,9 @@ struct InitHook {
         var found: [Int: (id: String, stage: InitRecord.Stage)] = [:]
         for node in nodes { found[node.number] = try onDisk(node, record(of: node).read()) }
         var all = cluster.nodes.map(\.settings)
-        for index in all.indices { all[index].id = found[all[index].number]?.id ?? all[index].id }
+        for index in all.indices {
+            if let id = found[all[index].number]?.id { all[index].id = .known(id) }
+        }
         if let new = nodes.first(where: { found[$0.number]?.stage == .printed }) {
             try onDisk(new, cluster.copy?.keepChanges())
         }
@@ -111,7 +113,7 @@ struct InitHook {
         } else {
             try record(of: node).move(to: .reset)
         }
-        node.settings.id = ""
+        node.settings.id = .awaited
     }
 
     private func record(of node: Node) -> InitRecord { InitRecord(in: cluster.layout.nodePath(node.name)) }

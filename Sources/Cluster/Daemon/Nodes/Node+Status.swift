@@ -21,7 +21,7 @@ extension Node {
             directory: cluster.layout.nodePath(name)
         )
         status.host = settings.host
-        status.id = settings.awaitsID ? nil : settings.id
+        if case .known(let id) = settings.id { status.id = id }
         status.pid = livePID.map(Int.init)
         status.address = settings.isPublic ? settings.address : nil
         for port in settings.namedPorts { status.ports[port.name] = port.port }
@@ -33,7 +33,10 @@ extension Node {
         status.lastExit = lastExit
         status.updated = updated
         status.outdated = outdated
-        if let hangWatch { status.reason = hangWatch.remark(after: status.reason) }
+        if let remark = hangWatch?.remark(after: status.reason) {
+            status.isSlowToStart = lifecycle.state == .starting && status.reason == nil
+            status.reason = remark
+        }
         status.reason = failure ?? (isMeantToRun ? status.reason : nil)
         status.nextRestartSeconds = lifecycle.nextRestart.map { max(0, ($0 - now).seconds) }
         status.uptimeSeconds = lifecycle.uptime(at: now)?.seconds

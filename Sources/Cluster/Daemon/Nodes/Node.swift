@@ -46,6 +46,8 @@ final class Node {
     private var isKilledByRequest = false
     /// What the process was doing when it last missed a deadline.
     var place: String?
+    /// Whether a signal had stopped the program at that time.
+    private(set) var wasStopped = false
     /// Why the latest process has ended, if its driver has found out.
     var explanation: LastExit.Explanation?
     /// Whether the latest process has asked for io_uring, which the wire refuses.
@@ -212,6 +214,7 @@ final class Node {
         if let deadline = lifecycle.deadline, loop.now < deadline.at { return arm(deadline) }
         if let silence = lifecycle.silence, loop.now >= silence.overdueFrom, let process {
             place = hangWatch?.lastActivity ?? ProcessTree.activity(under: process.pid)
+            wasStopped = ThreadUse(of: ProcessTree.mainProcess(under: process.pid))?.state == .stopped
         }
         let hungTime = hangWatch?.hungTime
         handle { $0.deadlineReached(at: loop.now, hungTime: hungTime) }

@@ -81,8 +81,7 @@ final class ObservedNode: NodeDriver {
     }
 
     func hung(_ reason: KillReason) {
-        let isStopped = node.place == ProcessActivity(state: "T", waitsIn: nil).description
-        let isHarmed = reason.missedDeadline != nil && !isStopped && harm.explainsHang
+        let isHarmed = reason.missedDeadline != nil && !node.wasStopped && harm.explainsHang
         if isHarmed, harm.error != nil { isHarmedByProbe = true }
         program.hung(
             reason,

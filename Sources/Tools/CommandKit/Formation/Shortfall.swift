@@ -79,7 +79,7 @@ package struct Shortfall {
         if let failed = status.nodes.first(where: { $0.state == .failed }) {
             return "Find out why \(failed.name) failed with: supervisor logs \(failed.name)"
         }
-        let explained = status.nodes.filter { $0.reason?.hasPrefix(HangJudge.Finding.slowStart) == false }
+        let explained = status.nodes.filter { $0.reason != nil && !$0.isSlowToStart }
         if status.mesh.hook == nil, let waiting = explained.first(where: { $0.state != .ready }) {
             return "Fix this, then type: supervisor restart \(waiting.name) --update\n"
                 + (waiting.host == "localhost" ? "A program finds the port of its node in the variable PORT\n" : "")

@@ -62,7 +62,7 @@ package final class WorkloadClient {
     /// Reads the ids that the hook `init` has printed. They outlast resets, so each is read once.
     package func learnIDs() throws(SystemCallError) {
         for (index, node) in nodes.enumerated() where node.awaitsID {
-            if let found = try InitRecord(in: layout.nodePath(node.name)).read() { nodes[index].id = found.id }
+            if let found = try InitRecord(in: layout.nodePath(node.name)).read() { nodes[index].id = .known(found.id) }
         }
     }
 

@@ -49,6 +49,14 @@ import Testing
         #expect(Shortfall(status).timeout().message.contains("not formed; it waits for a hook\n"))
     }
 
+    @Test(arguments: [true, false]) func aSlowStartNeedsTimeAndNoFix(isSlow: Bool) {
+        var starting = node(1, .starting)
+        starting.reason = "any text"
+        starting.isSlowToStart = isSlow
+        let advice: String? = Shortfall(cluster([starting], isFormed: false)).timeout().advice
+        #expect(advice?.contains("Wait longer") == isSlow)
+    }
+
     @Test func onlyAFailedNodeMakesAWaitUseless() {
         var nodes = [node(1), node(2, .failed), node(3, .stopped), node(4, .paused)]
         nodes[1].reason = "gave up after 2 restarts in 30 s"

@@ -24,7 +24,7 @@ struct RequestText {
         ] {
             (values[name], values["\(name).base64"]) = (text, Base64.encode(Array(text.utf8)))
         }
-        values["id"] = node.id
+        values["id"] = node.id.placeholderValue
         for named in node.namedPorts { values["port.\(named.name)"] = String(named.port) }
         return values
     }

@@ -185,7 +185,7 @@ struct MessageFilter {
         if let ends, !ends.contains(message.from), !ends.contains(message.to) { return false }
         if let type, !message.isSelected(byType: type) { return false }
         if let link, NodePair(message.from, message.to) != link { return false }
-        if let expression, !expression.matches(message.text ?? message.readable ?? "") { return false }
+        if let expression, !expression.matchesTextOrLine(message.text ?? message.readable ?? "") { return false }
         return true
     }
 }

@@ -1,6 +1,6 @@
 import Glibc
 
-/// An extended regular expression (POSIX.1-2017, section 9.4), as `grep -E` takes it.
+/// An extended regular expression (POSIX.1-2017, section 9.4), as `grep -E` takes it. It matches bytes.
 package final class RegularExpression {
     private var compiled = regex_t()
     /// The group that ``captures(in:)`` returns; 0 is the whole match.
@@ -10,12 +10,12 @@ package final class RegularExpression {
 
     /// - Throws: the reason why the text is no expression.
     package convenience init(_ text: String) throws(InvalidExpression) {
-        try self.init(text, flags: REG_NOSUB, group: 0)
+        try self.init(ExpressionTranslation(text, isPerlStyle: false).extended, flags: REG_NOSUB, group: 0)
     }
 
     /// Compiles an expression that may also contain `\d` and `(?:…)`. `^` and `$` match at the ends of each line.
     package convenience init(perlStyle text: String) throws(InvalidExpression) {
-        let notation = try PerlNotation(text)
+        let notation = try ExpressionTranslation(text, isPerlStyle: true)
         try self.init(notation.extended, flags: REG_NEWLINE, group: notation.firstCapture ?? 0)
         namesLineEnd = notation.namesLineEnd
     }
@@ -38,7 +38,15 @@ package final class RegularExpression {
 
     /// Returns whether the expression matches any part of the text.
     package func matches(_ text: String) -> Bool {
-        regexec(&compiled, text, 0, nil, 0) == 0
+        // Without these bounds, a null byte would end the text.
+        var bounds = regmatch_t(rm_so: 0, rm_eo: regoff_t(clamping: text.utf8.count))
+        return regexec(&compiled, text, 0, &bounds, REG_STARTEND) == 0
+    }
+
+    /// Returns whether the expression matches in the text, or in one of its lines taken alone.
+    package func matchesTextOrLine(_ text: String) -> Bool {
+        matches(text)
+            || text.utf8.contains(0x0A) && text.split(whereSeparator: \.isNewline).contains { matches(String($0)) }
     }
 
     /// Returns the first group of each match, or the whole match if there is no group. Omits empty ones.

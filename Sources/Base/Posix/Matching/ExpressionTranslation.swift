@@ -1,7 +1,7 @@
-/// Translates the notation of Perl, Python and JavaScript into an extended regular expression.
+/// Translates an expression of `grep -E` for the C library, and optionally the notation of Perl, Python and JavaScript.
 ///
-/// The C library would accept `\d` and `[\w-]`, and silently match something else.
-struct PerlNotation {
+/// The C library would refuse `{"a"`. It would accept `[:digit:]`, `\d` and `[\w-]`, and silently match something else.
+struct ExpressionTranslation {
     private static let classes: [Character: String] = ["d": "0-9", "w": "[:alnum:]_", "s": "[:space:]"]
     private static let controls: [Character: String] = ["n": "\n", "r": "\r", "t": "\t"]
 
@@ -12,20 +12,24 @@ struct PerlNotation {
     private(set) var namesLineEnd = false
     private var groups = 0
     private var rest: Substring
+    private let isPerlStyle: Bool
+    private let anchors: [Character: String]
 
-    init(_ text: String) throws(InvalidExpression) {
+    init(_ text: String, isPerlStyle: Bool) throws(InvalidExpression) {
+        self.isPerlStyle = isPerlStyle
         rest = text[...]
+        anchors = Self.anchors(in: text)
         while let character = rest.popFirst() {
-            if "*+?}".contains(character), rest.first == "?" {
+            if isPerlStyle, "*+?}".contains(character), rest.first == "?" {
                 throw InvalidExpression(reason: "\(character)? is not supported; name what may repeat, as in [^,]*")
             }
             let (start, isExclusion) = (extended.utf8.count, character == "[" && rest.first == "^")
             switch character {
             case "\\": try readEscape()
             case "[": try readSet()
-            case "(": try openGroup()
-            case "{" where rest.first == "," && rest.dropFirst().first?.isNumber == true: extended += "{0"
-            case "{" where rest.first?.isNumber != true: extended += "\\{"
+            case "(" where isPerlStyle: try openGroup()
+            case "{" where !isAtInterval: extended += "\\{"
+            case "\n" where !isPerlStyle: extended += "|"
             default: extended.append(character)
             }
             if !isExclusion, extended.utf8.dropFirst(start).contains(where: "\r\n".utf8.contains) {
@@ -33,6 +37,27 @@ struct PerlNotation {
             }
         }
     }
+
+    /// Returns the translations of the escaped signs that grep reads as anchors, and Perl as the signs themselves.
+    ///
+    /// Omits those that could not match as anchors, as in `\<b\>v1\</b\>` and `\'v1\'`.
+    private static func anchors(in text: String) -> [Character: String] {
+        var anchors: [Character: String] = ["<": "\\<", ">": "\\>", "`": "^", "'": "$"]
+        let padded = Array("(\(text)))")
+        for index in padded.indices where padded[index] == "\\" {
+            switch padded[index + 1] {
+            case "<" where padded[(index + 2)...].first(where: { $0 != "\\" }) == "/":
+                (anchors["<"], anchors[">"]) = (nil, nil)
+            case "`" where !"(|".contains(padded[index - 1]): anchors["`"] = nil
+            case "'" where !")|".contains(padded[index + 2]): anchors["'"] = nil
+            default: break
+            }
+        }
+        return anchors
+    }
+
+    /// Whether the brace that was just read opens a count, such as `{2,3}`.
+    private var isAtInterval: Bool { rest.first != "}" && rest.first { !"0123456789,".contains($0) } == "}" }
 
     private mutating func skip(_ prefix: String) -> Bool {
         guard rest.hasPrefix(prefix) else { return false }
@@ -51,10 +76,13 @@ struct PerlNotation {
     private mutating func readEscape() throws(InvalidExpression) {
         guard let letter = rest.popFirst() else { throw InvalidExpression(reason: "it ends with a backslash") }
         switch letter {
+        case _ where !isPerlStyle: extended += "\\\(letter)"
         case "d": extended += "[0-9]"
         case "D": extended += "[^0-9]"
         case _ where #"wWsSbB.[(){*+?|^$\"#.contains(letter): extended += "\\\(letter)"
-        default: extended += try Self.literal(escaped: letter)
+        default:
+            let literal = try Self.literal(escaped: letter)
+            extended += anchors[letter] ?? literal
         }
     }
 
@@ -66,11 +94,14 @@ struct PerlNotation {
 
     /// Reads up to the closing bracket. POSIX has no escapes in a set, but `[.-.]` stands for the character itself.
     private mutating func readSet() throws(InvalidExpression) {
+        let name = rest.prefix { $0 != "]" }
+        if name.count > 2, name.first == ":", name.last == ":", name.dropFirst().dropLast().allSatisfy(\.isLetter) {
+            throw InvalidExpression(reason: "a class needs two pairs of brackets: [[\(name)]]")
+        }
         extended += "["
         for start in ["^", "]"] where skip(start) { extended += start }
-        var isInClassName = false
         while let character = rest.popFirst() {
-            if character == "\\", let letter = rest.popFirst() {
+            if isPerlStyle, character == "\\", let letter = rest.popFirst() {
                 if let members = Self.classes[letter] {
                     extended += members
                 } else {
@@ -79,11 +110,12 @@ struct PerlNotation {
                 continue
             }
             extended.append(character)
-            if character == "[", rest.first == ":" { isInClassName = true }
-            if character == "]" {
-                guard isInClassName else { return }
-                isInClassName = false
-            }
+            if character == "]" { return }
+            // The brackets of [:alpha:], [=a=] and [.].] do not close the set.
+            guard character == "[", let mark = rest.first, ":=.".contains(mark) else { continue }
+            repeat { extended.append(rest.removeFirst()) } while !rest.isEmpty && !skip("\(mark)]")
+            extended += "\(mark)]"
         }
+        throw InvalidExpression(reason: "Unmatched [" + (isPerlStyle ? #"; in a set, write a backslash as \\"# : ""))
     }
 }

@@ -11,7 +11,9 @@ extension ControlServer {
         let folders = cluster.folderWatch
         DaemonLog.noting { try folders.removeNodesWithoutFolder(among: cluster.nodes) }
         guard !folders.isRemoving else {
-            return cluster.once({ !folders.isRemoving }) { self.answerAddNodes(request, updates: updates, reply) }
+            return cluster.waiters.once({ !folders.isRemoving }) {
+                self.answerAddNodes(request, updates: updates, reply)
+            }
         }
         let names: NodeNames
         do {
@@ -115,7 +117,7 @@ extension ControlServer {
 
     /// Answers once there is an outcome. Saves the state first, so that a daemon killed right afterwards does not undo it.
     private func answer(_ reply: Reply, with outcome: @escaping () -> Result<JSONValue, APIError>?) {
-        cluster.once({ outcome() != nil }) { [cluster] in
+        cluster.waiters.once({ outcome() != nil }) { [cluster] in
             cluster.stateSaver.saveChanges()
             if let result = outcome() { reply(result) }
         }

@@ -20,7 +20,7 @@ final class ControlServer: ConnectionDelegate {
         self.cluster = cluster
         self.transport = transport
         eventStreams = EventStreams(cluster.loop)
-        logStreams = LogStreams(cluster)
+        logStreams = LogStreams(cluster.layout, cluster.loop)
         memory = MemoryTrimmer(cluster.loop)
         page = PageListener(directory: cluster.layout.directory)
         page.moved = { [unowned cluster] address, note in
@@ -165,7 +165,7 @@ final class ControlServer: ConnectionDelegate {
         case .events, .messages:
             let rate = client == nil ? PageListener.messagesPerSecond : .max
             try eventStreams.begin(request, of: try logs(for: operation, request), on: connection, rate: rate)
-        case .logs: try logStreams.begin(request, on: connection)
+        case .logs: try logStreams.begin(request, of: request.head.query("node").map(findNode)?.name, on: connection)
         case .submit: submit(request.body, to: request.head.query("node")) { reply($0.map(\.json)) }
         case .submitBatch: try submitBatch(request, reply)
         case .faults: reply(.success(cluster.faults.json))

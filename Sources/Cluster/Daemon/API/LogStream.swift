@@ -126,20 +126,21 @@ final class LogStreams {
     /// Each client needs a descriptor for every log it reads.
     private static let maxStreams = 32
 
-    private let cluster: Cluster
+    private let layout: Layout
+    private let loop: EventLoop
     private var streams: [UInt64: LogStream] = [:]
 
-    init(_ cluster: Cluster) {
-        self.cluster = cluster
+    init(_ layout: Layout, _ loop: EventLoop) {
+        self.layout = layout
+        self.loop = loop
     }
 
     var count: Int { streams.count }
 
     /// Sends the last lines of the logs; then, with `follow`, new ones until the client disconnects.
-    func begin(_ request: ControlRequest, on connection: Connection) throws(APIError) {
+    func begin(_ request: ControlRequest, of node: String?, on connection: Connection) throws(APIError) {
         let follows = try request.flag("follow")
         let count = try request.count("lines") ?? 100
-        let node = try request.head.query("node").map(name)
         guard streams.count < Self.maxStreams else {
             throw APIError(
                 .unavailable,
@@ -148,7 +149,7 @@ final class LogStreams {
         }
         let stream: LogStream
         do {
-            stream = try LogStream(cluster.layout, of: node, follows: follows, on: connection, loop: cluster.loop)
+            stream = try LogStream(layout, of: node, follows: follows, on: connection, loop: loop)
         } catch {
             throw APIError(.internalError, "cannot read the logs: \(error)")
         }
@@ -168,10 +169,5 @@ final class LogStreams {
     /// Ends all streams.
     func endAll() {
         for stream in streams.values { stream.finish() }
-    }
-
-    private func name(_ text: String) throws(APIError) -> String {
-        guard let node = cluster.node(text) else { throw APIError.noNode(text) }
-        return node.name
     }
 }

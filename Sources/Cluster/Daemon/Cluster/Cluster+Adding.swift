@@ -59,7 +59,7 @@ extension Cluster {
     func syncFoldersToDisk(of nodes: [Node]) {
         if nodes.isEmpty || copy != nil { return }
         folderSync.add(nodes.map { layout.nodePath($0.name) })
-        once({ [unowned self] in isComplete }, orAfter: Self.meshTimeout, then: folderSync.begin)
+        waiters.once({ [unowned self] in isComplete }, orAfter: Self.meshTimeout, then: folderSync.begin)
     }
 
     private static let meshTimeout: Duration = .seconds(5)

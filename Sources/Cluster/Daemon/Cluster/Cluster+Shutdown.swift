@@ -48,7 +48,7 @@ extension Cluster {
         }
         if keepingData { shutdown?.keepsData = true }
         for node in nodes { node.handle { $0.stopRequested(at: loop.now) } }
-        once(nothingRuns) { done(self.finish()) }
+        waiters.once(nothingRuns) { done(self.finish()) }
     }
 
     /// Whether all nodes, the strays they started and the rotations of logs that are kept have finished.

@@ -87,14 +87,14 @@ extension Cluster {
 
     /// Looks for detached processes, requests the counts of bytes, and calls `done` when they have arrived or are late.
     func whenMeasured(_ done: @escaping () -> Void) {
-        DaemonLog.noting(census.update)
+        DaemonLog.noting { try census.update(for: nodes) }
         if wire.isActive {
             wire.requestTraffic()
         } else {
             for node in nodes where node.lifecycle.state == .ready { node.driver.requestTraffic() }
         }
         guard awaitsTraffic else { return done() }
-        once({ !self.awaitsTraffic }, orAfter: TrafficPoll<PeerTraffic>.timeout, then: done)
+        waiters.once({ !self.awaitsTraffic }, orAfter: TrafficPoll<PeerTraffic>.timeout, then: done)
     }
 
     private var awaitsTraffic: Bool {
@@ -125,7 +125,7 @@ extension Cluster {
     /// - Parameter done: receives the number of the request.
     func whenSynced(within timeout: Duration, _ done: @escaping (Int) -> Void) {
         let sync = syncNodes()
-        once({ self.hasSynced(sync) }, orAfter: timeout) { done(sync) }
+        waiters.once({ self.hasSynced(sync) }, orAfter: timeout) { done(sync) }
     }
 
     /// Whether every ready worker and the wire process have answered this request or a later one.

@@ -36,7 +36,6 @@ final class Cluster {
     private(set) var reportRate: Int?
     /// The number of the latest sync request.
     var lastSync = 0
-    var random = SystemRandomNumberGenerator()
     /// The template as it was when nodes were last restarted.
     var latestTemplate: TemplateFolder?
     /// Set while the cluster is going down; no node is started then.
@@ -47,8 +46,6 @@ final class Cluster {
     let loopback: Loopback
     var isResetting = false
     var options = SupervisionOptions.standard
-    /// Whether the latest reset has allowed slow disks; nil before the first.
-    var allowsSlowDisks: Bool?
     /// Nil unless power cuts are allowed.
     private(set) var pageCache: PageCache?
     /// Whether this daemon has started or adopted a node.
@@ -56,9 +53,8 @@ final class Cluster {
     /// The nodes that ``LowDescriptorStop`` has stopped before this daemon took over the cluster.
     var stoppedBefore: [String] = []
     private(set) var nodes: [Node] = []
-    private var waiters: [(isDue: () -> Bool, action: () -> Void)] = []
+    let waiters: Waiters
     private var progress: MeshProgress?
-    private var hasChanged = false
     let messages: MessageLog
     private(set) lazy var wire = WireSupervisor(self)
     private(set) lazy var interception = Interception(self)
@@ -67,7 +63,7 @@ final class Cluster {
     private(set) lazy var startGate = StartGate(self)
     private(set) lazy var hooks = Hooks(self)
     private(set) lazy var folderWatch = FolderWatch(self)
-    private(set) lazy var census = ProcessCensus(self)
+    let census: ProcessCensus
     private lazy var shape = MeshShape(self)
     let folderSync: FolderSync
     let terminalLog: TerminalLog
@@ -93,6 +89,8 @@ final class Cluster {
         let ownLoopback = copy.flatMap { Loopback.Copy(in: $0.enclosure, directory: layout.directory) }
         loopback = Loopback(hosts: plan.separateHosts, copy: ownLoopback)
         formation = ClusterFormation(isPartial: plan.mesh.topology == .partial || plan.expectedLinks == .connected)
+        waiters = Waiters(loop)
+        census = ProcessCensus(layout, runsOwnPrograms: plan.runsOwnPrograms)
         messages = MessageLog(loop)
         folders = NodeFolders(layout: layout)
         events = EventLog(layout.eventsPath)
@@ -164,13 +162,13 @@ final class Cluster {
     }
 
     func stateChanged() {
-        hasChanged = true
+        waiters.hasChanged = true
         if options.savesEachChange { stateSaver.scheduleSave() }
     }
 
     /// Links or pools have changed, which the state file does not record.
     func meshChanged() {
-        hasChanged = true
+        waiters.hasChanged = true
     }
 
     private func updateReportRate() {
@@ -202,36 +200,15 @@ final class Cluster {
         events.record(.nodeState, node: node.name, message: message, state: node.lifecycle.state, crash: crash)
     }
 
-    /// Runs an action once a condition holds, which is checked at the end of each turn with changes.
-    func once(_ isDue: @escaping () -> Bool, then action: @escaping () -> Void) {
-        waiters.append((isDue, action))
-        hasChanged = true
-    }
-
-    /// Runs an action once a condition holds or the time is up.
-    func once(_ isDue: @escaping () -> Bool, orAfter timeout: Duration, then action: @escaping () -> Void) {
-        let timer = DeadlineTimer(loop) { [unowned self] in meshChanged() }
-        timer.set(after: timeout)
-        once({ !timer.isSet || isDue() }) {
-            timer.cancel()
-            action()
-        }
-    }
-
     /// Called at the end of each turn of the loop.
     ///
     /// - Returns: whether anything had changed.
     func turnEnded() -> Bool {
-        guard hasChanged else { return false }
-        hasChanged = false
+        guard waiters.hasChanged else { return false }
+        waiters.hasChanged = false
         hooks.runDue()
         shape.linksChanged()
-        // Answering a request can lead to another one that waits.
-        let waiting = waiters
-        waiters = []
-        for waiter in waiting {
-            if waiter.isDue() { waiter.action() } else { waiters.append(waiter) }
-        }
+        waiters.runDue()
         recordProgress()
         updateReportRate()
         return true

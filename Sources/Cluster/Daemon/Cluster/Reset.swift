@@ -31,7 +31,7 @@ struct Reset {
         let template = try cluster.currentTemplate()
         cluster.isResetting = true
         cluster.options = .afterReset(isTemporaryCopy: cluster.copy != nil)
-        cluster.allowsSlowDisks = allowsSlowDisks
+        cluster.interception.nodes.allowsSlowDisks = allowsSlowDisks
         guard cluster.hooks.initHook.isAwaited else { return stop(beforeRenewingFrom: template) }
         // A hunt resets its copy right after it has made it. The hook `init` is to run once, so it is not interrupted.
         wait(timeToInitialise, for: { !cluster.hooks.initHook.isAwaited }) { () throws(APIError) in
@@ -191,7 +191,7 @@ struct Reset {
             }
         }
         if limit == .zero || isDue() { return proceed() }
-        cluster.once({ cluster.shutdown != nil || isDue() }, orAfter: limit, then: proceed)
+        cluster.waiters.once({ cluster.shutdown != nil || isDue() }, orAfter: limit, then: proceed)
         // Conditions are checked at the end of a turn, where this step runs, too. So its changes need another turn.
         cluster.loop.schedule(at: cluster.loop.now) { cluster.meshChanged() }
     }

@@ -30,7 +30,7 @@ extension ControlServer {
         let (present, sync) = (cluster.faults, cluster.syncNodes())
         let revision = present.revision ?? 0
         cluster.interception.contacts.keep(before: revision)
-        cluster.once({ [cluster] in cluster.hasSynced(sync) }) { [cluster] in
+        cluster.waiters.once({ [cluster] in cluster.hasSynced(sync) }) { [cluster] in
             reply(.success(present.json(met: cluster.interception.contacts.take(before: revision))))
         }
     }

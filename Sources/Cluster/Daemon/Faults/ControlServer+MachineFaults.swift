@@ -52,7 +52,18 @@ extension ControlServer {
         }
         let nodes = cluster.nodes.filter { node in named.contains { $0 === node } }
         let downtime = try request.seconds("for")
-        PowerCut(cluster: cluster, cache: try pageCache(), nodes: nodes, downtime: downtime, tornShare: share).begin {
+        let cut = PowerCut(
+            layout: cluster.layout,
+            events: cluster.events,
+            waiters: cluster.waiters,
+            cache: try pageCache(),
+            nodes: nodes,
+            downtime: downtime,
+            tornShare: share
+        )
+        cut.begin { [cluster] in
+            cluster.startGate.releaseWaiting()
+            cluster.stateSaver.saveChanges()
             reply($0.map(\.json))
         }
     }

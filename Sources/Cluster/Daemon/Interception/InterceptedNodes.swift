@@ -11,6 +11,8 @@ final class InterceptedNodes {
     private var calls: [Int32: NodeCalls] = [:]
     /// The nodes whose sockets the daemon may not inspect, with the reason.
     private var unobserved: [String: String] = [:]
+    /// Whether the latest reset has allowed slow disks; nil before the first.
+    var allowsSlowDisks: Bool?
 
     init(_ cluster: Cluster) {
         self.cluster = cluster
@@ -36,7 +38,7 @@ final class InterceptedNodes {
     /// Whether the daemon intercepts the syncs of new processes. Interception lets a signal interrupt `fsync`, so a
     /// temporary copy enables it only when a reset asks for it.
     var interceptsSyncs: Bool {
-        cluster.pageCache != nil || cluster.setup.plan.wire == .all && cluster.allowsSlowDisks ?? (cluster.copy == nil)
+        cluster.pageCache != nil || cluster.setup.plan.wire == .all && allowsSlowDisks ?? (cluster.copy == nil)
     }
 
     /// Spawns a node's process with the filter on its system calls.

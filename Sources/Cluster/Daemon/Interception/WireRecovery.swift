@@ -8,18 +8,15 @@ import WireCalls
 
 /// Finds the nodes and connections that have escaped the interception while no daemon ran, and brings them back under it.
 struct WireRecovery {
-    private let cluster: Cluster
-
-    init(_ cluster: Cluster) {
-        self.cluster = cluster
-    }
+    let interception: Interception
+    let events: EventLog
 
     /// Whether nodes run without the filter, which only a new process can get: the first release has started them, or
     /// a daemon with `wire: off`. The kernel's table shows their links, and the wire would not.
-    func hasUnfilteredNodes(in record: ClusterRecord) -> Bool {
+    static func hasUnfilteredNodes(in record: ClusterRecord, _ layout: Layout) -> Bool {
         guard let own = SystemCallFilters.count(of: CurrentProcess.pid) else { return false }
         return record.nodes.contains { node in
-            guard let process = record.identity(of: node, in: cluster.layout), (try? process.isAlive()) == true else {
+            guard let process = record.identity(of: node, in: layout), (try? process.isAlive()) == true else {
                 return false
             }
             return SystemCallFilters.count(of: process.pid) == own
@@ -28,22 +25,22 @@ struct WireRecovery {
 
     /// Restarts nodes whose intercepted calls nobody can answer any more, because the previous daemon and the wire
     /// process were both killed. All their calls of `connect` fail.
-    func restartUnansweredNodes() {
+    func restartUnanswered(among nodes: [Node]) {
         let own = SystemCallFilters.count(of: CurrentProcess.pid) ?? 0
-        for node in cluster.nodes {
-            guard let process = node.process, !process.isReaped, !cluster.interception.nodes.contains(pid: process.pid),
+        for node in nodes {
+            guard let process = node.process, !process.isReaped, !interception.nodes.contains(pid: process.pid),
                 let count = SystemCallFilters.count(of: process.pid), count > own, node.isMeantToRun
             else { continue }
             let reason = "the daemon and the wire process were killed, and since then it cannot connect"
-            cluster.events.record(.warning, node: node.name, message: "\(node.name): restarting, because \(reason)")
-            node.handle { $0.restartRequested(at: cluster.loop.now) }
+            events.record(.warning, node: node.name, message: "\(node.name): restarting, because \(reason)")
+            node.handle { $0.restartRequested(at: node.loop.now) }
         }
     }
 
     /// Enters the listeners that the address book lacks, because an earlier release has started their node, or because
     /// the wire process was not allowed to inspect it.
     func enterUnknownListeners() {
-        let (book, intercepted) = (cluster.interception.book, cluster.interception.nodes.all)
+        let (book, intercepted) = (interception.book, interception.nodes.all)
         guard book.loopback.isPlain, !intercepted.isEmpty else { return }
         DaemonLog.noting { () throws(SystemCallError) in
             let unknown = try TCPSocket.serving(.tcp).filter { book.socket(.tcp, at: $0.local) == nil }
@@ -65,9 +62,9 @@ struct WireRecovery {
     /// Closes the connections that programs have made while no daemon ran. The programs dial again, and the new
     /// connections are observed.
     func closeUnobservedConnections() {
-        let intercepted = cluster.interception.nodes.all
+        let intercepted = interception.nodes.all
         if intercepted.isEmpty { return }
-        let book = cluster.interception.book
+        let book = interception.book
         DaemonLog.noting { () throws(SystemCallError) in
             let connected = try TCPSocket.connected()
             // Relayed connections stay open. One that comes from a node's listening port would look like a direct dial.
@@ -82,7 +79,7 @@ struct WireRecovery {
                 guard count > 0 else { continue }
                 let what = ReadableText.count(count, "connection")
                 let message = "\(calls.node): closed \(what) made while no daemon ran, to observe the next ones"
-                cluster.events.record(.warning, node: calls.node, message: message)
+                events.record(.warning, node: calls.node, message: message)
             }
         }
     }

@@ -13,6 +13,7 @@ final class WireSupervisor {
     private static let exitWindow: Duration = .seconds(1)
 
     private unowned let cluster: Cluster
+    private var recovery: WireRecovery { WireRecovery(interception: cluster.interception, events: cluster.events) }
     private lazy var reports = WireReports(cluster)
     private(set) lazy var process = WireHandle(
         cluster.layout,
@@ -122,7 +123,7 @@ final class WireSupervisor {
         let isWanted = plan.needsWireProcess
         if process.takeOver() {
             (isActive, hasTakenOver) = (isWanted, true)
-        } else if plan.observesConnections, let record, WireRecovery(cluster).hasUnfilteredNodes(in: record) {
+        } else if plan.observesConnections, let record, WireRecovery.hasUnfilteredNodes(in: record, cluster.layout) {
             obstacle =
                 "the nodes were started without that; start them again with: supervisor down --keep && supervisor up"
         } else if isWanted, cluster.setup.canStart {
@@ -152,7 +153,7 @@ final class WireSupervisor {
             DaemonLog.write("cannot observe connections: \(error)")
             // The nodes of an earlier daemon are known only in the next turn.
             cluster.loop.schedule(at: cluster.loop.now) { [weak cluster] in
-                if let cluster { WireRecovery(cluster).restartUnansweredNodes() }
+                if let cluster { cluster.wire.recovery.restartUnanswered(among: cluster.nodes) }
             }
         }
     }
@@ -166,8 +167,7 @@ final class WireSupervisor {
         }
         process.send(.faults(cluster.faults))
         shareWatch()
-        let recovery = WireRecovery(cluster)
-        recovery.restartUnansweredNodes()
+        recovery.restartUnanswered(among: cluster.nodes)
         // A new wire process reports at once, when the first nodes are just starting and have nothing to repair.
         guard exchange(&hasTakenOver, with: false), isActive else { return }
         shareBook()

@@ -52,7 +52,7 @@ extension Node {
     /// Tells the lifecycle that the process cannot be started.
     func spawnFailed(_ id: SpawnID, _ failure: SpawnFailure) {
         explanation = nil
-        handle { $0.spawnFailed(id, failure, at: loop.now, using: &cluster.random) }
+        handle { $0.spawnFailed(id, failure, at: loop.now, using: &random) }
     }
 
     /// Returns how to start the next process.
@@ -162,7 +162,7 @@ extension Node {
         lastHung = hung
         place = nil
         cluster.formation.processEnded(name)
-        handle { $0.exited(id, status: status, at: loop.now, using: &cluster.random) }
+        handle { $0.exited(id, status: status, at: loop.now, using: &random) }
     }
 
     func signalGroup(_ signal: Signal, _ id: SpawnID) {

@@ -10,6 +10,7 @@ import WireCalls
 /// Carries out what a node's ``NodeLifecycle`` decides, and tells it what happens.
 final class Node {
     unowned let cluster: Cluster
+    var random = SystemRandomNumberGenerator()
     /// Constant except for the id, which ``InitHook`` sets.
     var settings: NodeSettings
     /// Whether the node was added with `--private`, whatever the configuration says.

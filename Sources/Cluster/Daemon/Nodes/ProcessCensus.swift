@@ -6,24 +6,26 @@ import Posix
 /// Most descend from the node's first process. One whose parent has exited, such as a server that a script has put into the
 /// background, can only be recognised by its ``ProcessMarker``.
 final class ProcessCensus {
-    private unowned let cluster: Cluster
+    private let layout: Layout
+    private let runsOwnPrograms: Bool
     /// The processes of this machine whose environment was read already.
     private var seen: Set<Int32> = []
     /// Those that have the marker of a node, by its name.
     private var marked: [String: Set<Int32>] = [:]
 
-    init(_ cluster: Cluster) {
-        self.cluster = cluster
+    init(_ layout: Layout, runsOwnPrograms: Bool) {
+        self.layout = layout
+        self.runsOwnPrograms = runsOwnPrograms
     }
 
     /// Reads the markers of the processes that have started since the last call.
-    func update() throws(SystemCallError) {
-        guard cluster.setup.plan.runsOwnPrograms else { return }
+    func update(for nodes: [Node]) throws(SystemCallError) {
+        guard runsOwnPrograms else { return }
         let running = Set(try Directory.list("/proc").compactMap { Int32($0) })
         marked = marked.mapValues { $0.intersection(running) }
         for pid in running.subtracting(seen) {
             guard let marker = ProcessMarker.marker(of: pid),
-                let node = cluster.nodes.first(where: { cluster.layout.marker(of: $0.name) == marker })
+                let node = nodes.first(where: { layout.marker(of: $0.name) == marker })
             else { continue }
             marked[node.name, default: []].insert(pid)
         }
@@ -39,13 +41,13 @@ final class ProcessCensus {
 
     /// Includes the children that have exited, so that the sum does not fall with them.
     func processorTime(of node: String, _ pid: Int32) -> Duration? {
-        guard cluster.setup.plan.runsOwnPrograms else { return ProcessorTime.used(by: pid) }
+        guard runsOwnPrograms else { return ProcessorTime.used(by: pid) }
         let times = processes(of: node, pid).compactMap(ProcessorTime.usedWithReapedChildren)
         return times.isEmpty ? nil : times.reduce(.zero, +)
     }
 
     func processes(of node: String, _ pid: Int32) -> Set<Int32> {
-        guard cluster.setup.plan.runsOwnPrograms else { return [pid] }
+        guard runsOwnPrograms else { return [pid] }
         return marked[node, default: []].union(ProcessTree.members(under: pid))
     }
 }

@@ -53,7 +53,7 @@ final class HangWatch {
     }
 
     private func vitals(under pid: Int32) -> Vitals {
-        DaemonLog.noting(node.cluster.census.update)
+        DaemonLog.noting { try node.cluster.census.update(for: node.cluster.nodes) }
         let processes = Array(node.cluster.census.processes(of: node.name, pid))
         var vitals = Vitals()
         vitals.threads = ProcessTree.threadUse(of: processes)

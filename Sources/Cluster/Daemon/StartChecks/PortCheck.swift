@@ -46,7 +46,7 @@ struct PortCheck {
             {
                 continue
             }
-            try judge(holder, of: port, node)
+            try assess(holder, of: port, node)
         }
     }
 
@@ -90,7 +90,7 @@ struct PortCheck {
         return false
     }
 
-    private func judge(_ holder: PortHolder.Answer, of port: UInt16, _ node: NodeSettings) throws(APIError) {
+    private func assess(_ holder: PortHolder.Answer, of port: UInt16, _ node: NodeSettings) throws(APIError) {
         switch holder {
         case .process(let process):
             throw taken(

@@ -181,7 +181,7 @@ final class Restoration {
         node.lost = process
         node.exitedAt = Timestamp.now()
         node.handle { $0.adopted(spawn, startedAt: Instant(of: process.startedAt, now: now), at: now) }
-        node.handle { $0.exited(spawn, status: .unknown, at: now, using: &cluster.random) }
+        node.handle { $0.exited(spawn, status: .unknown, at: now, using: &node.random) }
     }
 
     private func resumeIntent(_ node: Node, _ recorded: NodeRecord) {

@@ -19,7 +19,9 @@ import Supervision
 struct PowerCut {
     private static let timeout: Duration = .seconds(10)
 
-    let cluster: Cluster
+    let layout: Layout
+    let events: EventLog
+    let waiters: Waiters
     let cache: PageCache
     let nodes: [Node]
     /// How long the nodes stay dead; nil to let the restart policy decide.
@@ -28,7 +30,7 @@ struct PowerCut {
     let tornShare: Double
 
     func begin(done: @escaping (Result<PowerCutResult, APIError>) -> Void) {
-        let (others, now) = (watchProcesses(), cluster.loop.now)
+        let (others, now) = (watchProcesses(), waiters.loop.now)
         let spawns = nodes.map(\.process?.spawn)
         for node in nodes {
             node.powerCuts += 1
@@ -43,7 +45,7 @@ struct PowerCut {
             others.isEmpty() && zip(nodes, spawns).allSatisfy { $0.process == nil || $0.process?.spawn != $1 }
         }
         _ = others.isEmpty()
-        cluster.once(areGone, orAfter: Self.timeout) {
+        waiters.once(areGone, orAfter: Self.timeout) {
             let result = Result { () throws(APIError) in
                 guard areGone() else {
                     throw APIError(.conflict, "processes have not exited after SIGKILL; no file was changed")
@@ -52,8 +54,6 @@ struct PowerCut {
             }
             others.cancel()
             for node in nodes { node.powerCuts -= 1 }
-            cluster.startGate.releaseWaiting()
-            cluster.stateSaver.saveChanges()
             done(result)
         }
     }
@@ -65,15 +65,15 @@ struct PowerCut {
         var descendants = leaders.flatMap { ProcessTree.members(under: $0).dropFirst() }.compactMap {
             try? ProcessStat.read(pid: $0)
         }
-        let markers = nodes.map { cluster.layout.marker(of: $0.name) }
+        let markers = nodes.map { layout.marker(of: $0.name) }
         return Orphans(
-            loop: cluster.loop,
-            find: { [layout = cluster.layout] () throws(SystemCallError) in
+            loop: waiters.loop,
+            find: { [layout] () throws(SystemCallError) in
                 let marked = try ProcessMarker.processes(of: layout)
                 return exchange(&descendants, with: [])
                     + markers.flatMap { marked[$0] ?? [] }.filter { !leaders.contains($0.pid) }
             },
-            emptied: cluster.meshChanged
+            emptied: { [waiters] in waiters.hasChanged = true }
         )
     }
 
@@ -90,7 +90,7 @@ struct PowerCut {
             }
             let lost = result.losses.filter { $0.node == node.name }.map(\.sentence)
             let message = "\(node.name): power cut; " + (lost.isEmpty ? "nothing is lost" : ReadableText.few(lost))
-            cluster.events.record(.faults, node: node.name, message: message)
+            events.record(.faults, node: node.name, message: message)
         }
         return result
     }

@@ -33,14 +33,6 @@ package struct Signal: RawRepresentable, Hashable, Sendable {
     /// SIGWINCH: the size of the terminal has changed.
     package static let resize = Signal(rawValue: 28)
 
-    /// Reads a name such as `TERM`, `SIGTERM` or `term`; nil if there is no such signal.
-    package init?(name: String) {
-        let capitals = name.uppercased()
-        let bare = capitals.hasPrefix("SIG") ? String(capitals.dropFirst(3)) : capitals
-        guard let index = Self.names.firstIndex(of: bare) else { return nil }
-        rawValue = Int32(index) + 1
-    }
-
     /// The name without `SIG`: `TERM`. A real-time signal has no name and shows its number: `40`.
     package var name: String {
         let index = Int(rawValue) - 1

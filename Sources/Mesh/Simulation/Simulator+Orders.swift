@@ -111,28 +111,18 @@ extension Host {
 
 /// Causes and ends faults in the network between the nodes.
 extension Simulator {
-    /// Identifies a partition, so that it can be healed.
-    package struct PartitionID: Hashable, Sendable {
-        let number: Int
-    }
 
     /// Cuts nodes off from all others. Partitions may overlap.
     ///
     /// - Parameters:
     ///   - numbers: the nodes to cut off.
     ///   - isOneWay: whether messages from these nodes still arrive.
-    package mutating func partition(_ numbers: some Sequence<Int>, isOneWay: Bool = false) -> PartitionID {
+    package mutating func partition(_ numbers: some Sequence<Int>, isOneWay: Bool = false) {
         var isFar = [Bool](repeating: false, count: hosts.count)
         for number in numbers { isFar[number - 1] = true }
         partitions[nextPartition] = SimulatedPartition(isFar: isFar, isOneWay: isOneWay)
         queue.add(.silence(partition: nextPartition), at: now + settings.silenceTimeout)
         nextPartition += 1
-        recordPartitions()
-        return PartitionID(number: nextPartition - 1)
-    }
-
-    package mutating func heal(_ partition: PartitionID) {
-        partitions[partition.number] = nil
         recordPartitions()
     }
 

@@ -105,7 +105,7 @@ extension HTTPError: CustomStringConvertible {
         case .trailersTooLarge(let limit): return "the trailers are larger than the limit of \(limit) bytes"
         case .bareCarriageReturn: return "a carriage return has no line feed behind it"
         case .bareLineFeed: return "a line feed has no carriage return in front of it"
-        case .controlCharacter(let byte): return "the control character \(hexadecimal(byte)) stands in the head"
+        case .controlCharacter(let byte): return "the head contains the control character \(hexadecimal(byte))"
         case .invalidRequestLine(let line): return "\"\(line)\" is not a request line: METHOD /target HTTP/1.1"
         case .invalidStatusLine(let line): return "\"\(line)\" is not a status line: HTTP/1.1 200 OK"
         case .invalidMethod(let method): return "\"\(method)\" is not a method"
@@ -125,9 +125,9 @@ extension HTTPError: CustomStringConvertible {
         case .contentLengthWithTransferEncoding: return "there are both Content-Length and Transfer-Encoding"
         case .transferEncodingInHTTP10: return "Transfer-Encoding needs HTTP/1.1"
         case .unsupportedTransferCoding(let value): return "Transfer-Encoding is \"\(value)\", only chunked is known"
-        case .invalidChunkLine(let byte): return "\(hexadecimal(byte)) stands in the line before a chunk"
-        case .missingChunkEnd(let byte): return "\(hexadecimal(byte)) stands where a chunk's data should end the line"
-        case .invalidTrailer(let byte): return "\(hexadecimal(byte)) stands in a trailer's name"
+        case .invalidChunkLine(let byte): return "the line before a chunk contains \(hexadecimal(byte))"
+        case .missingChunkEnd(let byte): return "expected a line end after a chunk's data, found \(hexadecimal(byte))"
+        case .invalidTrailer(let byte): return "a trailer's name contains \(hexadecimal(byte))"
         case .truncated: return "the connection ended within a message"
         }
     }

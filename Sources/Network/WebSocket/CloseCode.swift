@@ -20,8 +20,6 @@ package struct CloseCode: RawRepresentable, Hashable, Sendable {
     package static let policyViolation = CloseCode(rawValue: 1008)
     /// A message exceeds the limit of this endpoint.
     package static let messageTooBig = CloseCode(rawValue: 1009)
-    /// This endpoint had an unexpected error.
-    package static let internalError = CloseCode(rawValue: 1011)
     /// The endpoint is overloaded, or the peer reads too slowly; it may dial again later.
     package static let tryAgainLater = CloseCode(rawValue: 1013)
 

@@ -199,7 +199,7 @@ struct SettingValues {
         guard address.canBeNamed else {
             throw .settings(
                 "ADVERTISE is \(address); expected an address without a path, of at most \(GossipLimits.nameBytes) bytes:"
-                    + " other nodes dial no other that they are told of"
+                    + " the other nodes would not dial this one"
             )
         }
         let isOpen = try listenAddresses(port: port).contains { !$0.isLoopback }

@@ -173,7 +173,7 @@ package struct SimulationRun: Sendable {
             case .submit(let count, let node): try submit(count, to: node)
             case .start(let node): simulator.start(node)
             case .crash(let node, let crash): try simulator.crash(node, crash)
-            case .partition(let nodes, let isOneWay): _ = simulator.partition(nodes, isOneWay: isOneWay)
+            case .partition(let nodes, let isOneWay): simulator.partition(nodes, isOneWay: isOneWay)
             case .heal: simulator.healAll()
             case .pause(let node, let duration): simulator.pause(node, for: duration)
             case .advanceClock(let node, let jump): simulator.advanceClock(of: node, by: jump)

@@ -12,7 +12,7 @@ extension TemporaryMesh {
         guard let obstacle, plan.runsOwnPrograms || !plan.worker.environment.isEmpty else { return warningsOfFiles }
         return warningsOfFiles + [
             "the copy has no loopback of its own: \(obstacle)\n"
-                + "It runs on other ports, but an address that stands in the program still leads to your own cluster"
+                + "It runs on other ports, but an address that is hard-coded in the program still leads to your own cluster"
         ]
     }
 
@@ -36,7 +36,7 @@ extension TemporaryMesh {
             + "if the program needs more, add: --copy \(ReadableText.forShell(first))"
     }
 
-    /// Looks for a refused write in the nodes' logs, and in what a hook, a client or the judge has said.
+    /// Looks for a refused write in the nodes' logs, and in what a hook, a client or the checking command has said.
     package func refusedWrite(besidesLogs said: String) -> RefusedWrite? {
         guard let barrier = enclosure.barrier else { return nil }
         let ofNodes = (1...plan.nodes).map { node($0).name }.compactMap { name in

@@ -217,16 +217,6 @@ import Testing
 }
 
 @Suite struct SignalTests {
-    @Test(arguments: [("TERM", Signal.terminate), ("SIGTERM", .terminate), ("sigkill", .kill), ("Hup", .hangUp)])
-    func readsNames(name: String, signal: Signal) {
-        #expect(Signal(name: name) == signal)
-    }
-
-    @Test(arguments: ["", "SIG", "15", "TERMINATE", "SIGSIGTERM"])
-    func refusesOtherNames(name: String) {
-        #expect(Signal(name: name) == nil)
-    }
-
     @Test func writesNames() {
         #expect(Signal.kill.name == "KILL")
         #expect(Basics.ExitStatus.signal(.kill).description == "killed by SIGKILL")

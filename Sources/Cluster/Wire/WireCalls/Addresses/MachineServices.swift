@@ -28,7 +28,7 @@ struct MachineServices {
         if let access = known[inode] { return access }
         // The youngest holder counts: whoever answers a program's call has a duplicate of its socket for a moment.
         let processes = ((try? ProcessStat.all()) ?? []).sorted { ($0.startTicks, $0.pid) > ($1.startTicks, $1.pid) }
-        let access = Self.judge(PortHolder.find(inode: inode, among: processes), at: address, transport, from: copy)
+        let access = Self.classify(PortHolder.find(inode: inode, among: processes), at: address, transport, from: copy)
         if known.count == Self.maxKnown { known = [:] }
         known[inode] = access
         return access
@@ -50,7 +50,7 @@ struct MachineServices {
     }
 
     /// - Parameter holder: nil for a process of another user.
-    private static func judge(
+    private static func classify(
         _ holder: PortHolder?,
         at address: SocketAddress,
         _ transport: IPProtocol,

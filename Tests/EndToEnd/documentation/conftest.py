@@ -1,6 +1,5 @@
 """What the tests of the guides share."""
 
-import re
 import subprocess
 
 import pytest
@@ -18,8 +17,6 @@ def type_command(cluster):
             pytest.skip("this user may not make a network namespace")
 
         def run(command, code=0):
-            output = shell_output(command, cluster.directory, code, ("nsenter", f"--net=/proc/{holder.pid}/ns/net"))
-            # etcdctl reports each attempt that has failed, such as one during an election.
-            return re.sub(r'^\{"level":"warn".*\n', "", output, flags=re.MULTILINE)
+            return shell_output(command, cluster.directory, code, ("nsenter", f"--net=/proc/{holder.pid}/ns/net"))
 
         yield run

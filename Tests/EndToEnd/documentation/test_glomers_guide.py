@@ -5,14 +5,9 @@ import re
 import pytest
 
 from cluster import REPOSITORY
-from console_blocks import examples, shape
+from console_blocks import examples, matches
 
 GUIDE = REPOSITORY / "docs/guide/glomers.md"
-
-
-def matches(printed, shown):
-    """In the guide, … stands for any text."""
-    return re.search(".*".join(re.escape(shape(part)) for part in shown.split("…")), shape(printed), re.DOTALL)
 
 
 @pytest.mark.timeout(300)

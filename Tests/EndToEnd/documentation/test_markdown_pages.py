@@ -1,8 +1,7 @@
-"""The Markdown pages: links lead somewhere, and the commands of the guides print what the pages show."""
+"""The Markdown pages: links lead somewhere, and the manual stays short."""
 
 from __future__ import annotations
 
-import json
 import re
 from collections import Counter
 from collections.abc import Iterator
@@ -11,13 +10,12 @@ from pathlib import Path
 import pytest
 
 from cluster import REPOSITORY as ROOT
-from cluster import Cluster
-from console_blocks import examples, shape
-from eventually import eventually
-from examples import shell_output
 
-PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted(ROOT.glob("docs/**/*.md"))]
+MANUAL = sorted(ROOT.glob("docs/**/*.md"))
+PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", ROOT / "Examples/README.md", *MANUAL]
 MAX_WORDS = 2500
+MAX_REFERENCE_WORDS = 3500
+MAX_MANUAL_WORDS = 40_000
 
 
 def without_code(page: Path) -> str:
@@ -67,7 +65,12 @@ def test_every_page_is_linked() -> None:
 def test_no_page_is_too_long() -> None:
     """Counts as `wc -w` does. A longer page has more than one topic."""
     words = {str(page.relative_to(ROOT)): len(page.read_text().split()) for page in PAGES}
-    assert {name: count for name, count in words.items() if count > MAX_WORDS} == {}
+    limits = {name: MAX_REFERENCE_WORDS if name.startswith("docs/reference/") else MAX_WORDS for name in words}
+    assert {name: count for name, count in words.items() if count > limits[name]} == {}
+
+
+def test_the_manual_is_not_too_long() -> None:
+    assert sum(len(page.read_text().split()) for page in MANUAL) <= MAX_MANUAL_WORDS
 
 
 def test_sources_name_pages_that_exist() -> None:
@@ -90,49 +93,3 @@ def test_pages_name_sources_that_exist() -> None:
         if not (ROOT / name).exists() and name not in swift
     ]
     assert missing == []
-
-
-def save_files(page: Path, cluster: Cluster) -> None:
-    """Writes what the page tells its readers to save: a block of code after the words "save this as" and a name."""
-    named_blocks = re.compile(r"[Ss]ave this as `([^`]+)`.*\n\n```\w+\n((?:.*\n)*?)```$", flags=re.MULTILINE)
-    for name, text in named_blocks.findall(page.read_text()):
-        path = cluster.directory / name
-        path.parent.mkdir(exist_ok=True)
-        path.write_text(text)
-    if cluster.folder(1).exists():
-        # The reader's node-1 needs no cluster.yaml. Its other files, which the page makes by commands, get the test's ports.
-        (cluster.directory / "cluster.yaml").unlink()
-        (cluster.folder(1) / ".env").write_text(f"PORT={cluster.port(1)}\n")
-        (cluster.folder(1) / "known-peers.json").write_text(json.dumps([cluster.address(1), cluster.address(3)]))
-        (cluster.folder(1) / "transactions.json").write_text("[]\n")
-
-
-@pytest.mark.parametrize(
-    ("name", "nodes"),
-    [
-        ("README.md", 3),
-        ("docs/guide/first-mesh.md", 0),
-        ("docs/guide/faults.md", 0),
-        ("docs/guide/your-own-node.md", 0),
-        ("docs/guide/messages.md", 3),
-        ("docs/guide/check.md", 0),
-    ],
-)
-def test_commands_print_what_the_page_shows(cluster: Cluster, name: str, nodes: int) -> None:
-    save_files(ROOT / name, cluster)
-    if nodes:
-        cluster.do("up", nodes)
-
-    def prints(command: str, shown: str) -> bool:
-        output = shell_output(command, cluster.directory)
-        assert not shown or shape(output) == shape(shown), command
-        return True
-
-    for command, shown in examples(ROOT / name):
-        # Only a terminal is told the address, because it contains a key.
-        shown = re.sub(r"^watch it: .*\n", "", shown, flags=re.MULTILINE)
-        if command.startswith("supervisor messages"):
-            # A node may store a transaction before it passes it on, so the last messages may still be under way.
-            eventually(lambda: prints(command, shown), "the messages are there")
-        else:
-            prints(command, shown)

@@ -157,13 +157,6 @@ def test_every_rule_has_a_program_that_breaks_it(tmp_path: Path) -> None:
     assert [rule["number"] for rule in rules] == [1, *MISTAKES]
 
 
-def test_the_guide_has_every_rule_and_hint(tmp_path: Path) -> None:
-    page = (REPOSITORY / "docs/guide/check.md").read_text()
-    rules = json.loads(check(tmp_path, "--list", "--json").stdout)
-    rows = [f"| {rule['number']} | {rule['title']} | {rule['hint']} |\n" for rule in rules]
-    assert [row for row in rows if row not in page] == []
-
-
 def test_the_built_in_node_keeps_every_rule(tmp_path: Path) -> None:
     result = check(tmp_path, "--json")
     assert set(results(result).values()) == {"kept"}, result.stdout

@@ -66,7 +66,7 @@ def test_the_mend_of_the_guide_mends_the_example(folder):
     assert "in the middle of node-1's COPY" in result.stdout and "lacks v1, which node-1 had acknowledged" in result.stdout
     assert "/hunt/1.html#steps" in result.stderr
 
-    blocks = re.findall(r"```python\n(.*?)```", (REPOSITORY / "docs/guide/hunt.md").read_text(), re.S)
+    blocks = re.findall(r"```python\n(.*?)```", (REPOSITORY / "docs/guide/5-find-its-bug.md").read_text(), re.S)
     wrong, right = (textwrap.indent(block, " " * 20) for block in blocks)
     (folder / "node.py").write_text((folder / "node.py").read_text().replace(wrong, right))
     be_patient(folder)

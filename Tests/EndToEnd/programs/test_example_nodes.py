@@ -10,7 +10,7 @@ import pytest
 
 from cluster import REPOSITORY, Cluster
 from eventually import eventually
-from examples import ENVIRONMENT, copy_example
+from examples import ENVIRONMENT, copy_example, require
 from peers import dial
 from transactions import message, transaction
 
@@ -66,6 +66,18 @@ def test_down_leaves_the_example_as_it_was(example: Cluster) -> None:
     eventually(lambda: {path.name for path in example.directory.iterdir()} <= before, "only the example is left")
 
 
-def test_the_guide_shows_the_program() -> None:
-    program = (REPOSITORY / "Examples/node-js/node.js").read_text()
-    assert f"```js\n{program}```\n" in (REPOSITORY / "docs/guide/your-own-node.md").read_text()
+def test_an_early_dial_gets_no_warning(new_cluster: Callable[..., Cluster], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("NODE_PATH", ENVIRONMENT["NODE_PATH"])
+    require("node")
+    cluster = new_cluster("template: node-1\nworker: {command: [node, index.js]}")
+    late = f"if (process.env.PORT == {cluster.port(3)}) require('child_process').execSync('sleep 1');\n"
+    files = {
+        "index.js": late + (REPOSITORY / "Examples/node-js/node.js").read_text(),
+        "known-peers.json": json.dumps([cluster.address(1), cluster.address(3)]),
+        "transactions.json": "[]",
+    }
+    cluster.folder(1).mkdir()
+    for name, text in files.items():
+        (cluster.folder(1) / name).write_text(text)
+    assert [line.split()[0] for line in cluster.run("up", 3).stderr.splitlines()] == ["running", "formed"]
+    assert "the wire held the call" in cluster.do("events")

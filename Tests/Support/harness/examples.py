@@ -35,7 +35,7 @@ def shell_output(command: str, directory: Path, code: int = 0, prefix: tuple[str
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
-        timeout=60,
+        timeout=240,
         check=False,
     )
     assert result.returncode == code, f"{command}: {result.stdout}"

@@ -106,8 +106,8 @@ def test_each_story_gets_its_own_answer(store):
     store.story("0ms cut node-3 for 2s", "1ms write v1 at node-3", number=2)
     result = store.run(*AGAIN, *JUNIT)
     assert [line[:14] for line in result.stdout.splitlines()] == ["? hunt/1.story", "✓ hunt/2.story"]
-    assert "hunt/1.story: no fault has met a message or a process" in result.stderr
-    assert store.junit() == {"hunt/1.story": ("skipped", "no fault has met a message or a process"), "hunt/2.story": ("passed", "")}
+    assert "hunt/1.story: no fault has affected a message or a process" in result.stderr
+    assert store.junit() == {"hunt/1.story": ("skipped", "no fault has affected a message or a process"), "hunt/2.story": ("passed", "")}
 
 
 # Broken

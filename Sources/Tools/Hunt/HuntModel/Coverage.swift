@@ -16,28 +16,22 @@ package struct Coverage: Sendable {
         }
     }
 
-    /// If so many faults of links have all met nothing, the nodes do not talk where faults reach.
+    /// If so many faults of links have all had no effect, the nodes do not talk where faults reach.
     private static let maxIdleLinkFaults = 8
     /// Nodes keep crashing if they do in so many lives, and in most.
     private static let minCrashedLives = 3
     private static let maxCrashReasons = 10
-    /// A shorter wait for the first write may be no election, but just a slow start.
-    private static let minElectionTime: Duration = .seconds(1)
-
-    /// Whether one node at a time acknowledges writes.
-    package var hasLeader = false
-    /// The longest time that the program is known to need for choosing a leader.
-    private var electionTime: Duration?
-    /// The types of message that a fault can wait for.
-    package var types: [String] = []
-    /// The faults that a correct program has to survive; nil for the usual ones. Advice names no others.
-    package var fairFaults: [Fault.Kind]?
+    /// A message without a type is named by its first bytes, which may never repeat.
+    private static let maxTypes = 10_000
+    /// A verdict needs so many faults with an effect, or so many for each kind if that is fewer.
+    private static let minFaults = (all: 8, ofKind: 3)
+    static let noEffect = "no fault has affected a message or a process"
 
     package private(set) var lives = 0
     private var writes: [Outcome: Int] = [:]
     /// The acknowledged writes that a fault could have harmed.
     private var endangeredWrites = 0
-    /// Only faults that have met a message or a process.
+    /// Only faults that have affected a message or a process.
     private var faults: [Fault.Kind: Int] = [:]
     private var idleFaults: [Fault.Kind: Int] = [:]
     private var longestFault = Duration.zero
@@ -50,39 +44,46 @@ package struct Coverage: Sendable {
     private var crashedLives = 0
     /// The first crash with each reason, and how many there were.
     private var crashes: [(first: History.Crash, count: Int)] = []
+    /// For each checker, in how many lives it had no verdict, and why.
+    private var unchecked: [Int: (name: String, lives: Int, reason: String)] = [:]
+    /// Also counts the lives that have broken a promise.
+    private var checkedLives = 0
 
     package init() {}
 
     package var faultCount: Int { faults.values.reduce(0, +) }
 
-    /// Notes how long the nodes have been without one that acknowledges writes.
-    package mutating func noteElection(of time: Duration, among nodes: Int) {
-        if nodes > 1, time >= Self.minElectionTime { electionTime = time }
+    /// Notes which promises a life has put to the test.
+    package mutating func count(_ verdicts: [Verdict], of checkers: [any Checker]) {
+        checkedLives += 1
+        for case (let index, .unknown(let reason)) in verdicts.enumerated() {
+            unchecked[index] = (checkers[index].name, (unchecked[index]?.lives ?? 0) + 1, reason)
+        }
     }
 
     package mutating func count(_ history: History) {
         lives += 1
-        let met = history.faults.filter(\.hasMet)
-        for fault in met { faults[fault.kind, default: 0] += 1 }
+        let effective = history.faults.filter(\.hasMet)
+        for fault in effective { faults[fault.kind, default: 0] += 1 }
         for kind in history.faults.filter({ !$0.hasMet }).map(\.kind) + history.omittedFaults {
             idleFaults[kind, default: 0] += 1
         }
         for call in history.calls where !call.isRead {
             writes[call.outcome, default: 0] += 1
             // A kill also endangers what was written before it.
-            let isEndangered = met.contains { $0.time.lowerBound <= call.ended || $0.kind.kills }
+            let isEndangered = effective.contains { $0.time.lowerBound <= call.ended || $0.kind.kills }
             if call.isAcknowledged, isEndangered { endangeredWrites += 1 }
         }
-        longestFault = (met.map(\.length) + [longestFault]).max() ?? .zero
-        if let outage = met.filter(\.kind.isOutage).map(\.length).max() {
+        longestFault = (effective.map(\.length) + [longestFault]).max() ?? .zero
+        if let outage = effective.filter(\.kind.isOutage).map(\.length).max() {
             outages = Array((outages + [outage]).sorted(by: >).prefix(2))
         }
         restarts += history.restarts
-        cutsWithLosses += met.count { !$0.losses.isEmpty }
-        if hasLeader { leaderChanges += history.leaderChanges.count }
-        typesAtFaults.formUnion(
-            met.compactMap { $0.active.message?.name ?? $0.active.fault.race?.type }.filter(types.contains)
-        )
+        cutsWithLosses += effective.count { !$0.losses.isEmpty }
+        leaderChanges += history.leaderChanges.count
+        if typesAtFaults.count < Self.maxTypes {
+            typesAtFaults.formUnion(effective.compactMap { $0.active.message?.name ?? $0.active.fault.race?.type })
+        }
         count(history.crashes)
     }
 
@@ -99,17 +100,29 @@ package struct Coverage: Sendable {
 
     // MARK: The verdict
 
-    /// The reasons why these lives say too little about the program; none if they say enough.
-    package var doubts: [Doubt] { [untouched ?? unwritten, crashing, hurried].compactMap(\.self) }
-
-    private var untouched: Doubt? {
-        let idle = idleFaults.filter { !$0.key.isOfNode }.values.reduce(0, +)
-        let isTrafficMet = faults.keys.contains { !$0.isOfNode }
-        guard faults.isEmpty || !isTrafficMet && idle >= Self.maxIdleLinkFaults else { return nil }
-        guard idle > 0 else {
-            return Doubt("no fault has met a message or a process", advice: "Hunt for longer, or with other --faults")
+    /// Returns why these lives say too little about the program; nothing if they say enough.
+    ///
+    /// - Parameter profile: nil unless the lives are those of a search.
+    package func doubts(_ profile: Profile?) -> [Doubt] {
+        let never = unchecked.sorted { $0.key < $1.key }.map(\.value).filter { $0.lives == checkedLives }
+            .map { Doubt("\($0.name) was not checked: \($0.reason)") }
+        guard let profile else { return never }
+        let all = never + [untouched(profile) ?? unwritten, crashing, hurried(profile)].compactMap(\.self)
+        guard all.isEmpty, faultCount < min(Self.minFaults.all, Self.minFaults.ofKind * Set(profile.kinds).count) else {
+            return all
         }
-        let kinds = (fairFaults?.filter(\.isOfNode) ?? [.kill, .pause, .disk, .clock]).map(\.rawValue)
+        let reason = "only \(ReadableText.count(faultCount, "fault")) had an effect"
+        return [Doubt(reason, advice: "Hunt for longer, with --seconds")]
+    }
+
+    private func untouched(_ profile: Profile) -> Doubt? {
+        let idle = idleFaults.filter { !$0.key.isOfNode }.values.reduce(0, +)
+        let isTrafficAffected = faults.keys.contains { !$0.isOfNode }
+        guard faults.isEmpty || !isTrafficAffected && idle >= Self.maxIdleLinkFaults else { return nil }
+        guard idle > 0 else {
+            return Doubt(Self.noEffect, advice: "Hunt for longer, or with other --faults")
+        }
+        let kinds = (profile.fairKinds?.filter(\.isOfNode) ?? [.kill, .pause, .disk, .clock]).map(\.rawValue)
         return Doubt(
             "no fault has touched any traffic between the nodes",
             advice: "See what the nodes send each other with: supervisor up && supervisor messages\n"
@@ -133,9 +146,10 @@ package struct Coverage: Sendable {
         )
     }
 
-    private var hurried: Doubt? {
+    private func hurried(_ profile: Profile) -> Doubt? {
         // The story that has measured the election does not count, so it takes two.
-        guard let electionTime, !outages.isEmpty, leaderChanges < 2, outages.count(where: { $0 >= electionTime }) < 2
+        guard let electionTime = profile.electionTime, !outages.isEmpty, !profile.hasLeader || leaderChanges < 2,
+            outages.count(where: { $0 >= electionTime }) < 2
         else { return nil }
         return Doubt(
             "the faults were too short for this program, which takes \(ReadableText.span(electionTime)) to choose a leader",
@@ -151,12 +165,14 @@ package struct Coverage: Sendable {
         return ReadableText.list([ReadableText.count(writes[.acknowledged] ?? 0, "acknowledged write")] + kinds)
     }
 
-    /// How the program was shaken, and how not; a line each.
-    package var lines: [String] {
+    /// Returns what the faults have done to the program, and what not; a line each.
+    package func lines(_ profile: Profile) -> [String] {
+        let untouchedTypes = untouchedTypes(profile)
+        let suggestsPower = profile.wantedKinds == Fault.Kind.usual && profile.obstacles[.disk] == nil
         let leader =
             leaderChanges == 0 ? "the leader never changed" : "the leader changed \(ReadableText.times(leaderChanges))"
         let shaken = [
-            hasLeader ? leader : nil, ReadableText.count(restarts, "restart"),
+            profile.hasLeader ? leader : nil, ReadableText.count(restarts, "restart"),
             "\(ReadableText.count(writes[.refused] ?? 0, "write")) refused, \(writes[.unknown] ?? 0) left open",
             faults.isEmpty ? nil : "the longest fault took \(ReadableText.span(longestFault))",
         ]
@@ -166,9 +182,12 @@ package struct Coverage: Sendable {
             faults[.power].map {
                 "files have lost unsynchronised data in \(cutsWithLosses) of \(ReadableText.count($0, "power cut"))"
             },
-            idle == 0 ? nil : "not counted: \(ReadableText.count(idle, "fault")) that met no message and no process",
+            idle == 0 ? nil : "not counted: \(ReadableText.count(idle, "fault")) that had no effect",
             untouchedTypes.isEmpty
                 ? nil : "types of message at which no fault has begun yet: \(ReadableText.few(untouchedTypes))",
+            suggestsPower
+                ? "not tried: power cuts, which lose what was not synchronised; add them with --faults usual,power"
+                : nil,
         ].compactMap(\.self)
     }
 
@@ -180,23 +199,38 @@ package struct Coverage: Sendable {
         }
     }
 
-    package var members: JSONObject {
+    /// Returns a sentence for each promise that some lives could not check, unless ``doubts(_:)`` will name it.
+    package func notesOnUnchecked(isBroken: Bool) -> [String] {
+        unchecked.sorted { $0.key < $1.key }.map(\.value).filter { $0.lives < checkedLives || isBroken }
+            .map { "\($0.name) was not checked in \($0.lives) of \(ReadableText.lives(checkedLives)): \($0.reason)" }
+    }
+
+    package func members(_ profile: Profile?) -> JSONObject {
         var counts = JSONObject()
         for kind in Fault.Kind.allCases { counts[kind.rawValue] = faults[kind].map(JSONValue.integer) }
         return [
             "lives": .integer(lives), "writes": .integer(writes[.acknowledged] ?? 0), "faults": .object(counts),
             "shaken": [
-                "leader_changes": hasLeader ? .integer(leaderChanges) : .null, "restarts": .integer(restarts),
+                "leader_changes": profile?.hasLeader == true ? .integer(leaderChanges) : .null,
+                "restarts": .integer(restarts),
                 "writes_refused": .integer(writes[.refused] ?? 0), "writes_open": .integer(writes[.unknown] ?? 0),
                 "longest_fault_seconds": .seconds(longestFault.seconds),
                 "power_cuts_with_losses": .integer(cutsWithLosses),
-                "idle_faults": .integer(idleFaults.values.reduce(0, +)), "untouched_types": .strings(untouchedTypes),
+                "idle_faults": .integer(idleFaults.values.reduce(0, +)),
+                "untouched_types": .strings(untouchedTypes(profile)),
             ],
             "crashes": .array(crashes.map { ["reason": .string($0.first.reason), "count": .integer($0.count)] }),
         ]
     }
 
-    private var untouchedTypes: [String] { types.filter { !typesAtFaults.contains($0) } }
+    private func untouchedTypes(_ profile: Profile?) -> [String] {
+        guard let profile, profile.canTrigger else { return [] }
+        return profile.census.types.filter { !typesAtFaults.contains($0) }
+    }
+}
+
+extension ReadableText {
+    package static func lives(_ count: Int) -> String { "\(count) \(count == 1 ? "life" : "lives")" }
 }
 
 extension Fault.Kind {

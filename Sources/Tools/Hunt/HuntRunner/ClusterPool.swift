@@ -7,13 +7,11 @@ import Posix
 
 /// The clusters of a hunt. It makes another whenever a life needs one, and watches the machine for its ``Crowd``.
 final class ClusterPool {
-    /// Each trap of a race takes a connection to the daemon.
+    /// Each trap of a race takes a connection to the daemon. Under a lower limit for all lives, the crowd does not grow.
     private static let descriptorsPerLife = 160
 
     private(set) var clusters: [HuntedCluster] = []
     var crowd: Crowd
-    /// Applied to each new cluster before it starts.
-    var prepare: (HuntedCluster) -> Void = { _ in }
 
     private let setup: HuntSetup
     private let loop: HuntLoop
@@ -35,7 +33,6 @@ final class ClusterPool {
         let cluster = try HuntedCluster(setup, like: clusters.first, loop)
         for warning in cluster.mesh.warnings where clusters.isEmpty { setup.invocation.console.note(warning) }
         clusters.append(cluster)
-        prepare(cluster)
         try cluster.start()
         return cluster
     }

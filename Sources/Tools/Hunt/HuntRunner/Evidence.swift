@@ -15,8 +15,6 @@ struct Evidence {
     let sentences: [String]
     /// The same for a long story, with only the witnesses and the faults next to them.
     let outline: [String]
-    /// The life's ``Judge/longestLull``.
-    let longestLull: Duration
     /// Whether an overloaded machine may have caused the breach: requests timed out while all processors were busy.
     let mayBeOverload: Bool
     /// The document of the page.
@@ -25,7 +23,7 @@ struct Evidence {
     /// Call this before the life's cluster is reset.
     init(of breach: Breach, in life: Life, _ setup: HuntSetup) throws(Failure) {
         let (plan, layout) = (setup.plan, life.cluster.mesh.layout)
-        (self.breach, longestLull) = (plan.dialect.qualified(breach, in: life.history), life.judge.longestLull)
+        self.breach = plan.dialect.qualified(breach, in: life.history)
         mayBeOverload = breach.restsOnTimeout && life.wasMachineBusy
         history = life.history.json(keep: plan.keep.name, breach: breach)
         let steps = life.history.sentences(witnesses: breach.witnesses, writes: plan.keep.needs.writes)

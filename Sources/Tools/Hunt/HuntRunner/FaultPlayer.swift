@@ -34,7 +34,7 @@ final class FaultPlayer {
     /// Begins a fault. Of a hold and a race it only keeps the record, because traps carry them out.
     func begin(_ planned: Fault, numbered index: Int, leader: Int, at message: HeldMessage?) -> ActiveFault {
         var fault = ActiveFault(planned, leader: leader, message: message)
-        fault.traffic = cluster.traffic
+        fault.traffic = cluster.profile.traffic
         let kind = planned.kind
         if kind == .power, fault.nodes.isEmpty { fault.nodes = Array(cluster.nodes) }
         let (others, wasDead) = (faults(kind, on: fault.nodes), dead)

@@ -7,7 +7,7 @@ import Posix
 extension Hunt {
     func again(_ names: ArraySlice<String>) throws(Failure) {
         let lives =
-            try invocation.arguments.number(Self.times, in: 1...100_000, of: invocation.verb) ?? StorySearch.trialLives
+            try invocation.arguments.number(Self.times, in: 1...100_000, of: invocation.verb) ?? Shrinker.repetitions
         let files = names.isEmpty ? try StoryFile.all(in: setup.layout) : names.map { StoryFile($0, in: setup.layout) }
         if files.isEmpty {
             throw Failure(
@@ -20,28 +20,26 @@ extension Hunt {
         for (file, story) in try files.map({ file throws(Failure) in (file, try file.load()) }) {
             line.show { "running \(file.path) \(ReadableText.count(lives, "time"))" }
             let earlier = report.stories.count
-            let result = Result { () throws(Failure) in try self.trial(of: story, in: file, lives: lives) }
+            let result = Result { () throws(Failure) in try self.run(story, in: file, lives: lives) }
             report.duration = MonotonicClock.now() - start
-            // A breach is shown and saved even if Ctrl-C has come before the last life.
-            let broken = report.stories.dropFirst(earlier).first { $0.trial.breaches > 0 }?.trial
-            if let broken { try show(broken, of: file) }
-            let trial = try result.get()
-            if broken == nil { try show(trial, of: file) }
+            // The lives that have ended are shown even if Ctrl-C has come before the last one.
+            if report.stories.count > earlier { try show(report.stories[earlier], of: lives) }
+            try result.get()
         }
     }
 
-    private func trial(of story: Story, in file: StoryFile, lives: Int) throws(Failure) -> Trial {
+    private func run(_ story: Story, in file: StoryFile, lives: Int) throws(Failure) {
         if !setup.plan.traits.canCompare, story.requests.contains(where: { $0.expectation != nil }) {
             throw Failure(.configuration, "\(file.path) has a step cas, but hunt.yaml has no request cas")
         }
         var setup = setup
         (setup.cluster.nodes, setup.clusterCount) = (story.nodes, min(setup.clusterCount, lives))
         setup.kinds = story.faults.map(\.kind)
-        return try Hunter.with(setup) { hunter throws(Failure) in
-            hunter.loop.everySecond(line.refresh)
+        try Hunter.with(setup, line) { hunter throws(Failure) in
+            let obstacles = hunter.profile.obstacles
             for fault in story.faults {
                 guard
-                    let reason = hunter.obstacles[fault.kind] ?? fault.trigger.flatMap({ _ in hunter.obstacles[.hold] })
+                    let reason = obstacles[fault.kind] ?? fault.trigger.flatMap({ _ in obstacles[.hold] })
                 else { continue }
                 throw Failure(
                     .configuration,
@@ -50,32 +48,46 @@ extension Hunt {
             }
             let earlier = report.stories
             while true {
-                let trial = try hunter.trial(of: story, lives: lives) { trial, life in
-                    report.stories = earlier + [(file, trial)]
-                    report.count(life.verdicts, of: setup.plan.checkers)
+                var entry = HuntReport.Entry(file: file, story: story)
+                var wantsMore: Bool { entry.evidence == nil || !invocation.arguments.has(Self.slow) }
+                try hunter.run { running in
+                    wantsMore && entry.trial.lives + running.count < lives
+                        ? Attempt(story, for: .repetition(candidate: 0)) : nil
+                } wants: { _ in
+                    wantsMore
+                } ended: { life throws(Failure) in
+                    entry.trial.count(isBroken: life.breach != nil, life.history)
+                    if let breach = life.breach {
+                        if entry.evidence == nil { entry.evidence = try Evidence(of: breach, in: life, setup) }
+                        hunter.giveSecondChance(to: life, accusedOf: breach)
+                    }
+                    report.stories = earlier + [entry]
+                    report.coverage.count(life.verdicts, of: setup.plan.checkers)
                     report.coverage.count(life.history.crashes)
-                    if let breach = life.breach { hunter.giveSecondChance(to: life, accusedOf: breach) }
                     report.isUnconfirmed = hunter.hasSuspect
-                    return trial.breaches == 0 || !invocation.arguments.has(Self.slow)
                 }
                 try noteRemarks(hunter)
-                if hunter.isSuspectPending, let breach = trial.evidence?.breach {
+                if hunter.isSuspectPending, let breach = entry.evidence?.breach {
                     try print("\(file.path): \(ReadableText.onOneLine(breach.text))")
                 }
-                if try isConfirmed(hunter) { return trial }
+                if try isConfirmed(hunter) { return }
                 report.stories = earlier
             }
         }
     }
 
-    private func show(_ trial: Trial, of file: StoryFile) throws(Failure) {
-        guard let evidence = trial.evidence else {
-            if let gap = trial.gap { report.notes.append("\(file.path): \(gap)") }
-            let mark = trial.gap == nil && report.doubts.isEmpty ? style(.good, "✓ ") : style(.caution, "? ")
-            return try print("\(mark)\(file.path): no promise broken in \(HuntReport.lives(trial.lives))")
+    /// - Parameter lives: how many were asked for.
+    private func show(_ entry: HuntReport.Entry, of lives: Int) throws(Failure) {
+        let path = entry.file.path
+        let trial = entry.trial
+        guard let evidence = entry.evidence else {
+            if let gap = trial.gap { report.notes.append("\(path): \(gap)") }
+            let isClear = trial.lives == lives && trial.gap == nil && report.doubts.isEmpty
+            let mark = isClear ? style(.good, "✓ ") : style(.caution, "? ")
+            return try print("\(mark)\(path): no promise broken in \(ReadableText.lives(trial.lives))")
         }
-        try print(style(.bad, "✗ ") + "\(file.path) breaks the promise \(trial.breaches) of \(trial.lives) times")
+        try print(style(.bad, "✗ ") + "\(path) breaks the promise \(trial.breaches) of \(trial.lives) times")
         try print(HuntReport.steps(evidence.sentences, style))
-        try file.save(evidence)
+        try entry.file.save(evidence)
     }
 }

@@ -8,14 +8,14 @@ import Posix
 // an invariant (a promise). HuntModel decides, Workload has the clients, and this target drives them.
 //
 //     Hunt            the verb: searches, or runs saved stories again; HistoryFiles checks histories from anywhere
-//     Survey          finds the program's Habits before the first fault
+//     Survey          begins the program's Profile before the first fault; each life adds to it
 //     Hunter          runs lives side by side, in as many clusters of a ClusterPool as its Crowd admits
-//     StoryGenerator  draws the stories, from the seed and from what the lives have shown
+//     StoryGenerator  draws the stories, from the seed and the Profile, each by a Strategy
 //     Life            one run: a reset, then WarmUp, StoryPlayer, and reads until the Judge has decided
 //     StoryPlayer     makes the faults; StoryClients make the requests, and a RacePlayer orders the messages of a race
 //     Judge           asks the Checkers what is wrong, and Waits whether it has been wrong for long enough
-//     Coverage        counts what the faults have met, and decides between "not broken" and "unknown"
-//     StorySearch     finds a short story that repeats the breach, with a Shrinker
+//     Coverage        counts what the faults have affected, and decides between "not broken" and "unknown"
+//     Shrinker        finds a short story that repeats the breach, among Candidates
 //     Evidence        the steps in words and the page, which a StoryFile saves and a HuntReport prints
 
 extension Verb {
@@ -158,12 +158,14 @@ final class Hunt {
         let suspect = try hunter.awaitSuspect()
         report.isUnconfirmed = false
         guard let (isCleared, time) = suspect else { return true }
-        let (took, settle) = (ReadableText.duration(seconds: time.seconds), ReadableText.trimmed(hunter.settle.seconds))
+        let (took, settle) = (
+            ReadableText.duration(seconds: time.seconds), ReadableText.trimmed(hunter.profile.settle.seconds)
+        )
         guard isCleared else {
             try print("  the first cluster was still wrong \(took) after healing")
             return true
         }
-        setup.plan.settle = hunter.settle
+        setup.plan.settle = hunter.profile.settle
         tell(
             "withdrawn: the nodes were only slow, and kept the promise \(took) after healing; "
                 + "going on with `settle: \(settle)s`, which you can add to hunt.yaml"
@@ -175,10 +177,10 @@ final class Hunt {
 
     private func conclude() throws(Failure) {
         line.clear()
-        if report.stories.isEmpty, report.coverage.lives > 0 { try print(report.summary(style)) }
+        if report.stories.isEmpty { try print(report.summary(style)) }
         for note in report.closingNotes { invocation.console.note(note) }
         if invocation.wantsJSON { try invocation.console.print(report.json) }
-        let broken = report.stories.filter { $0.trial.breaches > 0 }.map(\.file)
+        let broken = report.stories.filter { $0.evidence != nil }.map(\.file)
         guard let first = broken.first else {
             guard report.interruption == nil, case let doubts = report.doubts, !doubts.isEmpty else { return }
             throw Failure(

@@ -24,6 +24,8 @@ struct HuntSetup {
     let isClusterCountFixed: Bool
     /// What the cluster's directory holds when the hunt begins. A command that judges may put files beside these.
     let usersFiles: [String]
+    /// The strategies that a benchmark has switched off; nil outside of a benchmark.
+    let omittedStrategies: [Strategy]?
 
     init(_ invocation: Invocation) throws(Failure) {
         let (arguments, verb) = (invocation.arguments, invocation.verb)
@@ -52,6 +54,26 @@ struct HuntSetup {
         let names = plan.keep.needs.command == nil ? [] : try reporting(Directory.list(directory))
         usersFiles = names.map { Directory.resolved("\(directory)/\($0)") }.filter { $0.isBelow(directory) }
         kinds = try Self.kinds(named: arguments[Hunt.faults], of: verb) ?? plan.faults ?? Fault.Kind.usual
+        let omitted = getenv("SUPERVISOR_HUNT_WITHOUT").map { String(cString: $0).split(separator: ",") }
+        omittedStrategies = try omitted?.map { word throws(Failure) in
+            if let strategy = Strategy(rawValue: String(word)) { return strategy }
+            let known = Strategy.allCases.map(\.rawValue).joined(separator: ",")
+            throw Failure(.usage, "SUPERVISOR_HUNT_WITHOUT takes some of \(known), not \"\(word)\"")
+        }
+    }
+
+    /// The profile of a program that has not run yet.
+    var profile: Profile {
+        var profile = Profile(nodes: cluster.nodes, settle: plan.settle)
+        profile.wantedKinds = kinds
+        profile.fairKinds = plan.fairFaults?.kinds
+        profile.keys = plan.keys
+        profile.writesKeys = plan.traits.writesKeys
+        profile.compares = plan.traits.canCompare
+        profile.reads = plan.keep.needs.readsDuringFaults
+        profile.life = plan.life
+        profile.strategies.subtract(omittedStrategies ?? [])
+        return profile
     }
 
     private static func kinds(named list: String?, of verb: Verb) throws(Failure) -> [Fault.Kind]? {

@@ -15,6 +15,8 @@ final class HuntedCluster {
     /// How many crashes of one life are kept, and how many lines of a log are searched for an error.
     private static let maxCrashes = 100
     private static let searchedLogLines = 50
+    /// How long a new cluster may take to make its links.
+    private static let formationTime: Duration = .seconds(3)
     /// Longer than any fault, so that the hunt starts a killed node again, and not the restart policy.
     static let secondsDead = 3_600
 
@@ -25,11 +27,10 @@ final class HuntedCluster {
     let client: WorkloadClient
     let waiter: DaemonWaiter
     private let daemon: DaemonStart
-    /// How the nodes' messages travel. Datagrams are known only after ``lookForDatagrams()``.
-    var traffic: Traffic
+    /// The hunter's profile at the latest reset.
+    private(set) var profile: Profile
     /// The files that power cuts have spared, a sentence each.
     var notesOnPower: Set<String> = []
-    private(set) var habits: Set<Habit> = []
     /// The last event before the latest reset.
     private var eventCursor = 0
     private var isResting = false
@@ -55,7 +56,10 @@ final class HuntedCluster {
 
     init(_ mesh: TemporaryMesh, _ plan: HuntPlan, _ invocation: Invocation, _ huntLoop: HuntLoop) {
         let (transport, signals) = (huntLoop.transport, huntLoop.signals)
-        (self.mesh, self.plan, traffic) = (mesh, plan, mesh.plan.carrier.hasConnections ? .connections : .messages)
+        self.mesh = mesh
+        self.plan = plan
+        profile = Profile(nodes: mesh.plan.nodes, settle: plan.settle)
+        if !mesh.plan.carrier.hasConnections { profile.traffic = .messages }
         loop = transport.loop
         let console = invocation.console
         waiter = DaemonWaiter(invocation, mesh.layout, signals)
@@ -77,20 +81,16 @@ final class HuntedCluster {
         _ = try daemon.start().addNodes(AddNodes(.upTo(nodes.count)))
     }
 
-    func adapt(to survey: Survey) {
-        habits = survey.habits
-        client.countsRepeats = !habits.contains(.repeatsValues)
-        client.missingKeyAnswer = survey.missingKeyAnswer
-    }
-
     /// Starts the nodes anew, with empty folders.
     ///
-    /// - Parameters:
-    ///   - formation: how long to wait for the links.
-    ///   - faults: those that may follow. A slow disk and a power cut need calls on files to be intercepted, and a signal
-    ///     can then interrupt these.
-    func reset(formation: Duration, for faults: [Fault], done: @escaping (Result<ResetResult, Failure>) -> Void) {
+    /// - Parameter faults: those that may follow. A slow disk and a power cut need calls on files to be intercepted, and a
+    ///   signal can then interrupt these.
+    func reset(_ profile: Profile, for faults: [Fault], done: @escaping (Result<ResetResult, Failure>) -> Void) {
+        self.profile = profile
+        client.countsRepeats = !profile.habits.contains(.repeatsValues)
+        client.missingKeyAnswer = profile.missingKeyAnswer
         isResting = false
+        let formation = profile.formsLinks ? Self.formationTime : .zero
         let kinds = faults.map(\.kind)
         client.syncObserver = nil
         if kinds.contains(.power) {
@@ -145,11 +145,11 @@ final class HuntedCluster {
         return messages
     }
 
-    func lookForDatagrams() throws(Failure) {
-        guard traffic == .connections, try messages(after: 0).contains(where: { $0.marks.contains(.datagram) }) else {
-            return
-        }
-        traffic = .datagrams
+    /// Returns how the nodes' messages have travelled so far.
+    func traffic(isObserved: Bool) throws(Failure) -> Traffic {
+        guard mesh.plan.carrier.hasConnections else { return .messages }
+        guard isObserved else { return .connections }
+        return try messages(after: 0).contains { $0.marks.contains(.datagram) } ? .datagrams : .connections
     }
 
     /// Returns the crashes since the latest reset.
@@ -166,7 +166,7 @@ final class HuntedCluster {
         return crashes.suffix(Self.maxCrashes)
     }
 
-    /// Returns the failure of a program that does not do what hunt.yaml says, although it has met no fault.
+    /// Returns the failure of a program that does not do what hunt.yaml says, even without faults.
     ///
     /// - Parameter wait: how long the hunt has tried; nil if more time cannot help.
     func failure(_ problem: String, shownBy call: Call, afterWaiting wait: Duration? = nil, advice: String? = nil)
@@ -205,7 +205,7 @@ final class HuntedCluster {
         ReadableText.onOneLine(text.replacing(mesh.layout.directory, with: "."))
     }
 
-    /// Returns the traffic that faults have not reached, and what the programs have met outside the copy.
+    /// Returns the traffic that faults have not reached, and what the programs have used outside the copy.
     func remarks() throws(Failure) -> [String] {
         let status = try ControlClient(mesh.layout, waiter).status()
         return status.unreached + status.caveats + client.remarks + notesOnPower.sorted()

@@ -13,12 +13,14 @@ final class Life {
     /// How long after healing a life begins to measure the machine's load. Most lives end earlier, and save that work.
     private static let timeBeforeWatchingLoad: Duration = .seconds(1)
 
-    let story: Story
+    private(set) var attempt: Attempt
+    var story: Story { attempt.story }
+    private var isSuspended = false
     let cluster: HuntedCluster
     private(set) var member: Crowd.Member
     private let began = MonotonicClock.now()
     private var warmUp: WarmUp?
-    private var start: WarmUp.Start?
+    private(set) var start: WarmUp.Start?
     private var player: StoryPlayer?
     /// The last message of earlier lives.
     private var messageCursor = 0
@@ -36,8 +38,8 @@ final class Life {
     private(set) var judge: Judge
     /// The time from the reset to the story; nil if the cluster has not come so far.
     private(set) var startDuration: Duration?
-    var firstWriteDelay: Duration { start?.firstWriteDelay ?? .zero }
-    var timeOfLostWrites: Duration { start?.timeOfLostWrites ?? .zero }
+    /// The time from the reset until now, without any wait before the story.
+    var duration: Duration { (startDuration ?? .zero) + (MonotonicClock.now() - origin) }
     /// The beginning of the story, in microseconds since 1970.
     private(set) var storyStart: Int64 = 0
     /// The time from healing to the latest look or write.
@@ -47,13 +49,34 @@ final class Life {
     var history: History { observation.history }
     var breach: Breach? { if case .success(let breach) = result { breach } else { nil } }
 
-    /// - Parameter formation: how long to wait for the links of the new cluster.
-    init(_ story: Story, in cluster: HuntedCluster, _ waits: Waits, formation: Duration, as member: Crowd.Member) {
-        (self.story, self.cluster, self.member) = (story, cluster, member)
-        judge = Judge(cluster.plan.checkers, nodes: cluster.nodes.count, waits)
-        cluster.reset(formation: formation, for: story.faults) { [unowned self] in
-            proceed(after: $0, to: wasReset)
+    init(_ attempt: Attempt, in cluster: HuntedCluster, _ profile: Profile, as member: Crowd.Member) {
+        self.attempt = attempt
+        self.cluster = cluster
+        self.member = member
+        judge = Judge(cluster.plan.checkers, nodes: profile.nodes, attempt.isProbe ? profile.shortWaits : profile.waits)
+        cluster.reset(profile, for: story.faults) { [unowned self] in proceed(after: $0, to: wasReset) }
+    }
+
+    /// Lets the cluster go on starting, but keeps the story from beginning. Returns false if it has begun.
+    func suspend() -> Bool {
+        isSuspended = player == nil && result == nil
+        return isSuspended
+    }
+
+    /// Returns whether the nodes were started as another story needs them.
+    func isPrepared(for other: Story) -> Bool {
+        [Fault.Kind.disk, .power].allSatisfy { kind in
+            story.faults.contains { $0.kind == kind } == other.faults.contains { $0.kind == kind }
         }
+    }
+
+    /// Gives a suspended life another story.
+    func resume(with attempt: Attempt, _ profile: Profile, as new: Crowd.Member) {
+        self.attempt = attempt
+        judge.waits = attempt.isProbe ? profile.shortWaits : profile.waits
+        member = new
+        isSuspended = false
+        if start != nil { awaitTurn() }
     }
 
     /// Leaves the cluster to the next life.
@@ -86,13 +109,19 @@ final class Life {
 
     private func wasReset(_ reset: ResetResult) {
         messageCursor = reset.messageCursor
-        warmUp = WarmUp(cluster, judge.waits, habits: cluster.habits) { [unowned self] in
+        warmUp = WarmUp(cluster, judge.waits, habits: cluster.profile.habits) { [unowned self] in
             proceed(after: $0, to: wasWarmedUp)
         }
     }
 
     private func wasWarmedUp(_ start: WarmUp.Start) {
-        (self.start, startDuration, member.phase) = (start, MonotonicClock.now() - began, .awaitingQuiet)
+        self.start = start
+        startDuration = MonotonicClock.now() - began
+        if !isSuspended { awaitTurn() }
+    }
+
+    private func awaitTurn() {
+        member.phase = .awaitingQuiet
         if !member.needsQuiet { play() }
     }
 
@@ -174,10 +203,7 @@ final class Life {
         guard var found = breach, let sent = found.messages.last.flatMap({ Timestamp.microseconds(in: $0.time) }) else {
             return breach
         }
-        found.precedingFault = history.faults.filter { $0.time.lowerBound <= .microseconds(sent - storyStart) }
-            .sorted { $0.time.lowerBound < $1.time.lowerBound }.map(\.active.fault).last(
-                where: story.unrolled.faults.contains
-            )
+        found.precedingFault = story.latestFault(before: .microseconds(sent - storyStart), in: history)
         return found
     }
 }

@@ -16,12 +16,7 @@ struct Survey {
     private static let unwrittenKey = ClientRequest.key(Story.maxValue + 1)
     private static let unwrittenValue = "v\(Story.maxValue)"
 
-    private(set) var habits: Set<Habit> = []
-    /// How the program answers for a key that nobody has written, if it does so with an error.
-    private(set) var missingKeyAnswer: NodeAnswer?
-    /// Whether one node acknowledges all writes.
-    private(set) var hasLeader = false
-    private(set) var wasFormed = false
+    private(set) var profile: Profile
     private(set) var notes: [String] = []
 
     private let loop: HuntLoop
@@ -30,15 +25,16 @@ struct Survey {
     private let key = ClientRequest.key(1)
     private var plan: HuntPlan { cluster.plan }
 
-    /// - Parameter formation: how long to wait for the links of the new cluster.
-    init(of cluster: HuntedCluster, formation: Duration, _ waits: Waits, _ loop: HuntLoop) throws(Failure) {
+    init(of cluster: HuntedCluster, _ known: Profile, _ loop: HuntLoop) throws(Failure) {
+        profile = known
         (self.cluster, self.loop) = (cluster, loop)
         defer { cluster.cancel() }
-        wasFormed = try loop.wait { cluster.reset(formation: formation, for: [], done: $0) }.get().isFormed
+        profile.formsLinks = try loop.wait { cluster.reset(known, for: [], done: $0) }.get().isFormed
         var warmUp: WarmUp?
-        let first = try loop.wait { warmUp = WarmUp(cluster, waits, habits: Self.allHabits, done: $0) }
+        let first = try loop.wait { warmUp = WarmUp(cluster, known.waits, habits: Self.allHabits, done: $0) }
             .get()
         withExtendedLifetime(warmUp) {}
+        profile.startTime = first.firstWriteDelay
         if plan.keep.needs.finalReads { try surveyReads() }
         if plan.traits.canCompare, let value = first.history.initial {
             try surveyComparison(from: value, at: first.leader)
@@ -55,14 +51,16 @@ struct Survey {
         if plan.traits.readsKeys, let server = reads.firstIndex(where: \.isAcknowledged) {
             let read = try call(.read, key: Self.unwrittenKey, at: server + 1)
             if !read.isAcknowledged {
-                missingKeyAnswer = read.answer
+                profile.missingKeyAnswer = read.answer
                 note("a read of a missing key fails (\(read.answer.text))", "if it always means that", "missing", read)
             }
         }
         let failed = reads.filter { !$0.isAcknowledged }
-        let isHabit = failed.allSatisfy { $0.answer.isFromNode && missingKeyAnswer?.resembles($0.answer) != true }
+        let isHabit = failed.allSatisfy {
+            $0.answer.isFromNode && profile.missingKeyAnswer?.resembles($0.answer) != true
+        }
         guard let refusal = failed.first, isHabit else { return }
-        habits.insert(.readsAtLeaderOnly)
+        profile.habits.insert(.readsAtLeaderOnly)
         let verb = failed.count == 1 ? "serves" : "serve"
         notes.append(
             "\(ReadableText.few(failed.map(\.node))) \(verb) no reads (\(refusal.answer.text)), "
@@ -89,9 +87,9 @@ struct Survey {
         let writes = try loop.wait {
             cluster.client.callEverywhere({ [(.write("v\($0)"), key)] }, since: start, done: $0)
         }
-        hasLeader = writes.count > 1 && Set(writes.filter(\.isAcknowledged).map(\.node)).count == 1
+        profile.hasLeader = writes.count > 1 && Set(writes.filter(\.isAcknowledged).map(\.node)).count == 1
         if plan.traits.isAdjustable, let id = writes.lazy.flatMap(\.answer.values).first { surveyID(id) }
-        if hasLeader, let write = writes.first(where: { $0.outcome == .unknown && $0.answer.isFromNode }) {
+        if profile.hasLeader, let write = writes.first(where: { $0.outcome == .unknown && $0.answer.isFromNode }) {
             let finding =
                 "a write at a follower fails (\(write.answer.text)), and the hunt assumes that it may take effect"
             note(finding, "if it never does", "no", write)
@@ -117,13 +115,13 @@ struct Survey {
             throw cluster.failure("a read of one key shows several values", shownBy: read, advice: advice)
         }
         if let read = reads.first(where: { Set($0.answer.values).count < $0.answer.values.count }) {
-            habits.insert(.repeatsValues)
+            profile.habits.insert(.repeatsValues)
             notes.append(
                 "a read repeats values (\(read.answer.text)), so doubled writes go unnoticed; to check that, let `each` in hunt.yaml find each value once"
             )
         }
         if let word = reads.flatMap(\.answer.values).first(where: { !ClientRequest.isValue($0) }) {
-            habits.insert(.showsOtherWords)
+            profile.habits.insert(.showsOtherWords)
             let finding = "`each` also finds \(ReadableText.onOneLine(word)), so some invented values go unnoticed"
             if needs.lastingWrites { notes.append("\(finding); to check that, let it find only the values") }
         }
@@ -131,7 +129,7 @@ struct Survey {
         guard needs.lastingWrites, plan.traits.isAdjustable, !current.isEmpty,
             current.allSatisfy(first.earlier.isDisjoint)
         else { return }
-        habits.insert(.replacesValues)
+        profile.habits.insert(.replacesValues)
         notes.append(
             "a write replaces the value before it, so "
                 + (plan.traits.writesKeys

@@ -44,6 +44,10 @@ package struct Crowd: Sendable {
     private static let minIdleShare = 0.4
     private static let minFreeShare = 0.5
     private static let quietElections = 4
+    /// Slow starts that compete for the processors all end late. So these join beyond half the width only with room.
+    private static let slowStart: Duration = .seconds(3)
+    /// A cluster that has started before may fail to once, as when another process has taken one of its ports.
+    private static let maxFailedStarts = 3
 
     /// So many lives run whatever the load.
     package private(set) var width: Int
@@ -51,6 +55,7 @@ package struct Crowd: Sendable {
     package private(set) var grows: Bool
     private var hasRoom = false
     private var elections = 0
+    private var allowedFailures = 0
 
     package init(width: Int, grows: Bool) {
         (self.width, self.grows) = (width, grows)
@@ -61,12 +66,14 @@ package struct Crowd: Sendable {
     }
 
     /// Returns whether another life may begin.
-    package func admits(beside lives: [Member]) -> Bool {
+    package func admits(beside lives: [Member], startingIn time: Duration = .zero) -> Bool {
         if lives.contains(where: { $0.needsQuiet && ($0.phase == .awaitingQuiet || $0.phase == .playing) }) {
             return false
         }
         let starting = lives.count { $0.phase == .starting }
-        return lives.count < width || grows && hasRoom && lives.count < Self.maxLives && starting < 2 * width
+        let isSlow = grows && time >= Self.slowStart
+        if lives.count < width, !isSlow || starting < max(1, width / 2) { return true }
+        return grows && hasRoom && lives.count < Self.maxLives && starting < (isSlow ? 4 : 2) * width
     }
 
     /// Notes that a life begins.
@@ -91,6 +98,18 @@ package struct Crowd: Sendable {
         lives.contains(where: \.isNoisy) ? nil : lives.firstIndex { $0.phase == .awaitingQuiet }
     }
 
-    /// Notes that a cluster has failed to start beside so many others, although it has started alone.
-    package mutating func startFailed(beside others: Int) { (width, grows) = (min(width, others), false) }
+    package mutating func started() { allowedFailures = Self.maxFailedStarts }
+
+    /// Notes that a cluster has failed to start beside so many others, and returns whether to go on. The others may have
+    /// left it too little of the machine, so fewer run from now on.
+    package mutating func startFailed(beside others: Int) -> Bool {
+        guard allowedFailures > 0 else { return false }
+        if others == 0 {
+            allowedFailures -= 1
+        } else {
+            width = min(width, others)
+            grows = false
+        }
+        return true
+    }
 }

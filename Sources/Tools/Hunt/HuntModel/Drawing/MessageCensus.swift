@@ -18,7 +18,7 @@ struct MessageCensus: Sendable {
 
     mutating func count(_ messages: [NodeMessage]) {
         var previous: [String: NodeMessage] = [:]
-        // No fault meets the messages of Maelstrom's services.
+        // No fault affects the messages of Maelstrom's services.
         for message in messages where [message.from, message.to].allSatisfy({ NodeName.number(ofName: $0) != nil }) {
             hasMessages = true
             let before = previous.updateValue(message, forKey: message.from)

@@ -9,18 +9,51 @@ import Testing
         return life
     }
 
-    private func reasons(_ lives: [History], election: Duration = .zero) -> [String] {
-        var coverage = Coverage()
-        coverage.hasLeader = true
-        coverage.noteElection(of: election, among: 3)
-        for life in lives { coverage.count(life) }
-        return coverage.doubts.map(\.reason)
+    private var profile: Profile {
+        var profile = Profile(nodes: 3, settle: .seconds(10))
+        profile.hasLeader = true
+        return profile
     }
 
-    @Test func faultsThatMeetNothingProveNothing() {
+    /// Without kinds, no number of faults is too small.
+    private func reasons(_ lives: [History], election: Duration = .zero, kinds: [Fault.Kind] = []) -> [String] {
+        var profile = profile
+        profile.firstWriteDelay = election
+        profile.wantedKinds = kinds
+        var coverage = Coverage()
+        for life in lives { coverage.count(life) }
+        return coverage.doubts(profile).map(\.reason)
+    }
+
+    @Test func aFewFaultsAreNoGroundForAVerdict() {
+        let lives = Array(repeating: life([fault(.pause, 0...10)]), count: 8)
+        #expect(reasons(lives.dropLast(), kinds: Fault.Kind.usual) == ["only 7 faults had an effect"])
+        #expect(reasons(lives, kinds: Fault.Kind.usual).isEmpty)
+        #expect(reasons(lives.suffix(3), kinds: [.pause]).isEmpty)
+    }
+
+    @Test func aPromiseIsInDoubtOnlyIfNoLifeHasCheckedIt() {
+        var coverage = Coverage()
+        coverage.count([.unknown("no read")], of: [AcknowledgedChecker()])
+        #expect(coverage.doubts(nil).map(\.reason) == ["acknowledged was not checked: no read"])
+        coverage.count([.kept], of: [AcknowledgedChecker()])
+        #expect(coverage.doubts(nil).isEmpty)
+        #expect(coverage.notesOnUnchecked(isBroken: false) == ["acknowledged was not checked in 1 of 2 lives: no read"])
+    }
+
+    @Test func kindsThatCannotBeTriedAreNamedWithTheReason() {
+        var profile = profile
+        profile.obstacles = [.clock: "not here"]
+        #expect(profile.notesOnUntriedKinds == ["not tried: clock (not here)"])
+        profile.wantedKinds = [.kill, .reorder]
+        #expect(profile.kinds == [.kill])
+        #expect(profile.notesOnUntriedKinds == ["not tried: reorder (the nodes have sent no datagrams)"])
+    }
+
+    @Test func faultsWithoutEffectProveNothing() {
         let (idle, kill) = (life([fault(.cut, 0...10, hasMet: false)]), life([fault(.kill, 0...10)]))
         let untouched = ["no fault has touched any traffic between the nodes"]
-        #expect(reasons([life([])]) == ["no fault has met a message or a process"])
+        #expect(reasons([life([])]) == ["no fault has affected a message or a process"])
         #expect(reasons([idle]) == untouched)
         #expect(reasons([idle, kill]).isEmpty)
         #expect(reasons(Array(repeating: idle, count: 8) + [kill]) == untouched)
@@ -52,7 +85,8 @@ import Testing
 
     @Test func theSummarySaysHowTheProgramWasShaken() {
         var coverage = Coverage()
-        (coverage.hasLeader, coverage.types) = (true, ["COPY", "VOTE"])
+        var profile = profile
+        profile.countLife(with: broadcast("COPY", from: 1) + broadcast("VOTE", from: 1))
         let hold = Fault(kind: .hold, at: 0, length: 5, trigger: .init())
         let held = ActiveFault(hold, leader: 1, message: HeldMessage(from: 1, to: 2, name: "COPY"))
         var killed = life([fault(.kill, 0...250), fault(.cut, 0...999, hasMet: false)], by: 2)
@@ -61,19 +95,19 @@ import Testing
         coverage.count(life([History.PastFault(held, time: .zero ... .milliseconds(5), hasMet: true)]))
         #expect(coverage.tried == "2 acknowledged writes, 1 kill and 1 late message")
         #expect(
-            coverage.lines == [
+            coverage.lines(profile).dropLast() == [
                 "the leader changed once; 1 restart; 0 writes refused, 2 left open; the longest fault took 250 ms",
-                "not counted: 1 fault that met no message and no process",
+                "not counted: 1 fault that had no effect",
                 "types of message at which no fault has begun yet: VOTE",
             ]
         )
     }
 
     @Test func aLeaderStaysAwayLongerUntilAnotherTakesOver() throws {
-        var generator = StoryGenerator(seed: 1, nodes: 3)
-        generator.hasLeader = true
+        var generator = StoryGenerator(seed: 1)
+        var profile = profile
         func nextAbsence(within seconds: Int) -> ClientRequest? {
-            let stories = (0..<500).lazy.map { _ in generator.next(within: .seconds(seconds)) }
+            let stories = (0..<500).lazy.map { _ in generator.next(for: profile, within: .seconds(seconds)).story }
             return stories.first { $0.stepCount == 3 }?.requests.last
         }
         #expect(nextAbsence(within: 1) == nil)
@@ -82,8 +116,8 @@ import Testing
         #expect(second.leaderSearch == .init(wantsNew: true, timeout: 6_000))
         var history = life([fault(.cut, 0...4_001)], writeAt: 3_999, by: 2)
         history.calls[0].step = second
-        generator.sawLeaders(in: history)
-        #expect(generator.slowFailover == .seconds(4) && generator.tempo == 6_000)
+        profile.learn(from: history, lull: .zero)
+        #expect(profile.slowFailover == .seconds(4) && profile.tempo == 6_000)
         #expect(nextAbsence(within: 60) == nil)
     }
 }

@@ -47,6 +47,22 @@ import Testing
         #expect(!crowd.admits(beside: lives(5, starting: 0)))
     }
 
+    @Test func slowStartsDoNotCompeteForABusyMachine() {
+        var crowd = Crowd(width: 4, grows: true)
+        #expect(
+            [1, 2].map { crowd.admits(beside: lives(2, starting: $0), startingIn: .seconds(10)) } == [true, false]
+        )
+        crowd.saw(roomy)
+        #expect(crowd.admits(beside: lives(12, starting: 12), startingIn: .seconds(10)))
+    }
+
+    @Test func onlyAProgramThatHasStartedMayFailToAFewTimes() {
+        var crowd = Crowd(width: 4, grows: true)
+        #expect(crowd.startFailed(beside: 0) == false)
+        crowd.started()
+        #expect((1...4).map { _ in crowd.startFailed(beside: 0) } == [true, true, true, false])
+    }
+
     @Test func noneJoinsWithoutRoomOrAfterAFailedStart() {
         for room in [Crowd.Room(idleShare: 0.3, freeShare: 1), Crowd.Room(idleShare: 1, freeShare: 0.4)] {
             var crowd = Crowd(width: 4, grows: true)
@@ -54,7 +70,8 @@ import Testing
             #expect(!crowd.admits(beside: lives(4, starting: 0)))
         }
         var crowd = Crowd(width: 4, grows: true)
-        crowd.startFailed(beside: 2)
+        crowd.started()
+        _ = crowd.startFailed(beside: 2)
         crowd.saw(roomy)
         #expect(crowd.admits(beside: lives(1, starting: 0)) && !crowd.admits(beside: lives(2, starting: 0)))
     }

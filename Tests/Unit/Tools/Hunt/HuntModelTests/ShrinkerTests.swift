@@ -3,43 +3,71 @@ import Testing
 @testable import HuntModel
 
 @Suite struct ShrinkerTests {
-    private struct Program: Laboratory {
-        var hasTime = true
-        /// In how many of four lives a story breaks the promise.
-        let breaches: (Story) -> Int
-
-        func firstBreaking(of stories: inout [Story]) -> (story: Story, breach: Breach)? {
-            stories = Array(stories.drop { breaches($0) == 0 })
-            return stories.isEmpty ? nil : (stories.removeFirst(), Breach(of: "equal", .convergence, ""))
-        }
-
-        func breaks(_ story: Story, atLeast needed: Int, of lives: Int) -> Bool { breaches(story) >= needed }
-    }
-
+    private let profile = Profile(nodes: 3, settle: .seconds(10))
     private let story = Story(
         nodes: 3,
         requests: (1...40).map { ClientRequest(at: $0, value: "v\($0)", node: .leader) },
         faults: [.cut, .kill, .pause].map { Fault(kind: $0, at: 0, length: 500, roles: [.leader]) }
     )
 
-    private func shrunk(by program: Program, isStrict: Bool = true) -> Story {
-        var shrinker = Shrinker(program, isStrict: isStrict)
-        return shrinker.shrink((story, Breach(of: "equal", .convergence, ""))) { _ in }
+    /// Plays a whole shrinking with four clusters.
+    ///
+    /// - Parameter breaches: in how many of four lives an attempt breaks the promise.
+    private func shrink(_ story: Story, life: Duration = .milliseconds(100), breaches: (Attempt) -> Int)
+        -> (result: Candidate, told: Duration?, ended: Duration)
+    {
+        let breach = Breach(of: "equal", .convergence, "")
+        var shrinker = Shrinker(Attempt(story, for: .search), breach, took: life, lull: .zero, profile)
+        var running: [(attempt: Attempt, end: Duration)] = []
+        var lives = [story: 1]
+        var time = Duration.zero
+        var told: Duration?
+        repeat {
+            time += .milliseconds(100)
+            shrinker.advance(to: time)
+            for (attempt, end) in running where end <= time && shrinker.wants(attempt) {
+                let isBroken = lives[attempt.story, default: 0] % 4 < breaches(attempt)
+                lives[attempt.story, default: 0] += 1
+                _ = shrinker.count(attempt, isBroken ? breach : nil, took: life)
+            }
+            running.removeAll { $0.end <= time || !shrinker.wants($0.attempt) }
+            if told == nil, shrinker.isTimeToTell { told = time }
+            while running.count < 4, let next = shrinker.next(beside: running.map(\.attempt)) {
+                running.append((next, time + life))
+            }
+        } while !running.isEmpty
+        return (shrinker.candidates[shrinker.result], told, time)
     }
 
-    @Test func onlyWhatTheBreachNeedsRemains() {
-        let program = Program { story in
-            story.faults.contains { $0.kind == .kill }
-                && Set(story.requests.map(\.value)).isSuperset(of: ["v7", "v33"]) ? 4 : 0
+    @Test func onlyWhatTheBreachNeedsRemains() throws {
+        let (result, told, ended) = shrink(story) {
+            $0.story.faults.contains { $0.kind == .kill }
+                && Set($0.story.requests.map(\.value)).isSuperset(of: ["v7", "v33"]) ? 4 : 0
         }
         let text = "nodes 3\n0ms kill leader for 20ms\n7ms write v7 at leader\n33ms write v33 at leader\n"
-        #expect(shrunk(by: program).text(comments: []) == text)
+        #expect(result.story.text(comments: []) == text)
+        #expect(result.trial.lives == 10 && result.trial.breaches == 10)
+        #expect(try #require(told) < ended)
     }
 
     @Test func aShorterStoryThatRepeatsBadlyIsRefused() {
-        let program = Program { min(4, $0.requests.count) }
-        #expect(shrunk(by: program).requests.count == 4)
-        #expect(shrunk(by: program, isStrict: false).requests.count == 2)
+        #expect(shrink(story) { $0.story.requests.count }.result.story.requests.count == 4)
+    }
+
+    @Test func aStoryThatNeverRepeatsWellStillGetsShorter() {
+        let result = shrink(story, life: .seconds(1)) { $0.story.requests.contains { $0.value == "v33" } ? 2 : 0 }
+            .result
+        #expect(result.story.stepCount < 10 && result.trial.lives == 10)
+    }
+
+    @Test func aStoryThatNeedsTheShortenedWaitsIsNoFinding() {
+        #expect(shrink(story, life: .seconds(1)) { $0.isProbe || $0.story == story ? 4 : 0 }.result.story == story)
+    }
+
+    @Test(arguments: [5, 12, 25]) func aSlowProgramGetsItsStoryAndItsEndInTime(seconds: Int) throws {
+        let (result, told, ended) = shrink(story, life: .seconds(seconds)) { $0.story.faults.isEmpty ? 0 : 4 }
+        #expect(result.story.faults.count == 1 && result.repetitions.lives >= 4)
+        #expect(try #require(told) < .seconds(45) && ended < .seconds(90))
     }
 
     @Test func theFirstGuessHasTheWitnessesAndTheNearestFault() throws {
@@ -73,33 +101,30 @@ import Testing
         var witness = call(0...1, write: "v2")
         witness.step = lucky.requests[1]
         let breach = Breach(of: "acknowledged", .convergence, "", witnesses: [witness])
-        let guesses = lucky.orderedGuesses(from: breach, types: ["COPY"], mayHold: true, timeout: 900)
+        var profile = profile
+        profile.countLife(with: broadcast("COPY", from: 1))
+        let guesses = lucky.orderedGuesses(from: breach, profile)
         #expect(
             guesses.map { $0.text(comments: []) } == [
-                "nodes 3\n0ms cut leader for 60ms on 1 COPY and wait 900ms\n0ms write v2 at leader\n",
+                "nodes 3\n0ms cut leader for 60ms on 1 COPY and wait 1120ms\n0ms write v2 at leader\n",
                 "nodes 3\n0ms cut leader for 60ms\n20ms write v1 at leader\n"
-                    + "60ms hold for 100ms on 1 COPY and wait 900ms\n61ms write v2 at leader\n",
+                    + "60ms hold for 100ms on 1 COPY and wait 1120ms\n61ms write v2 at leader\n",
             ]
         )
     }
 
     @Test func aLuckyRaceIsPlayedInRounds() throws {
         let race = try Story(parsing: "nodes 3\n0ms race for 1s on 1 VOTE then first to second")
-        var shrinker = Shrinker(Program { $0.rounds }, isStrict: true)
-        #expect(shrinker.firstSteady(of: [race]) { $0.steadier(using: [], tempo: 60) }?.story.rounds == 4)
+        #expect(shrink(race) { $0.story.faults == race.faults ? $0.story.rounds : 0 }.result.story.rounds == 4)
     }
 
     @Test func aSeriesShrinksToItsOneFault() {
-        var generator = StoryGenerator(seed: 1, nodes: 3)
-        generator.tempo = 1_000
-        let series = [generator.next(), generator.next()][1]
+        var profile = profile
+        profile.startTime = .seconds(1)
+        var draw = StoryDraw(profile, seed: "1")
+        let series = draw.series()
         let culprit = series.faults[series.faults.count / 2].kind
-        var shrinker = Shrinker(Program { $0.faults.contains { $0.kind == culprit } ? 4 : 0 }, isStrict: true)
-        let short = shrinker.shrink((series, Breach(of: "equal", .convergence, ""))) { _ in }
+        let short = shrink(series) { $0.story.faults.contains { $0.kind == culprit } ? 4 : 0 }.result.story
         #expect(series.faults.count > 8 && short.faults.map(\.kind) == [culprit] && short.requests.isEmpty)
-    }
-
-    @Test func withoutTimeTheStoryStays() {
-        #expect(shrunk(by: Program(hasTime: false) { _ in 4 }) == story)
     }
 }

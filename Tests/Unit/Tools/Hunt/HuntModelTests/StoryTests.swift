@@ -15,20 +15,26 @@ import Testing
         #expect(story.text(comments: []) == text)
     }
 
-    private func stories(seed: UInt64 = 1, nodes: Int = 5, _ change: (inout StoryGenerator) -> Void = { _ in })
+    private func stories(
+        seed: UInt64 = 1,
+        nodes: Int = 5,
+        within seconds: Int = 60,
+        _ change: (inout Profile) -> Void = { _ in }
+    )
         -> [Story]
     {
-        var generator = StoryGenerator(seed: seed, nodes: nodes)
+        var profile = Profile(nodes: nodes, settle: .seconds(60))
         let types = ["VOTE", "VOTE", "two words"] + Array(repeating: "APPEND", count: 50)
-        generator.saw(Story(nodes: nodes), History(), types.enumerated().flatMap { broadcast($1, from: $0 % 2 + 1) })
-        change(&generator)
-        return (0..<250).map { _ in generator.next() }
+        profile.countLife(with: types.enumerated().flatMap { broadcast($1, from: $0 % 2 + 1) })
+        change(&profile)
+        var generator = StoryGenerator(seed: seed)
+        return (0..<250).map { _ in generator.next(for: profile, within: .seconds(seconds)).story }
     }
 
     @Test(arguments: [2, 3, 5]) func everyDrawnStoryIsReadBackFromItsText(nodes: Int) throws {
         let drawn = stories(nodes: nodes) {
-            ($0.kinds, $0.keys, $0.reads, $0.hasLeader) = (Fault.Kind.allCases, 3, nodes == 2, nodes > 2)
-            ($0.compares, $0.tempo) = (nodes == 3, nodes == 2 ? 1_000 : 60)
+            ($0.wantedKinds, $0.keys, $0.reads, $0.hasLeader) = (Fault.Kind.allCases, 3, nodes == 2, nodes > 2)
+            ($0.compares, $0.startTime, $0.traffic) = (nodes == 3, nodes == 2 ? .seconds(1) : .zero, .datagrams)
         }
         for story in drawn { #expect(try Story(parsing: story.text(comments: ["one\ntwo"])) == story) }
         #expect(Set(drawn.flatMap(\.faults).map(\.kind)) == Set(Fault.Kind.allCases))
@@ -43,31 +49,27 @@ import Testing
 
     @Test func aSlowProgramGetsManyFaultsInALife() {
         func faults(fixed: Bool) -> Int {
-            stories { ($0.tempo, $0.isTempoFixed) = (1_000, fixed) }.prefix(40).flatMap(\.faults).count
+            stories { if fixed { $0.life = .seconds(1) } else { $0.startTime = .seconds(1) } }.prefix(40).flatMap(
+                \.faults
+            ).count
         }
         #expect(faults(fixed: false) > 5 * faults(fixed: true))
     }
 
     @Test func noSeriesBeginsNearTheEndOfTheSearch() {
         func mostFaults(within seconds: Int) -> Int? {
-            var generator = StoryGenerator(seed: 1, nodes: 3)
-            generator.tempo = 1_000
-            return (0..<12).map { _ in generator.next(within: .seconds(seconds)).faults.count }.max()
+            stories(within: seconds) { $0.startTime = .seconds(1) }.prefix(12).map(\.faults.count).max()
         }
         #expect(mostFaults(within: 19) == 1)
         #expect(mostFaults(within: 20) ?? 0 > 4)
     }
 
-    @Test func aStoryThatShowsSomethingNewGetsSequels() {
-        func sequels(showing messages: [NodeMessage]) -> Int {
-            var generator = StoryGenerator(seed: 1, nodes: 3)
-            generator.saw(Story(nodes: 3), History(), broadcast("A", from: 1) + broadcast("B", from: 1))
-            let story = (0..<20).map { _ in generator.next() }[10]
-            generator.saw(story, History(), messages)
-            return (0..<40).count { _ in Set(generator.next().faults).isStrictSuperset(of: story.faults) }
+    @Test func aStrategyThatIsOffDrawsNothing() {
+        let drawn = stories {
+            $0.startTime = .seconds(1)
+            $0.strategies = []
         }
-        #expect(sequels(showing: broadcast("A", from: 2) + broadcast("B", from: 2)) == 0)
-        #expect(sequels(showing: broadcast("A", from: 1) + broadcast("B", from: 1) + broadcast("A", from: 1)) == 3)
+        #expect(drawn.allSatisfy { $0.faults.count == 1 })
     }
 
     @Test func electionsRaceOnceTheLeaderHasChanged() throws {
@@ -76,7 +78,7 @@ import Testing
             life.firstLeader = "node-1"
             let drawn = stories {
                 $0.hasLeader = true
-                $0.sawLeaders(in: life)
+                $0.learn(from: life, lull: .zero)
             }
             return drawn.filter { $0.faults.count > 4 && $0.faults.allSatisfy { $0.kind == .race } }
         }
@@ -105,14 +107,14 @@ import Testing
     }
 
     @Test func onlyRacesAreDrawnEvenWithoutTypes() {
-        var generator = StoryGenerator(seed: 1, nodes: 2)
-        generator.kinds = [.race, .race]
-        #expect(generator.next().faults.map(\.kind) == [.race])
+        var profile = Profile(nodes: 2, settle: .seconds(1))
+        profile.wantedKinds = [.race, .race]
+        #expect(stories { $0 = profile }[0].faults.map(\.kind) == [.race])
     }
 
     @Test func thePlainestStaleReadUsesOnlyAllowedFaults() {
-        var generator = StoryGenerator(seed: 1, nodes: 3)
-        (generator.reads, generator.kinds) = (true, [.cut, .kill])
+        var profile = Profile(nodes: 3, settle: .seconds(1))
+        (profile.reads, profile.wantedKinds) = (true, [.cut, .kill])
         let text = """
             nodes 3
             0ms cut node-3 for 20ms
@@ -124,25 +126,28 @@ import Testing
             "node-x",
             with: "node-1"
         )
-        #expect(generator.staleReadStories.map { $0.text(comments: []) } == [text, mirrored])
+        #expect(Story.staleReads(profile).map { $0.text(comments: []) } == [text, mirrored])
     }
 
     @Test func aSlowClientGetsFewerRequests() {
         func rate(_ time: Duration) -> Double {
-            let drawn = stories { ($0.tempo, $0.requestTime) = (1_000, time) }
+            let drawn = stories { ($0.startTime, $0.requestTime) = (.seconds(1), time) }
             return Double(drawn.flatMap(\.requests).count) / Double(drawn.map(\.end).reduce(0, +))
         }
         #expect(rate(.milliseconds(300)) < rate(.milliseconds(1)) / 3)
     }
 
     @Test func eachWriteHasAValueOfItsOwn() {
-        for story in stories(nodes: 3, { ($0.tempo, $0.reads, $0.compares) = (400, true, true) }) {
+        for story in stories(nodes: 3, { ($0.startTime, $0.reads, $0.compares) = (.milliseconds(400), true, true) }) {
             #expect(Set(story.requests.compactMap(\.value)).count == story.writeCount)
         }
     }
 
     @Test func clientsReadAtANodeThatIsCutOff() {
-        for story in stories(nodes: 3, { ($0.kinds, $0.reads, $0.canTrigger) = ([.cut], true, false) }).prefix(16) {
+        for story in stories(
+            nodes: 3,
+            { ($0.wantedKinds, $0.reads, $0.obstacles) = ([.cut], true, [.hold: "no wire"]) }
+        ).prefix(16) {
             let cut = story.faults[0]
             let during = story.requests.filter { (cut.at...cut.at + cut.length).contains($0.at) }
             #expect(during.contains { $0.value != nil && !cut.roles.contains($0.node) })

@@ -1,12 +1,13 @@
 /// Draws races.
-extension StoryGenerator {
+extension StoryDraw {
     /// Whether silencing the leader is known to cause an election whose messages can race.
     var canRaceElections: Bool {
-        kinds.contains(.race) && nodes > 2 && failoverTimeout != nil && hasContestedTypes
+        profile.kinds.contains(.race) && profile.nodes > 2 && profile.failoverTimeout != nil
+            && !profile.census.contestedTypes.isEmpty
     }
 
     /// A story for each of the usual races in an election; none if no election is known.
-    package var elections: [Story] { canRaceElections ? elections(of: racingTypes.first) : [] }
+    var elections: [Story] { canRaceElections ? elections(of: racingTypes.first) : [] }
 
     /// Returns a story of several elections, one after the other, with a race in each.
     ///
@@ -15,22 +16,27 @@ extension StoryGenerator {
         let type = pick([racingTypes.first, racingTypes.first, rare(among: racingTypes, orAny: false)])
         var unusual = elections(of: type)[0]
         unusual.faults[0].race?.moves = anyMoves(among: audience(without: .leader))
-        var story = Story(nodes: nodes)
+        var story = Story(nodes: profile.nodes)
         for election in (elections(of: type) + [unusual]).shuffled(using: &random) {
-            guard story.faults.isEmpty || .milliseconds(story.end + election.end) <= Self.minTimeForSeries else {
+            guard story.faults.isEmpty || .milliseconds(story.end + election.end) <= Self.maxSeriesTime else {
                 break
             }
-            story = story.followed(by: election, within: failoverTimeout ?? tempo)
+            story = story.followed(by: election, within: profile.failoverTimeout ?? profile.tempo)
         }
         return story
     }
 
     /// Returns a race for an episode with writes and other faults.
     mutating func race(within span: Milliseconds) -> Fault {
-        let silenced = nodes > 2 ? pick([nil, nil, pick(roles)]) : nil
-        let type = rare(among: pick([racingTypes, census.contestedTypes]), orAny: false)
+        let silenced = profile.nodes > 2 ? pick([nil, nil, pick(profile.roles)]) : nil
+        let type = rare(among: pick([racingTypes, profile.census.contestedTypes]), orAny: false)
         var race = pick(
-            Race.usual(of: type, among: nodes, audience(without: silenced), mayRestart: kinds.contains(.kill))
+            Race.usual(
+                of: type,
+                among: profile.nodes,
+                audience(without: silenced),
+                mayRestart: profile.kinds.contains(.kill)
+            )
         )
         if pick([true, false, false]) { race.moves = anyMoves(among: audience(without: silenced)) }
         return Fault(
@@ -43,10 +49,15 @@ extension StoryGenerator {
     }
 
     private func elections(of type: String?) -> [Story] {
-        Race.usual(of: type, among: nodes, audience(without: .leader), mayRestart: kinds.contains(.kill)).map { race in
-            let length = (failoverTimeout ?? tempo) / 2
+        Race.usual(
+            of: type,
+            among: profile.nodes,
+            audience(without: .leader),
+            mayRestart: profile.kinds.contains(.kill)
+        ).map { race in
+            let length = (profile.failoverTimeout ?? profile.tempo) / 2
             return Story(
-                nodes: nodes,
+                nodes: profile.nodes,
                 faults: [Fault(kind: .race, at: 0, length: length, roles: [.leader], race: race)]
             )
         }
@@ -54,19 +65,20 @@ extension StoryGenerator {
 
     /// The types with which a node may ask for votes, the rarest first.
     private var racingTypes: [String] {
-        let broadcasts = census.contestedTypes.filter(census.isBroadcast)
-        return broadcasts.isEmpty ? census.contestedTypes : broadcasts
+        let broadcasts = profile.census.contestedTypes.filter(profile.census.isBroadcast)
+        return broadcasts.isEmpty ? profile.census.contestedTypes : broadcasts
     }
 
     /// Returns the parties besides the rivals. A silenced leader comes last: it never stands for election, so it can wait.
     private func audience(without silenced: Role?) -> [Race.Party] {
-        (0..<max(0, nodes - (silenced == nil ? 2 : 3))).map { .other($0 + 1) } + (silenced == .leader ? [.leader] : [])
+        (0..<max(0, profile.nodes - (silenced == nil ? 2 : 3))).map { .other($0 + 1) }
+            + (silenced == .leader ? [.leader] : [])
     }
 
     private mutating func anyMoves(among audience: [Race.Party]) -> [Race.Move] {
         let parties = [.first, .second] + audience
-        return (0..<number(in: 0...2 * nodes - 2)).map { _ in
-            if kinds.contains(.kill), number(in: 1...6) == 1 { return .restart(pick(parties)) }
+        return (0..<number(in: 0...2 * profile.nodes - 2)).map { _ in
+            if profile.kinds.contains(.kill), number(in: 1...6) == 1 { return .restart(pick(parties)) }
             let sender = pick([Race.Party.first, .second])
             return .pass(from: sender, to: pick(parties.filter { $0 != sender }))
         }

@@ -1,5 +1,5 @@
-/// Draws episodes: a few faults, and the requests of clients that aim at them.
-extension StoryGenerator {
+/// Draws episodes: a few faults, and requests around them.
+extension StoryDraw {
     /// A power cut comes no earlier, so that clients can write before it.
     static let minPowerCutTime: Milliseconds = 10
 
@@ -19,20 +19,22 @@ extension StoryGenerator {
             // A fault that waits for its message needs a request that causes one.
             if fault.trigger?.timeout != nil { times.append(fault.at) }
         }
-        var aimed: [ClientRequest] = []
+        var awaited: [ClientRequest] = []
         // A power cut takes what was written last. Without a slow disk, it would hardly ever come during a sync.
         for cut in faults where cut.kind == .power {
-            let role = cut.roles.first(where: roles.contains) ?? roles[0]
-            aimed.append(ClientRequest(at: cut.at - 1, value: "v", node: role, isAwaited: true))
+            let role = cut.roles.first(where: profile.roles.contains) ?? profile.roles[0]
+            awaited.append(ClientRequest(at: cut.at - 1, value: "v", node: role, isAwaited: true))
             guard pick([true, false]) else { continue }
             faults.append(Fault(kind: .disk, at: 0, length: cut.at + cut.length, roles: [role], amount: 100))
         }
         // An election can take much longer than a fault, so some faults continue until a new leader has taken over.
-        if let timeout = failoverTimeout, let fault = faults.first(where: \.removesLeader), pick([true, false, false]) {
-            aimed += failover(at: fault.at + 2, within: timeout)
+        if let timeout = profile.failoverTimeout, let fault = faults.first(where: \.removesLeader),
+            pick([true, false, false])
+        {
+            awaited += failover(at: fault.at + 2, within: timeout)
         }
         var requests = times.sorted().map { request(at: $0) }
-        requests += rivals(of: requests) + aimed + faults.flatMap { staleReads(during: $0) }
+        requests += rivals(of: requests) + awaited + faults.flatMap { staleReads(during: $0) }
         faults += faults.flatMap(otherSenders)
         add(requests, faults, to: &story, at: start)
     }
@@ -41,7 +43,7 @@ extension StoryGenerator {
     func add(_ requests: [ClientRequest], _ faults: [Fault], to story: inout Story, at start: Milliseconds) {
         for (place, var request) in zip((story.requests.count + 1)..., requests) {
             (request.at, request.value) = (start + request.at, request.value.map { _ in "v\(place)" })
-            if hasKeyForEachWrite { request.key = ClientRequest.key(place + 1) }
+            if profile.hasKeyForEachWrite { request.key = ClientRequest.key(place + 1) }
             story.requests.append(request)
         }
         for var fault in faults {
@@ -55,16 +57,16 @@ extension StoryGenerator {
     func failover(at time: Milliseconds, within timeout: Milliseconds) -> [ClientRequest] {
         let seeking = ClientRequest(at: time + 1, value: "v", seeking: .init(wantsNew: true, timeout: timeout))
         return [ClientRequest(at: time, value: "v", node: .leader), seeking]
-            + (reads ? [ClientRequest(at: time + 2, value: nil, node: .formerLeader)] : [])
+            + (profile.reads ? [ClientRequest(at: time + 2, value: nil, node: .formerLeader)] : [])
     }
 
     /// Returns a request whose value, if it has one, is still to be numbered.
     private mutating func request(at time: Milliseconds) -> ClientRequest {
-        let value = reads && pick([true, false]) ? nil : "v"
-        let node = hasLeader && value != nil && pick([true, false]) ? .leader : pick(roles)
-        let key = hasKeyForEachWrite ? 1 : number(in: 1...keys)
+        let value = profile.reads && pick([true, false]) ? nil : "v"
+        let node = profile.hasLeader && value != nil && pick([true, false]) ? .leader : pick(profile.roles)
+        let key = profile.hasKeyForEachWrite ? 1 : number(in: 1...profile.keys)
         var request = ClientRequest(at: time, value: value, key: ClientRequest.key(key), node: node)
-        if compares, value != nil, pick([true, false]) { request.expectation = .latest }
+        if profile.compares, value != nil, pick([true, false]) { request.expectation = .latest }
         return request
     }
 
@@ -73,18 +75,22 @@ extension StoryGenerator {
     private mutating func rivals(of requests: [ClientRequest]) -> [ClientRequest] {
         requests.filter { $0.value != nil && number(in: 1...($0.expectation == nil ? 8 : 2)) == 1 }.map { request in
             var rival = request
-            if pick([true, false]) { rival.node = pick(roles) }
+            if pick([true, false]) { rival.node = pick(profile.roles) }
             return rival
         }
     }
 
     /// Returns a write that a fault keeps from a node, and reads at that node, where a stale answer is then likely.
     private mutating func staleReads(during fault: Fault) -> [ClientRequest] {
-        guard reads, nodes > 1, fault.kind != .clock, fault.kind != .race, fault.trigger == nil else { return [] }
-        let victim = fault.roles.last ?? pick(roles)
-        let others = roles.filter { $0 != victim && !(fault.kind.isOutage && fault.roles.contains($0)) }
+        guard profile.reads, profile.nodes > 1, fault.kind != .clock, fault.kind != .race, fault.trigger == nil else {
+            return []
+        }
+        let victim = fault.roles.last ?? pick(profile.roles)
+        let others = profile.roles.filter { $0 != victim && !(fault.kind.isOutage && fault.roles.contains($0)) }
         guard !others.isEmpty else { return [] }
-        let (key, writer) = (ClientRequest.key(number(in: 1...keys)), others.contains(.leader) ? .leader : pick(others))
+        let (key, writer) = (
+            ClientRequest.key(number(in: 1...profile.keys)), others.contains(.leader) ? .leader : pick(others)
+        )
         // A node that stands still can answer only afterwards.
         let isAway = fault.kind.isOfNode && fault.kind.isOutage
         return [

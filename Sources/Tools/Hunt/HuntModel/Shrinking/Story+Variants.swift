@@ -8,30 +8,14 @@ extension Story {
 
     package var stepCount: Int { requests.count + faults.count }
     /// Whether the story has too many faults to try each alone.
-    package var isSeries: Bool { faults.count > Self.maxSuspects }
+    var isSeries: Bool { faults.count > Self.maxSuspects }
 
-    /// Returns stories that widen the moment which this one hits only by luck.
-    ///
-    /// - Parameters:
-    ///   - kinds: the faults that may be added.
-    ///   - tempo: about how long the program takes to choose a leader.
-    package func steadier(using kinds: [Fault.Kind], tempo: Milliseconds) -> [Story] {
-        // The order of a race does not depend on its times.
-        if stepCount == 1, faults.first?.kind == .race {
-            return rounds == 1 ? [changed { $0.rounds = Self.steadyRounds }] : []
-        }
-        let slower = retimed { 2 * $0 }
-        // Whether a fault hits the leader may be chance. After an election that makes no difference.
-        let patient = faults.first.map { first in retimed { $0 > first.at ? $0 + 3 * tempo : $0 } }
-        let longer = changingEachFault { $0.length *= 3 }.prefix(Self.maxSuspects)
-        let late = changed { $0.faults.append(Fault(kind: .delay, at: 0, length: end + 100, amount: 40)) }
-        return [inTurn(tempo: tempo)] + (kinds.contains(.delay) ? [late] : [])
-            + [slower, patient].compactMap(\.self) + longer
-    }
+    var inRounds: Story { changed { $0.rounds = Self.steadyRounds } }
+    var withSlowLinks: Story { changed { $0.faults.append(Fault(kind: .delay, at: 0, length: end + 100, amount: 40)) } }
 
     /// Returns a copy that sends its requests one after the other, and retries each write until a node acknowledges it.
     /// The writes then succeed even if a fault hits the leader and causes an election.
-    package func inTurn(tempo: Milliseconds) -> Story {
+    func inTurn(tempo: Milliseconds) -> Story {
         changed { story in
             for (index, request) in requests.enumerated() where request.leaderSearch == nil {
                 story.requests[index].isAwaited = true
@@ -42,7 +26,7 @@ extension Story {
     }
 
     /// Of a story with many faults: each third of its time, and then two thirds.
-    package var periods: [Story] {
+    var periods: [Story] {
         guard isSeries else { return [] }
         return [(2, 3), (1, 2), (0, 1), (1, 3), (0, 2)].map { from, to in
             let period = end * from / 3...end * to / 3
@@ -89,13 +73,7 @@ extension Story {
     }
 
     var withSimplerFaults: [Story] {
-        // A race ends by itself, so its length is only a limit.
-        changingEachFault { if $0.kind != .race { $0.length = min($0.length, Fault.moment) } }
-            + changingEachFault { $0.trigger?.nth = 1 }
-            + changingEachFault { if $0.kind == .power { $0.amount = 0 } }
-            + changingEachFault { $0.race?.count = 1 }
-            // The other moves of a race stay. Without one of them it often still breaks the promise, but only by luck.
-            + changingEachFault { $0.race?.moves.removeAll(where: \.isRestart) }
+        faults.indices.flatMap { index in faults[index].simpler.map { fault in changed { $0.faults[index] = fault } } }
     }
 
     /// False if the story waits for a new leader but has no fault. No election would happen, and the wait would time
@@ -110,5 +88,25 @@ extension Story {
         var story = self
         change(&story)
         return story
+    }
+}
+
+extension Fault {
+    /// The fault without one of its details.
+    var simpler: [Fault] {
+        let changes: [(inout Fault) -> Void] = [
+            // A race ends by itself, so its length is only a limit.
+            { if $0.race == nil { $0.length = min($0.length, Self.moment) } },
+            { $0.trigger?.nth = 1 },
+            { if $0.kind == .power { $0.amount = 0 } },
+            { $0.race?.count = 1 },
+            // The other moves of a race stay. Without one of them it often still breaks the promise, but only by luck.
+            { $0.race?.moves.removeAll(where: \.isRestart) },
+        ]
+        return changes.compactMap { change in
+            var fault = self
+            change(&fault)
+            return fault == self ? nil : fault
+        }
     }
 }

@@ -6,7 +6,7 @@ extension Story {
     private static let holdTime: Milliseconds = 100
 
     /// Returns the guesses, beginning with those that have a single fault.
-    package func guesses(from breach: Breach) -> [Story] {
+    func guesses(from breach: Breach) -> [Story] {
         if rounds > 1 { return [] }
         let witnesses = witnesses(of: breach)
         guard let last = witnesses.last else { return breach.precedingFault.map { guesses(from: $0) } ?? [] }
@@ -28,21 +28,20 @@ extension Story {
     }
 
     /// Returns the whole story with fewer requests: only the witnesses, and only those up to the last witness.
-    package func cautiousGuesses(from breach: Breach) -> [Story] {
+    func cautiousGuesses(from breach: Breach) -> [Story] {
         guard case let witnesses = witnesses(of: breach), let last = witnesses.last else { return [] }
         return [changed { $0.requests = witnesses }, changed { $0.requests.removeAll { $0.at > last.at } }]
     }
 
     /// Returns guesses that name an order where this story has hit a moment by luck. Either a fault begins at the message
     /// that the first witness causes, or the witness comes while the next message is held.
-    ///
-    /// - Parameters:
-    ///   - types: those of the messages, the rarest first.
-    ///   - timeout: how long to wait for a message.
-    package func orderedGuesses(from breach: Breach, types: [String], mayHold: Bool, timeout: Milliseconds) -> [Story] {
-        guard case let witnesses = witnesses(of: breach), let first = witnesses.first else { return [] }
+    func orderedGuesses(from breach: Breach, _ profile: Profile) -> [Story] {
+        guard profile.canTrigger, case let witnesses = witnesses(of: breach), let first = witnesses.first else {
+            return []
+        }
+        let types = profile.census.typesByRarity
         let triggers = (types.isEmpty ? [nil] : types.prefix(Self.maxGuessedTypes).map(Optional.some)).map {
-            Fault.Trigger(type: $0, timeout: timeout)
+            Fault.Trigger(type: $0, timeout: 1_000 + 2 * profile.tempo)
         }
         let suspects = suspects(near: witnesses).filter { $0.kind != .race }.prefix(2)
         let interrupted = suspects.flatMap { fault in
@@ -53,7 +52,7 @@ extension Story {
             }
         }
         let earlier = suspects.filter { $0.at < first.at && $0.kind != .hold }
-        let overtaking = (mayHold ? earlier : []).flatMap { fault in
+        let overtaking = (profile.kinds.contains(.hold) ? earlier : []).flatMap { fault in
             triggers.map { trigger in
                 var fault = fault
                 fault.length = max(1, min(fault.length, first.at - 1 - fault.at))
@@ -65,6 +64,34 @@ extension Story {
             }
         }
         return (interrupted + overtaking).map(\.hurried)
+    }
+
+    /// Returns the simplest stories of a stale read: they cut a node off, write to another, and read from the first. The
+    /// original life may have hit the short lag of normal replication, which rarely happens twice.
+    ///
+    /// A program may have a leader that its clients cannot see, and that stops serving when it is cut off. It is usually
+    /// the first or the last node, so both are tried as the reader.
+    static func staleReads(_ profile: Profile) -> [Story] {
+        guard profile.reads, let first = profile.roles.first, let last = profile.roles.last, first != last else {
+            return []
+        }
+        return ([(first, last)] + (profile.hasLeader ? [] : [(last, first)])).flatMap { writer, reader in
+            let requests = [
+                ClientRequest(at: 1, value: "v1", node: writer), ClientRequest(at: 2, value: nil, node: reader),
+            ]
+            let deaf = (profile.hasLeader ? [writer] : profile.roles.filter { $0 != reader }).map {
+                Fault(kind: .oneway, at: 0, length: Fault.moment, roles: [$0, reader])
+            }
+            return [[Fault(kind: .cut, at: 0, length: Fault.moment, roles: [reader])], deaf]
+                .filter { profile.kinds.contains($0[0].kind) }
+                .map { Story(nodes: profile.nodes, requests: requests, faults: $0).inTurn(tempo: profile.tempo) }
+        }
+    }
+
+    /// Returns the fault of this story that had begun last at a time of a life.
+    package func latestFault(before time: Duration, in history: History) -> Fault? {
+        history.faults.filter { $0.time.lowerBound <= time }.sorted { $0.time.lowerBound < $1.time.lowerBound }
+            .map(\.active.fault).last(where: unrolled.faults.contains)
     }
 
     /// Returns the guesses for a breach that messages show: the fault before them, alone and with its neighbours.

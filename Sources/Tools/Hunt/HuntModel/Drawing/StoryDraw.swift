@@ -1,0 +1,70 @@
+import Basics
+
+/// Draws random stories that fit a program.
+struct StoryDraw {
+    /// Most episodes take the program's tempo, and some a multiple.
+    private static let stretches = [1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 2, 2, 2, 2, 4, 4, 4, 10]
+    private static let maxStretch: Milliseconds = 8_000
+    /// A program with this tempo counts as slow to start. A series lasts `seriesLength` times the tempo.
+    static let minSeriesTempo: Milliseconds = 400
+    private static let seriesLength = 6
+    private static let spansInSeries: [Milliseconds] = [60, 60, 150, 150, 150, 400, 400, 1_000]
+    /// A series may take so long to play and to check, so none begins closer to the end of a search.
+    static let maxSeriesTime: Duration = .seconds(20)
+
+    let profile: Profile
+    var random: SeededGenerator
+    private(set) var used: Set<Strategy> = []
+
+    init(_ profile: Profile, seed: String) {
+        self.profile = profile
+        random = SeededGenerator(seed: seed.stableHash)
+    }
+
+    /// Notes that the story uses a strategy. Returns false if that is switched off.
+    mutating func use(_ strategy: Strategy) -> Bool {
+        if profile.strategies.contains(strategy) { used.insert(strategy) }
+        return used.contains(strategy)
+    }
+
+    /// Returns a story of one episode, which is easy to shrink.
+    mutating func episode(maxFaults: Int) -> Story {
+        let usual = max(profile.life == nil ? minSpan : 0, profile.tempo)
+        let stretched = min(profile.tempo * pick(Self.stretches), Self.maxStretch)
+        let span = stretched > usual && use(.stretches) ? stretched : usual
+        let drawn = maxFaults == 1 ? 1 : number(in: 1...maxFaults)
+        let count = drawn > 1 && use(.mixtures) ? drawn : 1
+        var story = Story(nodes: profile.nodes)
+        addEpisode(to: &story, at: 0, span: span, faults: count, requests: profile.reads ? 12...30 : 4...16)
+        return story
+    }
+
+    /// Returns a story of many short episodes.
+    mutating func series() -> Story {
+        var story = Story(nodes: profile.nodes)
+        var time = 0
+        while time < min(Self.maxStretch, Self.seriesLength * max(profile.tempo, Self.minSeriesTempo)) {
+            let span = max(minSpan, min(profile.tempo, pick(Self.spansInSeries)))
+            let before = story.faults.count
+            addEpisode(to: &story, at: time, span: span, faults: pick([1, 1, 2]), requests: 0...1)
+            // A killed node needs time to start. Until then the cluster may serve nobody, and faults would be wasted.
+            time = story.end + (story.faults[before...].contains(where: \.kind.kills) ? profile.tempo / 2 : 0)
+        }
+        return story
+    }
+
+    /// Returns a story that keeps the leader away until another takes over; nil if no allowed fault can do that.
+    func absence(within limit: Milliseconds) -> Story? {
+        guard let kind = [.cut, .silence, .pause, .kill].first(where: profile.kinds.contains) else { return nil }
+        var story = Story(nodes: profile.nodes)
+        let fault = Fault(kind: kind, at: 0, length: Fault.moment, roles: [.leader])
+        add(failover(at: 1, within: limit), [fault], to: &story, at: 0)
+        return story
+    }
+
+    /// The shortest episode that leaves its requests enough time. A client may start a JVM for each.
+    private var minSpan: Milliseconds { min(Profile.tempo(within: profile.requestTime * 10), 2_500) }
+
+    mutating func number(in range: ClosedRange<Int>) -> Int { Int.random(in: range, using: &random) }
+    mutating func pick<Value>(_ values: [Value]) -> Value { values[number(in: 0...values.count - 1)] }
+}

@@ -1,0 +1,153 @@
+import ControlAPI
+
+/// All that a hunt knows about the program: what the user has said, and what the lives have shown so far.
+///
+/// The stories, the waits and the verdict depend on the program only through this value.
+package struct Profile: Sendable {
+    /// The possible tempos. The program's speed only chooses among them, so that a seed means the same from run to run.
+    static let tempos: [Milliseconds] = [60, 150, 400, 1_000, 2_500, 5_000, 10_000, 20_000]
+    private static let failoverTimeouts: ClosedRange<Milliseconds> = 2_000...120_000
+    /// A shorter wait for the first write may be no election, but just a slow start.
+    private static let minElectionTime: Duration = .seconds(1)
+    /// Messages are read in the first so many lives, and then in one of so many.
+    private static let censusInterval = 16
+
+    // MARK: What the user has said
+
+    package let nodes: Int
+    package var wantedKinds = Fault.Kind.usual
+    /// The faults that a correct program has to survive; nil for the usual ones. Advice names no others.
+    package var fairKinds: [Fault.Kind]?
+    package var keys = 1
+    /// Whether a write can name its key.
+    package var writesKeys = false
+    /// Whether some writes are compare-and-sets.
+    package var compares = false
+    /// Whether clients also read while the faults last.
+    package var reads = false
+    /// The `life` of hunt.yaml.
+    package var life: Duration?
+    package var strategies = Set(Strategy.allCases)
+    /// The time that the nodes get to agree. It grows if they turn out to be slow, unless the user has chosen it.
+    package private(set) var settle: Duration
+    /// How far a clock may be ahead. The kernel's timers do not move with it, so a correct program that sleeps until a
+    /// date oversleeps by as much.
+    let maxClockLead: Duration
+
+    // MARK: What a cluster without faults has shown
+
+    package var habits: Set<Habit> = []
+    /// How the program answers for a key that nobody has written, if it does so with an error.
+    package var missingKeyAnswer: NodeAnswer?
+    /// Whether one node at a time acknowledges writes.
+    package var hasLeader = false
+    /// Whether the nodes link without being asked. Otherwise no life waits for the links.
+    package var formsLinks = true
+    package var traffic = Traffic.connections
+    /// Why kinds of fault are not possible.
+    package var obstacles: [Fault.Kind: String] = [:]
+    /// The time from a reset until all nodes have a first write.
+    package var startTime = Duration.zero
+    /// The part of the start in which the nodes were ready, but acknowledged no write.
+    package var firstWriteDelay = Duration.zero
+    /// The part of the start that was spent on acknowledged writes which did not reach all nodes.
+    package var timeOfLostWrites = Duration.zero
+    package var requestTime = Duration.zero
+
+    // MARK: What later lives have shown
+
+    package private(set) var lives = 0
+    private(set) var census = MessageCensus()
+    private(set) var hasLeaderChanged = false
+    /// How long a new leader has taken, if that was longer than the usual faults.
+    package private(set) var slowFailover: Duration?
+    /// The longest time in which nothing changed, and after which the nodes still came to agree.
+    private var longestLull = Duration.zero
+
+    package init(nodes: Int, settle: Duration) {
+        self.nodes = nodes
+        self.settle = settle
+        maxClockLead = settle / 2
+    }
+
+    /// Whether the messages of the life that ends next are worth reading for their types.
+    package var wantsMessages: Bool {
+        canTrigger && (lives < Self.censusInterval || lives.isMultiple(of: Self.censusInterval))
+    }
+
+    /// - Parameter messages: empty if they were not read.
+    package mutating func countLife(with messages: [NodeMessage]) {
+        lives += 1
+        census.count(messages)
+    }
+
+    /// Learns from a life that has kept the promise how long the nodes take to agree, and to replace their leader.
+    package mutating func learn(from history: History, lull: Duration) {
+        longestLull = max(longestLull, lull)
+        guard hasLeader, let change = history.leaderChanges.first else { return }
+        hasLeaderChanged = true
+        guard let fault = history.faults.first, history.faults.count == 1, slowFailover == nil,
+            history.calls.contains(where: { $0.step?.leaderSearch?.wantsNew == true }), fault.time.contains(change),
+            case let time = change - fault.time.lowerBound, time > .milliseconds(4 * tempo)
+        else { return }
+        slowFailover = time
+    }
+
+    /// Gives later lives more time, because an accused cluster has agreed so long after healing.
+    package mutating func allowAgreement(after time: Duration) {
+        settle = max(settle, Waits.settle(afterAgreeingAt: time))
+        longestLull = max(longestLull, time)
+    }
+
+    // MARK: What follows from that
+
+    /// The kinds of fault that stories may have.
+    package var kinds: [Fault.Kind] { wantedKinds.filter { reason(against: $0) == nil } }
+
+    /// The usual length of a story. A start includes an election, if there is one, and a fault has to last as long to
+    /// cause another.
+    package var tempo: Milliseconds {
+        (life ?? slowFailover.map { $0 * 1.5 }).map { Int($0 / .milliseconds(1)) }
+            ?? Self.tempo(within: startTime - timeOfLostWrites)
+    }
+
+    static func tempo(within time: Duration) -> Milliseconds { tempos.last { .milliseconds($0) <= time } ?? tempos[0] }
+
+    package var waits: Waits { Waits(settle: settle, start: max(startTime, slowFailover ?? .zero)) }
+    package var shortWaits: Waits { waits.shortened(tempo: tempo, longestLull: longestLull) }
+    /// Whether a fault can begin at a message.
+    package var canTrigger: Bool { obstacles[.hold] == nil }
+    /// Whether each write gets a key of its own, so that none replaces another.
+    var hasKeyForEachWrite: Bool { writesKeys && habits.contains(.replacesValues) }
+    var roles: [Role] { Role.all(nodes: nodes, hasLeader: hasLeader) }
+
+    /// How long the program takes to choose a leader; nil if it is not known to take long.
+    var electionTime: Duration? {
+        let time = slowFailover ?? firstWriteDelay
+        return nodes > 1 && time >= Self.minElectionTime ? time : nil
+    }
+
+    /// How long a fault may wait for a new leader; nil until the program has shown that it replaces one.
+    var failoverTimeout: Milliseconds? {
+        guard hasLeaderChanged else { return nil }
+        let measured = slowFailover.map { 3 * Int($0 / .milliseconds(1)) } ?? 0
+        return min(max(Self.failoverTimeouts.lowerBound, 4 * tempo, measured), Self.failoverTimeouts.upperBound)
+    }
+
+    /// A note for each reason that keeps wanted kinds of fault out of the stories. Kinds that do not fit the program's
+    /// traffic are named only if the user has singled them out.
+    package var notesOnUntriedKinds: [String] {
+        let areSingledOut = !Set(wantedKinds).isSuperset(of: Fault.Kind.usual)
+        var untried = Dictionary(grouping: wantedKinds.filter { areSingledOut || !$0.needsDatagrams }, by: reason)
+        if areSingledOut, census.contestedTypes.isEmpty, kinds.contains(.race), Set(kinds).count > 1 {
+            untried["no type of message is sent by several nodes"] = [.race]
+        }
+        return untried.compactMap { reason, kinds in
+            reason.map { "not tried: \(kinds.map(\.rawValue).joined(separator: ", ")) (\($0))" }
+        }.sorted()
+    }
+
+    private func reason(against kind: Fault.Kind) -> String? {
+        kind.needsDatagrams && !traffic.hasSingleMessages ? "the nodes have sent no datagrams" : obstacles[kind]
+    }
+}

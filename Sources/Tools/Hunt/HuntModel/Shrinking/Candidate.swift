@@ -1,0 +1,97 @@
+/// A story that may become the short story of a finding, and what its lives have shown.
+package struct Candidate: Sendable {
+    /// The guesses of so many steps or fewer run first.
+    private static let maxShortSteps = 4
+    /// Lives that take longer leave no time for probes before the repetitions.
+    private static let maxQuickLife: Duration = .seconds(6)
+
+    package let story: Story
+    package let strategies: Set<Strategy>
+    /// Orders stories by how hard they are to follow. A fault counts as two steps, and its details break ties.
+    let size: (steps: Int, details: Int)
+    var probes = Trial()
+    package internal(set) var repetitions = Trial()
+    /// The first breach, and how long its life took.
+    var first: (breach: Breach, time: Duration)?
+    /// Whether the story has broken the promise with the whole time to settle.
+    package internal(set) var isConfirmed = false
+
+    init(_ story: Story, by strategies: Set<Strategy>) {
+        self.story = story
+        self.strategies = strategies
+        size = (story.stepCount + story.faults.count, story.faults.flatMap(\.simpler).count)
+    }
+
+    /// Whether the story has broken the promise in each probe, and in all repetitions but one.
+    var isReliable: Bool { first != nil && probes.misses == 0 && repetitions.misses <= 1 }
+    var isSlow: Bool { first.map { $0.time > Self.maxQuickLife } ?? false }
+
+    /// The count that the user sees: the repetitions, and the probes too while no repetition has broken the promise.
+    package var trial: Trial {
+        repetitions.breaches > 0
+            ? repetitions : Trial(lives: probes.lives + repetitions.lives, breaches: probes.breaches)
+    }
+
+    /// Weighs how often the story breaks the promise against its length. Two imagined misses discount a lucky first life.
+    var merit: Double {
+        // Only the shortened waits may have made such a story seem to break the promise.
+        if first == nil || !isConfirmed && repetitions.misses > 1 { return -.infinity }
+        let share = Double(probes.breaches + repetitions.breaches) / Double(probes.lives + repetitions.lives + 2)
+        return share - Double(size.steps) / 100
+    }
+
+    // MARK: Further candidates
+
+    /// Returns guesses at the short story, the likeliest first.
+    func guesses(_ profile: Profile) -> [Candidate] {
+        guard let breach = first?.breach else { return [] }
+        var witnesses = derive(story.guesses(from: breach), by: .witnesses)
+        if breach.property == .safety, !profile.hasLeader {
+            witnesses =
+                witnesses.flatMap { $0.derive([$0.story.inTurn(tempo: profile.tempo)], by: .inTurn) } + witnesses
+        }
+        let short = witnesses.filter { $0.story.stepCount <= Self.maxShortSteps }
+        let ordered = derive(story.orderedGuesses(from: breach, profile), by: .ordered)
+        // A fault that has begun at a message is likely to need the order.
+        let needsOrder = witnesses.first?.story.faults.first?.trigger != nil
+        let isStaleRead = breach.property == .safety && breach.witnesses.last?.isRead == true
+        let widest = witnesses.max { $0.story.faults.count < $1.story.faults.count }
+        let groups: [[Candidate]] = [
+            derive(isStaleRead ? Story.staleReads(profile) : [], by: .staleRead),
+            needsOrder ? ordered + short : short + ordered,
+            // Where messages show the breach, an election is the likeliest cause, whatever has started it.
+            derive(breach.messages.isEmpty ? [] : StoryDraw(profile, seed: "").elections, by: .usualRaces),
+            witnesses,
+            witnesses.first?.widenings(profile) ?? [],
+            widest?.widenings(profile) ?? [],
+            derive(story.cautiousGuesses(from: breach).filter { !$0.isSeries }, by: .cautious),
+            derive(story.periods, by: .periods),
+        ]
+        return groups.flatMap(\.self)
+    }
+
+    /// Returns stories that widen the moment which this one hits only by luck.
+    func widenings(_ profile: Profile) -> [Candidate] {
+        // The order of a race does not depend on its times.
+        if story.stepCount == 1, story.faults.first?.race != nil { return derive([story.inRounds], by: .rounds) }
+        let groups: [[Candidate]] = [
+            derive([story.inTurn(tempo: profile.tempo)], by: .inTurn),
+            derive(profile.kinds.contains(.delay) ? [story.withSlowLinks] : [], by: .slowLinks),
+            derive([story.retimed { 2 * $0 }], by: .slower),
+            derive([story.retimed { $0 > story.faults.first?.at ?? $0 ? $0 + 3 * profile.tempo : $0 }], by: .patient),
+            derive(story.isSeries ? [] : story.changingEachFault { $0.length *= 3 }, by: .longer),
+        ]
+        // Each strategy is applied once, or the stories would grow without end.
+        return groups.flatMap(\.self).filter { $0.strategies != strategies }
+    }
+
+    /// The stories that are a little smaller than this one.
+    var reductions: [Candidate] {
+        derive(story.withFewerFaults, by: .fewerFaults) + derive(story.withFewerRequests, by: .fewerRequests)
+            + derive(story.withSimplerFaults, by: .simplerFaults)
+    }
+
+    func derive(_ stories: [Story], by strategy: Strategy) -> [Candidate] {
+        stories.filter(\.isWorthTrying).map { Candidate($0, by: strategies.union([strategy])) }
+    }
+}

@@ -1,0 +1,205 @@
+import Basics
+
+/// Looks for the shortest story that breaks a promise reliably, and counts how often it does.
+///
+/// The *lead* is the smallest candidate that is reliable so far. Real processes never do quite the same twice, so the lead
+/// runs again while smaller candidates are tried. If it then keeps the promise, it was lucky, and the next smallest leads.
+/// There are no rounds: whenever a cluster is free, it gets the first attempt of the agenda that is not running yet.
+///
+/// Candidates are named by their places in ``candidates``, and times count from the first breach.
+package struct Shrinker: Sendable {
+    package static let repetitions = 10
+    /// How often a story has to break the promise before its repetitions begin, and before it is reduced step by step.
+    private static let probes = (all: 5, early: 3)
+    /// Users are promised the short story within 45 s and the end within 90 s. The rest is for stopping the clusters.
+    private static let timeToTell: Duration = .seconds(40)
+    private static let timeToEnd: Duration = .seconds(83)
+    /// The repetitions begin no later, however quick the lives are.
+    private static let maxTimeToChoose: Duration = .seconds(60)
+    /// A longer `settle` postpones the end.
+    private static let usualSettle: Duration = .seconds(10)
+    /// With a `settle` up to this, the story is told only once it is confirmed, so that it names the whole wait.
+    private static let shortSettle: Duration = .seconds(5)
+    private static let freshStories = 16
+
+    /// The first one is the original story.
+    package private(set) var candidates: [Candidate]
+    private var places: [Story: Int]
+    private let profile: Profile
+    private let original: Breach
+    /// Whether the original life has shown that nodes can still catch up after the shortened waits have ended.
+    private let areProbesTooShort: Bool
+    private var proposals: [Int: (guesses: [Int], reductions: [Int])] = [:]
+    private var widenings: [Int] = []
+    private var fresh: [Int] = []
+    /// The attempts that are wanted now, the most promising first, and how many lives each still needs.
+    private var agenda: [(place: Int, purpose: Attempt.Purpose, lives: Int)] = []
+    private var time = Duration.zero
+    /// The story to save now: the one that is being repeated, or else the one with the highest merit.
+    package private(set) var best = 0
+    /// Whether the best story stays, because only the time for its repetitions is left.
+    private var hasChosen = false
+
+    /// - Parameters:
+    ///   - took: the time of the life that has broken the promise.
+    ///   - lull: the longest time in that life after which the nodes' answers still changed.
+    package init(_ attempt: Attempt, _ breach: Breach, took: Duration, lull: Duration, _ profile: Profile) {
+        self.profile = profile
+        original = breach
+        areProbesTooShort = lull > profile.shortWaits.quiet
+        places = [attempt.story: 0]
+        candidates = [Candidate(attempt.story, by: attempt.strategies)]
+        candidates[0].first = (breach, took)
+        candidates[0].probes = Trial(lives: 1, breaches: 1)
+        candidates[0].isConfirmed = true
+        plan()
+    }
+
+    /// Returns the attempt for a free cluster; nil if the running ones have to end first.
+    package func next(beside running: [Attempt]) -> Attempt? {
+        agenda.first { entry in running.count { $0.purpose == entry.purpose } < entry.lives }
+            .map { Attempt(candidates[$0.place].story, for: $0.purpose) }
+    }
+
+    /// Returns whether the result of a running attempt still matters.
+    package func wants(_ attempt: Attempt) -> Bool { agenda.contains { $0.purpose == attempt.purpose } }
+
+    /// Whether the user should see the best story now.
+    package var isTimeToTell: Bool {
+        if time >= Self.timeToTell, best != 0 { return true }
+        return isRepeating && (candidates[best].isConfirmed || profile.settle > Self.shortSettle)
+    }
+
+    /// The words for the line that shows the progress.
+    package var progress: String {
+        if isRepeating { return "repeating it: \(candidates[best].repetitions.lives) of \(Self.repetitions) lives" }
+        let tried = candidates.dropFirst().count { $0.probes.lives > 0 }
+        return "shrinking: \(ReadableText.count(candidates[best].story.stepCount, "step")) left, \(tried) tried"
+    }
+
+    /// The story of the finding. That is the original if the best one has kept the promise in all its repetitions.
+    package var result: Int {
+        candidates[best].isConfirmed || candidates[best].repetitions.lives == 0 ? best : 0
+    }
+
+    package mutating func advance(to time: Duration) {
+        self.time = time
+        if time >= end { return agenda.removeAll() }
+        // Ten repetitions take about three lives in a row. A series is too long to be of use, however well it repeats.
+        let life = (candidates[best].first?.time ?? .zero) + (original.property == .safety ? .zero : profile.settle)
+        guard !hasChosen, time >= max(Self.timeToTell, min(end - life * 3, Self.maxTimeToChoose)),
+            !candidates[best].story.isSeries
+        else { return }
+        choose()
+    }
+
+    /// Counts a life. Returns its candidate if the life is now the best evidence for that story.
+    package mutating func count(_ attempt: Attempt, _ breach: Breach?, took: Duration) -> Int? {
+        guard let place = places[attempt.story] else { preconditionFailure("the story is no candidate") }
+        let before = candidates[place]
+        let breach = attempt.isProbe && breach.map(isLikeOriginal) == false ? nil : breach
+        var candidate = before
+        if attempt.isProbe {
+            candidate.probes.count(isBroken: breach != nil)
+        } else {
+            candidate.repetitions.count(isBroken: breach != nil)
+        }
+        if let breach {
+            candidate.first = before.first ?? (breach, took)
+            let isShortened = attempt.isProbe && breach.property == .convergence && profile.shortWaits != profile.waits
+            if !isShortened { candidate.isConfirmed = true }
+        }
+        candidates[place] = candidate
+        if before.isReliable, !candidate.isReliable { widenings += enter(candidate.widenings(profile)) }
+        plan()
+        return breach != nil && (before.first == nil || before.isConfirmed != candidate.isConfirmed) ? place : nil
+    }
+
+    /// Returns whether a probe's breach counts. If its waits are too short, another value may only be slow to arrive.
+    private func isLikeOriginal(_ breach: Breach) -> Bool {
+        breach.promise == original.promise
+            && (!areProbesTooShort || breach.property == .safety || breach.values.first == original.values.first)
+    }
+
+    // MARK: The agenda
+
+    private var isRepeating: Bool { agenda.allSatisfy { $0.purpose == .repetition(candidate: best) } }
+    private var end: Duration { Self.timeToEnd + max(.zero, profile.settle - Self.usualSettle) * 3 }
+
+    private mutating func choose() {
+        hasChosen = true
+        // Lives that keep the promise end first, so a count that was cut short is too low.
+        if !candidates[best].isReliable { candidates[best].repetitions = Trial() }
+        plan()
+    }
+
+    private mutating func plan() {
+        agenda = []
+        if hasChosen { return planRepetitions(of: best) }
+        let lead = candidates.indices.filter { candidates[$0].isReliable }.min {
+            candidates[$0].size < candidates[$1].size
+        }
+        best = candidates.indices.max { candidates[$0].merit < candidates[$1].merit } ?? 0
+        let (guesses, reductions) = propose(from: lead ?? best)
+        let opening = propose(from: 0).guesses
+        planProbes(of: guesses + opening, smallerThan: lead)
+        if let lead { planProbes(ofLead: lead, upTo: Self.probes.early) }
+        planProbes(of: widenings, smallerThan: lead)
+        if lead == nil { planProbes(of: reductions.prefix(Self.freshStories), smallerThan: nil) }
+        if lead == nil ? agenda.count + fresh.count(where: isUntried) < Self.freshStories : fresh.isEmpty {
+            drawFreshStories()
+        }
+        if lead.map({ candidates[$0].story.isSeries }) ?? true { planProbes(of: fresh, smallerThan: lead) }
+        guard let lead else { return agenda.isEmpty ? choose() : () }
+        planProbes(of: reductions, smallerThan: lead)
+        planProbes(ofLead: lead, upTo: Self.probes.all)
+        if agenda.isEmpty { best = lead }
+        if agenda.isEmpty || candidates[lead].isSlow { planRepetitions(of: lead) }
+    }
+
+    private func isUntried(_ place: Int) -> Bool { candidates[place].probes.lives == 0 }
+
+    private mutating func planProbes(of places: some Sequence<Int>, smallerThan lead: Int?) {
+        for place in places
+        where isUntried(place) && lead.map({ candidates[place].size < candidates[$0].size }) != false {
+            agenda.append((place, .probe(candidate: place), 1))
+        }
+    }
+
+    private mutating func planProbes(ofLead place: Int, upTo count: Int) {
+        let missing = count - candidates[place].probes.lives
+        if missing > 0, !candidates[place].isSlow { agenda.append((place, .probe(candidate: place), missing)) }
+    }
+
+    private mutating func planRepetitions(of place: Int) {
+        let missing = Self.repetitions - candidates[place].repetitions.lives
+        if missing > 0 { agenda.append((place, .repetition(candidate: place), missing)) }
+    }
+
+    private mutating func propose(from place: Int) -> (guesses: [Int], reductions: [Int]) {
+        if let known = proposals[place] { return known }
+        let candidate = candidates[place]
+        // Guesses that only vary the details of a guess would keep the repetitions waiting.
+        let guesses = candidate.guesses(profile).filter { place == 0 || $0.size.steps < candidate.size.steps }
+        let new = (enter(guesses), enter(candidate.reductions))
+        proposals[place] = new
+        return new
+    }
+
+    private mutating func drawFreshStories() {
+        var draw = StoryDraw(profile, seed: "fresh \(candidates.count)")
+        fresh += enter(
+            candidates[0].derive((0..<Self.freshStories).map { _ in draw.episode(maxFaults: 2) }, by: .fresh)
+        )
+    }
+
+    /// Returns the places of candidates, and adds those that are new. Leaves out what needs a strategy that is off.
+    private mutating func enter(_ proposed: [Candidate]) -> [Int] {
+        proposed.filter { $0.strategies.isSubset(of: profile.strategies) }.map { candidate in
+            if let place = places[candidate.story] { return place }
+            places[candidate.story] = candidates.count
+            candidates.append(candidate)
+            return candidates.count - 1
+        }
+    }
+}

@@ -1,0 +1,77 @@
+/// A guess about which stories are worth running. Each one can be switched off, and stays only while a measurement shows
+/// what it buys: see docs/internals/hunt.md.
+package enum Strategy: String, CaseIterable, Sendable {
+    // MARK: Searching, besides stories with one fault
+
+    /// Up to four faults at once.
+    case mixtures
+    /// Faults that outlast the program's timeouts.
+    case stretches
+    /// Many faults in a row, so that a program which starts slowly does not spend the hunt starting.
+    case series
+    case sequels
+    /// The leader stays away until another takes over. That shows how long faults have to be.
+    case absences
+    /// Elections in which the requests for votes race.
+    case elections
+
+    // MARK: Guessing the short story
+
+    /// A node is cut off and then read, whatever has caused the first stale read.
+    case staleRead = "stale-read"
+    /// Only the witnesses of the breach, and the faults next to them.
+    case witnesses
+    /// The witnesses beside a message, where the story has hit a moment by luck.
+    case ordered
+    case usualRaces = "usual-races"
+    case cautious
+    /// A third or two thirds of a series.
+    case periods
+    /// New stories, because another one often hits the same bug more reliably.
+    case fresh
+
+    // MARK: Making a lucky story reliable
+
+    /// A race is played several times.
+    case rounds
+    /// Each request waits for the one before.
+    case inTurn = "in-turn"
+    /// All messages are delayed.
+    case slowLinks = "slow-links"
+    /// All times are doubled.
+    case slower
+    /// The story waits for an election after its first fault has begun.
+    case patient
+    /// One fault lasts three times as long.
+    case longer
+
+    // MARK: Taking small steps
+
+    case fewerFaults = "fewer-faults"
+    case fewerRequests = "fewer-requests"
+    case simplerFaults = "simpler-faults"
+}
+
+/// A story that is to get a life.
+package struct Attempt: Sendable {
+    package enum Purpose: Equatable, Sendable {
+        case search
+        /// The life chooses among stories, and so may wait less than it would to accuse the program.
+        case probe(candidate: Int)
+        /// The life counts towards "breaks it 9 of 10 times".
+        case repetition(candidate: Int)
+    }
+
+    package let story: Story
+    package let purpose: Purpose
+    /// The strategies that have led to the story.
+    package let strategies: Set<Strategy>
+
+    package init(_ story: Story, for purpose: Purpose, by strategies: Set<Strategy> = []) {
+        self.story = story
+        self.purpose = purpose
+        self.strategies = strategies
+    }
+
+    package var isProbe: Bool { if case .probe = purpose { true } else { false } }
+}

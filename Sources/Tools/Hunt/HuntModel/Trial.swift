@@ -1,0 +1,35 @@
+/// How often a story breaks a promise.
+package struct Trial: Sendable {
+    package private(set) var lives: Int
+    package private(set) var breaches: Int
+    /// Whether all faults have happened in any life. One that waits for a message may wait in vain.
+    private var wereFaultsComplete = false
+    /// Whether all moves of the races have happened in any life.
+    private var wereMovesComplete = false
+    private var hadEffect = false
+
+    package init(lives: Int = 0, breaches: Int = 0) {
+        self.lives = lives
+        self.breaches = breaches
+    }
+
+    var misses: Int { lives - breaches }
+
+    package mutating func count(isBroken: Bool, _ history: History = History()) {
+        lives += 1
+        if isBroken { breaches += 1 }
+        if history.omittedFaults.isEmpty { wereFaultsComplete = true }
+        if history.faults.allSatisfy({ $0.race?.isComplete != false }) { wereMovesComplete = true }
+        let isFaultless = history.faults.isEmpty && history.omittedFaults.isEmpty
+        if isFaultless || history.faults.contains(where: \.hasMet) { hadEffect = true }
+    }
+
+    /// Why no life has played the whole story; nil if one has.
+    package var gap: String? {
+        if !wereFaultsComplete { return "a fault never happened; does the program still send its message?" }
+        if !wereMovesComplete {
+            return "a race never got through its moves; does the program still send their messages?"
+        }
+        return hadEffect ? nil : Coverage.noEffect
+    }
+}

@@ -1,0 +1,103 @@
+import Basics
+import CommandKit
+import HuntModel
+import Posix
+
+/// Turns the first breach into a finding: runs the lives that a ``Shrinker`` asks for, and tells the user how far it is.
+extension Hunt {
+    /// A story with more steps is first printed in outline.
+    private static let maxFirstSteps = 12
+
+    /// Prints and saves the original story, then shrinks it. Returns false if the finding is withdrawn.
+    func follow(_ life: Life, _ evidence: Evidence, _ hunter: Hunter) throws(Failure) -> Bool {
+        if report.coverage.lives > 0 { try print(report.prelude) }
+        try print(style(.bad, "✗ life \(report.coverage.lives + 1): ") + ReadableText.onOneLine(evidence.breach.text))
+        let file = try save(life.story, evidence)
+        report.stories = [.init(file: file, story: life.story, trial: Trial(lives: 1, breaches: 1), evidence: evidence)]
+        report.isUnconfirmed = hunter.hasSuspect
+        let isLong = evidence.sentences.count > Self.maxFirstSteps
+        if isLong { try print("  in outline, without the other requests and faults:") }
+        try print(HuntReport.steps(isLong ? evidence.outline : evidence.sentences, style))
+        try print("  the whole story is in \(file.path); looking for the shortest way there …")
+        try shrink(life, evidence, in: file, hunter)
+        guard try isConfirmed(hunter) else {
+            report.stories = []
+            report.needsWholeWait = false
+            try file.delete()
+            return false
+        }
+        if report.stories[0].story.faults.isEmpty { report.notes.append("the promise breaks even without any fault") }
+        return true
+    }
+
+    /// Keeps the best story so far in the file and in the report, so that Ctrl-C loses nothing.
+    private func shrink(_ first: Life, _ original: Evidence, in file: StoryFile, _ hunter: Hunter) throws(Failure) {
+        let start = MonotonicClock.now()
+        let lull = first.judge.longestLull
+        var shrinker = Shrinker(first.attempt, original.breach, took: first.duration, lull: lull, hunter.profile)
+        var evidence = [0: original]
+        var saved: Int? = 0
+        var told: Int?
+        func keep(_ place: Int) throws(Failure) {
+            let candidate = shrinker.candidates[place]
+            if saved != place { try file.save(candidate.story, evidence[place] ?? original) }
+            saved = place
+            report.stories = [
+                .init(file: file, story: candidate.story, trial: candidate.trial, evidence: evidence[place])
+            ]
+            report.needsWholeWait = !candidate.isConfirmed
+        }
+        func tell(_ place: Int) throws(Failure) {
+            let change = HuntReport.change(from: first.story, to: shrinker.candidates[place].story)
+            try print("  " + (told == nil ? "" : "a better story: ") + change)
+            try print(HuntReport.steps((evidence[place] ?? original).sentences, style))
+            told = place
+        }
+        line.show { "  " + shrinker.progress }
+        noteStrategies(first.attempt.strategies)
+        try hunter.run { running in
+            shrinker.next(beside: running)
+        } wants: { attempt throws(Failure) in
+            shrinker.advance(to: MonotonicClock.now() - start)
+            if told == nil, shrinker.isTimeToTell {
+                try tell(shrinker.best)
+                let grace = hunter.isSuspectPending ? ", and a minute of grace in case the nodes are only slow" : ""
+                try print("  still running: the repeats\(grace). Ctrl-C keeps the story")
+            }
+            return shrinker.wants(attempt)
+        } ended: { life throws(Failure) in
+            if let place = shrinker.count(life.attempt, life.breach, took: life.duration), let breach = life.breach {
+                evidence[place] = try Evidence(of: breach, in: life, setup)
+                if saved == place { saved = nil }
+            }
+            try keep(shrinker.best)
+        }
+        if hunter.isSuspectCleared { return }
+        try keep(shrinker.result)
+        if told != shrinker.result { try tell(shrinker.result) }
+        let result = shrinker.candidates[shrinker.result]
+        let limit = result.trial.lives < Shrinker.repetitions ? "; there was no time for more repeats" : ""
+        noteStrategies(result.strategies)
+        try print("  breaks it \(result.trial.breaches) of \(result.trial.lives) times\(limit)")
+    }
+
+    private func noteStrategies(_ used: Set<Strategy>) {
+        guard setup.omittedStrategies != nil else { return }
+        invocation.console.note("strategies: " + used.map(\.rawValue).sorted().joined(separator: " "))
+    }
+
+    private func save(_ story: Story, _ evidence: Evidence) throws(Failure) -> StoryFile {
+        do {
+            let file = try StoryFile.create(story, in: setup.layout)
+            try file.save(story, evidence)
+            return file
+        } catch {
+            let advice = "Save these lines as hunt/1.story yourself:\n" + story.text(comments: evidence.sentences)
+            throw Failure(
+                .failed,
+                "a promise is broken, but its story cannot be saved: \(error.message)",
+                advice: advice
+            )
+        }
+    }
+}

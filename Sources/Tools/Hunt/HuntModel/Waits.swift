@@ -14,6 +14,15 @@ package struct Waits: Equatable, Sendable {
     package static let refusalTime: Duration = .seconds(3)
     /// How long the survey waits for its writes to show.
     package static let surveyTime: Duration = .seconds(1)
+    /// The least time for a new cluster's first election. Consul, for example, can take more than 10 s.
+    private static let minFirstElection: Duration = .seconds(30)
+
+    /// The waits of `maelstrom test`. Maelstrom reads once after 10 s, so answers that still change get no more time.
+    package static var maelstrom: Waits {
+        var waits = Waits(settle: .seconds(10))
+        waits.end = waits.settle
+        return waits
+    }
 
     /// The `settle` of hunt.yaml.
     package let settle: Duration
@@ -36,7 +45,7 @@ package struct Waits: Equatable, Sendable {
     ///
     /// - Parameters:
     ///   - tempo: the usual length of a story.
-    ///   - longestLull: the longest ``Judge/longestLull`` of the lives that kept the promise.
+    ///   - longestLull: the longest ``Settling/longestLull`` of the lives that kept the promise.
     package func shortened(tempo: Milliseconds, longestLull: Duration) -> Waits {
         var waits = self
         waits.quiet = min(settle, max(.milliseconds(300 + tempo), longestLull * 1.5))
@@ -60,6 +69,9 @@ package struct Waits: Equatable, Sendable {
     package static func pause(afterWaiting time: Duration) -> Duration {
         min(.milliseconds(5) + time / 5, .milliseconds(250))
     }
+
+    /// How long a new cluster may refuse writes, unless hunt.yaml has a `settle`.
+    var firstElection: Duration { max(recovery, Self.minFirstElection) }
 
     /// Returns whether a cluster without faults should have spread a write by now.
     package func isStartOverdue(after time: Duration) -> Bool { time > recovery }

@@ -24,7 +24,7 @@ struct Evidence {
     init(of breach: Breach, in life: Life, _ setup: HuntSetup) throws(Failure) {
         let (plan, layout) = (setup.plan, life.cluster.mesh.layout)
         self.breach = plan.dialect.qualified(breach, in: life.history)
-        mayBeOverload = breach.restsOnTimeout && life.wasMachineBusy
+        mayBeOverload = life.load.mayExplain(breach)
         history = life.history.json(keep: plan.keep.name, breach: breach)
         let steps = life.history.sentences(witnesses: breach.witnesses, writes: plan.keep.needs.writes)
         let ending = ReadableText.onOneLine(Self.time(of: breach, in: life) + breach.text)
@@ -62,7 +62,7 @@ struct Evidence {
         guard breach.property != .safety else { return "" }
         let wait =
             breach.property == .convergence
-            ? life.judge.waits.quiet : .seconds(life.timeSinceHealing.components.seconds)
+            ? life.settling.waits.quiet : .seconds(life.timeSinceHealing.components.seconds)
         return
             "\(ReadableText.trimmed(wait.seconds)) s \(life.history.faults.isEmpty ? "later" : "after all is healed"), "
     }

@@ -33,7 +33,7 @@ extension Hunt {
     /// Keeps the best story so far in the file and in the report, so that Ctrl-C loses nothing.
     private func shrink(_ first: Life, _ original: Evidence, in file: StoryFile, _ hunter: Hunter) throws(Failure) {
         let start = MonotonicClock.now()
-        let lull = first.judge.longestLull
+        let lull = first.settling.longestLull
         var shrinker = Shrinker(first.attempt, original.breach, took: first.duration, lull: lull, hunter.profile)
         var evidence = [0: original]
         var saved: Int? = 0

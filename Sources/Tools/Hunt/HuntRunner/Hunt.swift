@@ -11,9 +11,9 @@ import Posix
 //     Survey          begins the program's Profile before the first fault; each life adds to it
 //     Hunter          runs lives side by side, in as many clusters of a ClusterPool as its Crowd admits
 //     StoryGenerator  draws the stories, from the seed and the Profile, each by a Strategy
-//     Life            one run: a reset, then WarmUp, StoryPlayer, and reads until the Judge has decided
+//     Life            one run: a reset, then WarmUp, StoryPlayer, and reads until the verdict is final
 //     StoryPlayer     makes the faults; StoryClients make the requests, and a RacePlayer orders the messages of a race
-//     Judge           asks the Checkers what is wrong, and Waits whether it has been wrong for long enough
+//     Settling        asks the Checkers what is wrong, and Waits whether it has been wrong for long enough
 //     Coverage        counts what the faults have affected, and decides between "not broken" and "unknown"
 //     Shrinker        finds a short story that repeats the breach, among Candidates
 //     Evidence        the steps in words and the page, which a StoryFile saves and a HuntReport prints

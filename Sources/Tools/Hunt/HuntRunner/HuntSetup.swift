@@ -22,7 +22,7 @@ struct HuntSetup {
     var clusterCount: Int
     /// Whether `--clusters` forbids more.
     let isClusterCountFixed: Bool
-    /// What the cluster's directory holds when the hunt begins. A command that judges may put files beside these.
+    /// What the cluster's directory holds when the hunt begins. The command of `keep` may put files beside these.
     let usersFiles: [String]
     /// The strategies that a benchmark has switched off; nil outside of a benchmark.
     let omittedStrategies: [Strategy]?

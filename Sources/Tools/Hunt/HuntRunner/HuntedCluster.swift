@@ -50,7 +50,7 @@ final class HuntedCluster {
         )
         self.init(mesh, setup.plan, setup.invocation, loop)
         if plan.keep.needs.command != nil {
-            client.enclosureOfJudge = mesh.enclosure.protecting(only: setup.usersFiles, in: setup.layout.directory)
+            client.enclosureOfCheck = mesh.enclosure.protecting(only: setup.usersFiles, in: setup.layout.directory)
         }
     }
 
@@ -166,20 +166,17 @@ final class HuntedCluster {
         return crashes.suffix(Self.maxCrashes)
     }
 
-    /// Returns the failure of a program that does not do what hunt.yaml says, even without faults.
-    ///
-    /// - Parameter wait: how long the hunt has tried; nil if more time cannot help.
-    func failure(_ problem: String, shownBy call: Call, afterWaiting wait: Duration? = nil, advice: String? = nil)
-        -> Failure
-    {
+    /// Explains a flaw with its request, its answer and the last error of the node.
+    func failure(_ flaw: Flaw) -> Failure {
+        let call = flaw.call
         let place = plan.places[call.operation.name].map { "\($0): " } ?? ""
         let error = lastError(of: call.node)
         let lines = [
-            "\(place)even without faults, \(problem)", "request: \(client.text(of: call))",
+            "\(place)even without faults, \(flaw.problem)", "request: \(client.text(of: call))",
             "\(call.node): \(call.answer.text)", error,
         ]
-        let usual = plan.dialect.advice(on: call, afterWaiting: wait)
-        return Failure(.configuration, lines.compactMap(\.self).joined(separator: "\n"), advice: advice ?? usual)
+        let usual = plan.dialect.advice(on: call, afterWaiting: flaw.wait)
+        return Failure(.configuration, lines.compactMap(\.self).joined(separator: "\n"), advice: flaw.advice ?? usual)
     }
 
     /// Returns the latest crash of this node or of another, or else the latest error in the node's log.

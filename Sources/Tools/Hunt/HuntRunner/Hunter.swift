@@ -53,7 +53,7 @@ final class Hunter {
         let surveyed = Result { () throws(Failure) in try Survey(of: cluster, profile, loop) }
         if case .failure(let failure) = surveyed { try checkForRefusedWrite(in: cluster, after: failure.message) }
         let survey = try surveyed.get()
-        profile = survey.profile
+        profile = survey.findings.profile
         for kind in Set(setup.kinds + [.hold]) { profile.obstacles[kind] = try cluster.obstacle(to: kind) }
         // This life notices if the survey's writes have survived the reset.
         let story = Story(nodes: profile.nodes, requests: [ClientRequest(at: 0, value: "v1", node: .node(1))])
@@ -66,7 +66,7 @@ final class Hunter {
                 throw Failure(.configuration, "\(plan.places["keep"] ?? "keep"): even without faults, \(breach.text)")
             }
             if let breach, breach.promise == Checkers.afterHealing.name, let write = breach.witnesses.first {
-                throw cluster.failure("the nodes stop taking writes", shownBy: write)
+                throw cluster.failure(Flaw(problem: "the nodes stop taking writes", call: write))
             }
             profile.traffic = try cluster.traffic(isObserved: profile.canTrigger)
             profile.startTime = life.startDuration ?? .zero
@@ -74,8 +74,8 @@ final class Hunter {
             profile.timeOfLostWrites = life.start?.timeOfLostWrites ?? .zero
             profile.requestTime = life.history.shortestRequest
         }
-        remarks = survey.notes
-        return try survey.notes + newRemarks()
+        remarks = survey.findings.notes
+        return try survey.findings.notes + newRemarks()
     }
 
     /// Returns what the copies have noticed since the last call: traffic that faults do not reach, and services of the
@@ -170,7 +170,7 @@ final class Hunter {
     /// - Throws: the failure of a life that has come to no verdict.
     private func learn(from life: Life) throws(Failure) {
         try checkForRefusedWrite(in: life.cluster, after: life.problem)
-        if try life.result?.get() == nil { profile.learn(from: life.history, lull: life.judge.longestLull) }
+        if try life.result?.get() == nil { profile.learn(from: life.history, lull: life.settling.longestLull) }
         let messages = profile.wantsMessages || setup.plan.needsMessages ? try life.messages() : []
         profile.countLife(with: messages)
         generator.saw(life.story, life.history, messages)

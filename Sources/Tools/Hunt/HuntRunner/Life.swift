@@ -8,7 +8,7 @@ import Posix
 import Workload
 
 /// Runs a story once: resets the cluster, warms it up and plays the story. Then it reads from the nodes and writes to
-/// them until the judge has a verdict.
+/// them until the verdict is final.
 final class Life {
     /// How long after healing a life begins to measure the machine's load. Most lives end earlier, and save that work.
     private static let timeBeforeWatchingLoad: Duration = .seconds(1)
@@ -27,7 +27,7 @@ final class Life {
     private var origin = Instant.origin
     private var writes = 0
     private var leader = 1
-    private var load: (machine: Machine, ticks: (idle: Int, all: Int))?
+    private var wasBusy: (() -> Bool)?
     private lazy var timer = DeadlineTimer(cluster.loop) { [unowned self] in takeNextStep() }
 
     /// Nil while the life goes on.
@@ -35,7 +35,7 @@ final class Life {
     /// The verdict of each checker of the plan.
     private(set) var verdicts: [Verdict] = []
     private(set) var observation = Observation()
-    private(set) var judge: Judge
+    private(set) var settling: Settling
     /// The time from the reset to the story; nil if the cluster has not come so far.
     private(set) var startDuration: Duration?
     /// The time from the reset until now, without any wait before the story.
@@ -44,8 +44,8 @@ final class Life {
     private(set) var storyStart: Int64 = 0
     /// The time from healing to the latest look or write.
     private(set) var timeSinceHealing = Duration.zero
-    /// Whether all processors have been busy while the life has waited for its nodes.
-    var wasMachineBusy: Bool { load.map { $0.machine.wasBusy(since: $0.ticks) } ?? false }
+    /// The machine's load while the life has waited for its nodes.
+    var load: Load { Load(isMachineBusy: wasBusy?()) }
     var history: History { observation.history }
     var breach: Breach? { if case .success(let breach) = result { breach } else { nil } }
 
@@ -53,7 +53,11 @@ final class Life {
         self.attempt = attempt
         self.cluster = cluster
         self.member = member
-        judge = Judge(cluster.plan.checkers, nodes: profile.nodes, attempt.isProbe ? profile.shortWaits : profile.waits)
+        settling = Settling(
+            cluster.plan.checkers,
+            nodes: profile.nodes,
+            attempt.isProbe ? profile.shortWaits : profile.waits
+        )
         cluster.reset(profile, for: story.faults) { [unowned self] in proceed(after: $0, to: wasReset) }
     }
 
@@ -73,7 +77,7 @@ final class Life {
     /// Gives a suspended life another story.
     func resume(with attempt: Attempt, _ profile: Profile, as new: Crowd.Member) {
         self.attempt = attempt
-        judge.waits = attempt.isProbe ? profile.shortWaits : profile.waits
+        settling.waits = attempt.isProbe ? profile.shortWaits : profile.waits
         member = new
         isSuspended = false
         if start != nil { awaitTurn() }
@@ -88,7 +92,7 @@ final class Life {
 
     /// Takes the verdict back, and goes on looking at the cluster in case it is only slow.
     func giveSecondChance() {
-        judge.waits = judge.waits.extended(from: timeSinceHealing)
+        settling.waits = settling.waits.extended(from: timeSinceHealing)
         result = nil
         timer.set(after: .zero)
     }
@@ -109,7 +113,7 @@ final class Life {
 
     private func wasReset(_ reset: ResetResult) {
         messageCursor = reset.messageCursor
-        warmUp = WarmUp(cluster, judge.waits, habits: cluster.profile.habits) { [unowned self] in
+        warmUp = WarmUp(cluster, settling.waits, habits: cluster.profile.habits) { [unowned self] in
             proceed(after: $0, to: wasWarmedUp)
         }
     }
@@ -135,7 +139,7 @@ final class Life {
 
     private func wasPlayed(_ played: (history: History, leader: Int)) {
         (observation.history, leader) = played
-        member.phase = .judging
+        member.phase = .settling
         observation.history.healed = MonotonicClock.now() - origin
         takeNextStep()
     }
@@ -144,10 +148,10 @@ final class Life {
 
     private func takeNextStep() {
         timeSinceHealing = MonotonicClock.now() - origin - (history.healed ?? .zero)
-        if load == nil, timeSinceHealing > Self.timeBeforeWatchingLoad {
-            load = Machine.current.map { ($0, $0.ticks()) }
+        if wasBusy == nil, timeSinceHealing > Self.timeBeforeWatchingLoad {
+            wasBusy = Machine.current?.watchProcessors()
         }
-        if judge.next == .write { write() } else { look() }
+        if settling.next == .write { write() } else { look() }
     }
 
     /// Reads every key at every node, or runs the checker's command.
@@ -174,8 +178,8 @@ final class Life {
     }
 
     private func looked() {
-        let ruling = judge.looked(observation, at: timeSinceHealing)
-        if ruling == .write { write() } else { follow(ruling) }
+        let step = settling.looked(observation, at: timeSinceHealing)
+        if step == .write { write() } else { follow(step) }
     }
 
     private func write() {
@@ -186,19 +190,19 @@ final class Life {
             [unowned self] write in
             observation.history.after.removeAll { !$0.isRead && $0.node == write.node }
             observation.history.after.append(write)
-            follow(judge.wrote(observation, at: timeSinceHealing))
+            follow(settling.wrote(observation, at: timeSinceHealing))
         }
     }
 
-    private func follow(_ ruling: Judge.Ruling) {
-        guard ruling == .decided else { return timer.set(after: Waits.pause(afterWaiting: timeSinceHealing)) }
+    private func follow(_ step: Settling.Step) {
+        guard step == .decided else { return timer.set(after: Waits.pause(afterWaiting: timeSinceHealing)) }
         result = Result(catching: verdict)
     }
 
     private func verdict() throws(Failure) -> Breach? {
         if cluster.plan.needsMessages { observation.messages = try messages() }
         observation.history.crashes = try cluster.crashes(origin: storyStart).filter { $0.at >= .zero }
-        let (all, breach) = judge.verdicts(on: observation)
+        let (all, breach) = settling.verdicts(on: observation)
         verdicts = all
         guard var found = breach, let sent = found.messages.last.flatMap({ Timestamp.microseconds(in: $0.time) }) else {
             return breach

@@ -31,7 +31,7 @@ package final class WorkloadClient {
     /// How the program answers a read of a key that nobody has written, if it does so with an error.
     package var missingKeyAnswer: NodeAnswer?
     /// The enclosure for the command of `keep`, if that differs from the copy's.
-    package var enclosureOfJudge: Enclosure?
+    package var enclosureOfCheck: Enclosure?
     /// Takes the syncs of commands; nil unless a power cut may follow.
     package var syncObserver: CommandCalls.SyncObserver?
     private var exchanges: [UInt64: Exchange] = [:]
@@ -159,7 +159,7 @@ package final class WorkloadClient {
             let variables = [
                 "HUNT_HISTORY": path, "HUNT_PORTS": ports, "HUNT_HOSTS": nodes.map(\.host).joined(separator: " "),
             ]
-            run(command, variables, on: nil, timeout: WorkloadLimits.judgingTime, exchange) { result in
+            run(command, variables, on: nil, timeout: WorkloadLimits.checkTime, exchange) { result in
                 // With 126 and 127 a shell says that it could not run the program.
                 guard case .code(let code) = result.status, code != 126, code != 127 else {
                     return NodeAnswer(.unknown, result.complaint ?? "")
@@ -230,7 +230,7 @@ package final class WorkloadClient {
             environment: environment,
             workingDirectory: layout.directory
         )
-        (host == nil ? enclosureOfJudge ?? enclosure : enclosure)?.enclose(&request)
+        (host == nil ? enclosureOfCheck ?? enclosure : enclosure)?.enclose(&request)
         exchange.isSent = true
         let running = NodeCommand(
             [request.command] + request.arguments,

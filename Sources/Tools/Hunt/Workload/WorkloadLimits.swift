@@ -8,5 +8,5 @@ enum WorkloadLimits {
     /// The default of `timeout`.
     static let requestTime: Duration = .seconds(2)
     /// How long the command of `keep` may take.
-    static let judgingTime: Duration = .seconds(60)
+    static let checkTime: Duration = .seconds(60)
 }

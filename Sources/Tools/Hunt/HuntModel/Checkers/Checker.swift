@@ -9,7 +9,7 @@ package protocol Checker: Sendable {
     var promise: String { get }
     var needs: CheckerNeeds { get }
 
-    /// Returns the verdict on one look at a cluster. ``Judge`` decides whether to wait and look again.
+    /// Returns the verdict on one look at a cluster. ``Settling`` decides whether to wait and look again.
     func verdict(on observation: Observation) -> Verdict
 }
 
@@ -42,7 +42,7 @@ package struct CheckerNeeds: Equatable, Sendable {
     package var severalReaders = false
     /// Whether clients also read while the faults last.
     package var readsDuringFaults = false
-    /// Whether the checker judges the messages between the nodes.
+    /// Whether the checker reads the messages between the nodes.
     package var messages = false
     /// The command that runs in place of the final reads.
     package var command: [String]?
@@ -56,7 +56,7 @@ package enum Checkers {
         AcknowledgedChecker(), EqualChecker(isOrdered: false), EqualChecker(isOrdered: true), LinearizabilityChecker(),
         CounterChecker(), UniqueChecker(),
     ]
-    /// The checkers that can judge a saved history. Some need the bodies that only one of Maelstrom's workloads records.
+    /// The checkers for a saved history. Some need the bodies that only one of Maelstrom's workloads records.
     package static let all: [any Checker] =
         named + [EchoChecker(), LogChecker(), IsolationChecker(.readUncommitted), IsolationChecker(.readCommitted)]
     /// The checker that every life has to pass last, whatever `keep` says.

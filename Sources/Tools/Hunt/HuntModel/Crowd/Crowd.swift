@@ -21,7 +21,7 @@ package struct Crowd: Sendable {
         }
     }
 
-    package enum Phase: Sendable { case starting, awaitingQuiet, playing, judging }
+    package enum Phase: Sendable { case starting, awaitingQuiet, playing, settling }
 
     /// A running life.
     package struct Member: Sendable {

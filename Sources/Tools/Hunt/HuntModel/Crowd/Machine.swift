@@ -32,8 +32,12 @@ package struct Machine {
         return (ticks.dropFirst(3).first ?? 0, ticks.reduce(0, +))
     }
 
-    /// Returns whether the processors have had next to no idle time since an earlier reading of ``ticks()``.
-    package func wasBusy(since before: (idle: Int, all: Int)) -> Bool {
+    /// Returns a function that tells whether the processors have had next to no idle time since this call.
+    package func watchProcessors() -> () -> Bool {
+        { [before = ticks()] in wasBusy(since: before) }
+    }
+
+    func wasBusy(since before: (idle: Int, all: Int)) -> Bool {
         let now = ticks()
         return Double(now.idle - before.idle) < Self.minIdleShare * Double(now.all - before.all)
     }

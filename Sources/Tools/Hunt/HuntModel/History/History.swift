@@ -83,7 +83,7 @@ package struct History: Sendable {
     }
 }
 
-/// All that a life has seen, and so all that a checker may judge by.
+/// All that a life has seen, and so all that a checker may use.
 package struct Observation: Sendable {
     package var history: History
     /// The latest result of the checker's command.

@@ -3,10 +3,11 @@ import ClusterConfig
 import CommandKit
 import Posix
 
-// `maelstrom test` runs one long life of a temporary cluster whose nodes speak Maelstrom's protocol.
+// `maelstrom test` runs clients and faults against a temporary cluster whose nodes speak Maelstrom's protocol.
 //
 //     TestSetup       reads Maelstrom's command line
-//     MaelstromTest   starts the nodes, lets TestClients ask and a StoryPlayer make the faults, and reads until a verdict
+//     MaelstromTest   starts the nodes, lets TestClients ask and a StoryPlayer make the faults, and makes the final reads
+//     TestEnding      decides when those end, and gives the verdict
 //     NodeWatch       learns from the daemon when nodes are ready, crash or break the protocol
 //     TestResult      what has come of it; a TestReport prints it
 //     TestFolder      saves the logs and the history, and the TestPage of a failure

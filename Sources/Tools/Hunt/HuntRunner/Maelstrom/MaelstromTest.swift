@@ -11,8 +11,6 @@ import Workload
 
 /// Runs one test: starts the nodes, lets clients ask while faults come and go, and then reads until the nodes agree.
 final class MaelstromTest {
-    /// How long the nodes may take to agree after the faults. Maelstrom always waits so long.
-    static let settle: Duration = .seconds(10)
     private static let looksAtWork = 10
     private static let pauseBetweenLooks: Duration = .milliseconds(30)
     private static let progressInterval: Duration = .milliseconds(250)
@@ -75,8 +73,7 @@ final class MaelstromTest {
         clients.begin(rate: setup.rate, for: setup.duration)
         var faults: Result<(history: History, leader: Int), Failure>?
         let story = setup.nemesis.story(nodes: cluster.nodes.count, until: setup.duration, seed: setup.seed)
-        let start = WarmUp.Start(leader: 1, history: History(), firstWriteDelay: .zero, timeOfLostWrites: .zero)
-        let player = StoryPlayer(story, in: cluster, after: start, at: origin) { faults = $0 }
+        let player = StoryPlayer(story, in: cluster, after: WarmUp.Start(), at: origin) { faults = $0 }
         activity = "testing"
         let isComplete = try turn { clients.isDone && faults != nil }
         clients.record.history.faults = try withExtendedLifetime(player) { () throws(Failure) in
@@ -86,7 +83,7 @@ final class MaelstromTest {
         guard isComplete else { return }
         clients.record.history.healed = result.duration
         activity = "waiting for the nodes to agree"
-        try judge(with: clients)
+        try readUntilAgreed(with: clients)
     }
 
     private func makeClients() -> TestClients {
@@ -119,77 +116,36 @@ final class MaelstromTest {
 
     // MARK: The verdict
 
-    private func judge(with clients: TestClients) throws(Failure) {
+    /// Reads from all nodes again and again, until the ``TestEnding`` has a verdict or a node has made a mistake.
+    private func readUntilAgreed(with clients: TestClients) throws(Failure) {
         // A node that the last fault has killed has to start first.
         guard try turn(until: { [watch, cluster] in watch.readyCount == cluster.nodes.count }) else { return }
-        try readUntilAgreed(with: clients)
-        guard result.mishap == nil else { return }
-        let unavailability = clients.record.unavailability(below: setup.availability)
-        if let unavailability, result.verdict.breach == nil || clients.record.successCount == 0 {
-            result.verdict = .broken(unavailability)
-        } else if clients.record.requestCount == 0, result.verdict == .kept {
-            result.verdict = .unknown("no request was made")
-        } else if let breach = result.verdict.breach, result.wasOverloaded {
-            result.verdict = .unknown(
-                "the nodes were still at work \(Int(result.settling.seconds)) s after the last request; by then, \(breach.text)"
-            )
-        }
-    }
-
-    /// Reads from all nodes again and again, until they agree or their time is up.
-    private func readUntilAgreed(with clients: TestClients) throws(Failure) {
         let healed = MonotonicClock.now()
-        let load = Machine.current.map { (machine: $0, ticks: $0.ticks()) }
-        func isOverloaded() throws(Failure) -> Bool {
-            // Under a CPU quota or an affinity mask, the machine's idle time says nothing.
-            if let load, !load.machine.wasBusy(since: load.ticks) { return false }
-            return try nodesKeepWorking()
+        let wasBusy = Machine.current?.watchProcessors()
+        var loads: [Load] = []
+        func measureLoad() throws(Failure) {
+            let isBusy = wasBusy?()
+            loads.append(Load(isMachineBusy: isBusy, areNodesWorking: isBusy == false ? nil : try nodesKeepWorking()))
         }
-        var before = try traffic()
-        while true {
-            let isLastRound = MonotonicClock.now() - healed >= Self.settle
-            // The test checks the load before and after the last reads, because work may end or begin during them.
-            let wasOverloaded = isLastRound ? try isOverloaded() : false
-            let earlierMessages = result.messages
-            guard let after = try readOnce(with: clients, healed: healed) else { return }
-            guard let breach = result.verdict.breach, breach.property != .safety else { return }
-            result.hasReadStaleState = after.staleAnswers > before.staleAnswers
-            if clients.record.successCount == 0 { return }
-            let haveAllAnswered = clients.record.history.after.allSatisfy(\.answer.isFromNode)
-            if isLastRound {
-                // Nodes have caught up if they answer reads and send no other messages, even if a thread still spins.
-                if haveAllAnswered, after.messages <= earlierMessages { return }
-                result.wasOverloaded = wasOverloaded ? true : try isOverloaded()
-                return
-            }
-            // Each read moves a node on in seq-kv, so reading again and again would mend a program that Maelstrom's one
-            // read accuses.
-            let next =
-                result.hasReadStaleState
-                ? healed + Self.settle : MonotonicClock.now() + Waits.pause(afterWaiting: result.settling)
-            guard try wait(until: min(next, healed + Self.settle)) else { return }
-            let now = try traffic()
-            // The store was final before that read began, and the nodes have been silent since, so it stands for Maelstrom's.
-            let isUnchanged = now.changes == before.changes && now.messages == after.messages
-            if result.hasReadStaleState, haveAllAnswered, isUnchanged { return }
-            before = now
+        result.ending = TestEnding(try traffic())
+        repeat {
+            let time = MonotonicClock.now() - healed
+            // The test measures the load before and after the last reads, because work may end or begin during them.
+            if result.ending.isLastRound(at: time) { try measureLoad() }
+            var hasLooked = false
+            clients.look(until: MonotonicClock.now() + Waits.maelstrom.settle) { hasLooked = true }
+            guard try turn(until: { hasLooked }) else { return }
+            let next = result.ending.looked(clients.record, try traffic(), at: time, now: MonotonicClock.now() - healed)
+            guard let next else { break }
+            guard try wait(until: healed + next) else { return }
+        } while result.ending.waited(try traffic())
+        if !loads.isEmpty, result.breach != nil { try measureLoad() }
+        if result.mishap == nil {
+            result.ending.conclude(clients.record, availability: setup.availability, loads: loads)
         }
     }
 
-    /// Reads from all nodes and judges the history. Returns the traffic so far, or nil after a node's mistake.
-    private func readOnce(with clients: TestClients, healed: Instant) throws(Failure) -> PipeTraffic? {
-        let began = MonotonicClock.now()
-        var hasLooked = false
-        clients.look(until: began + Self.settle) { hasLooked = true }
-        guard try turn(until: { hasLooked }) else { return nil }
-        let traffic = try traffic()
-        result.verdict = clients.record.verdictOfChecker()
-        (result.messages, result.settling) = (traffic.messages, began - healed)
-        return traffic
-    }
-
-    /// Returns whether some node runs, or waits for a processor, at each of several looks. Other programs may keep the
-    /// machine busy, which does not excuse nodes that have nothing left to do.
+    /// Returns whether some node runs, or waits for a processor, at each of several looks.
     private func nodesKeepWorking() throws(Failure) -> Bool {
         let pids = try ControlClient(cluster.mesh.layout, cluster.waiter).status().nodes.compactMap(\.pid)
         let isWorking = { (pid: Int) in ProcessTree.threads(under: Int32(clamping: pid)).contains { $0.state == "R" } }

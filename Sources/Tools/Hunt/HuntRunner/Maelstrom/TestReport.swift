@@ -51,12 +51,12 @@ struct TestReport {
 
     /// Nil if the test cannot tell.
     private var isValid: Bool? {
-        result.mishap != nil || result.breach != nil ? false : result.verdict == .kept ? true : nil
+        result.mishap != nil || result.breach != nil ? false : result.ending.verdict == .kept ? true : nil
     }
 
     private var reason: String {
         if let mishap = result.mishap { return mishap.text }
-        switch result.verdict {
+        switch result.ending.verdict {
         case .kept: return result.record.workload.checker.promise
         case .broken(let breach): return ReadableText.onOneLine(breach.text)
         case .unknown(let reason): return ReadableText.onOneLine(reason)
@@ -70,7 +70,7 @@ struct TestReport {
     }
 
     private var advice: String? {
-        guard result.wasOverloaded else { return result.mishap?.advice }
+        guard result.ending.wasOverloaded else { return result.mishap?.advice }
         return "The nodes may overload this machine. Try a lower --rate. "
             + "If that does not help, look for an endless loop, or for nodes that forward messages forever"
     }
@@ -92,13 +92,15 @@ struct TestReport {
     }
 
     private var settling: String? {
-        guard let breach = result.breach, breach.property != .safety, result.settling >= .seconds(1) else { return nil }
+        guard let breach = result.breach, breach.property != .safety, result.ending.settling >= .seconds(1) else {
+            return nil
+        }
         return
-            "That was still so \(Int(result.settling.seconds)) s after the last \(result.history.faults.isEmpty ? "request" : "fault and request")"
+            "That was still so \(Int(result.ending.settling.seconds)) s after the last \(result.history.faults.isEmpty ? "request" : "fault and request")"
     }
 
     private var staleness: String? {
-        result.breach != nil && result.hasReadStaleState
+        result.breach != nil && result.ending.hasReadStaleState
             ? "seq-kv has answered from an old state, as it may until the node that asks changes something in it" : nil
     }
 
@@ -195,9 +197,9 @@ struct TestReport {
     }
 
     private var messages: String? {
-        guard result.messages > 0 else { return "none between the nodes" }
+        guard result.ending.messages > 0 else { return "none between the nodes" }
         return result.messagesPerRequest.map {
-            "\(ReadableText.decimal($0, places: 1)) a request (\(result.messages) without a client at either end)"
+            "\(ReadableText.decimal($0, places: 1)) a request (\(result.ending.messages) without a client at either end)"
         }
     }
 
@@ -216,7 +218,7 @@ struct TestReport {
             let idle = all.count { !$0.hasMet }
             let length = all.reduce(Duration.zero) { $0 + $1.time.upperBound - $1.time.lowerBound }
             let remark =
-                idle == 0 ? "" : idle == all.count ? " (no message tried to cross)" : " (\(idle) met no message)"
+                idle == 0 ? "" : idle == all.count ? " (no message tried to cross)" : " (\(idle) had no effect)"
             return all.isEmpty
                 ? nil : "\(ReadableText.count(all.count, noun)) for \(ReadableText.span(length))\(remark)"
         }
@@ -225,8 +227,8 @@ struct TestReport {
     }
 
     private var agreement: String? {
-        isValid == true && !result.hasReadStaleState && result.settling >= .milliseconds(100)
-            ? "\(ReadableText.span(result.settling)) after the last request" : nil
+        isValid == true && !result.ending.hasReadStaleState && result.ending.settling >= .milliseconds(100)
+            ? "\(ReadableText.span(result.ending.settling)) after the last request" : nil
     }
 
     /// The words that went to the program. The user may have meant them for the test, as in `--nemesis partition kill`.
@@ -262,7 +264,7 @@ struct TestReport {
             "witnesses": .array(result.shownWitnesses.map { $0.json() }),
             "workload": .string(setup.plan.workload.rawValue),
             "seed": .integer(setup.seed), "seconds": .seconds(result.duration.seconds),
-            "requests": .object(JSONObject(uniqueMembers: tallies)), "messages": .integer(result.messages),
+            "requests": .object(JSONObject(uniqueMembers: tallies)), "messages": .integer(result.ending.messages),
             "messages_per_request": result.messagesPerRequest.flatMap { JSONNumber(($0 * 100).rounded() / 100) }.map(
                 JSONValue.number
             ) ?? .null,

@@ -7,28 +7,20 @@ import Posix
 /// What has come of a test.
 struct TestResult {
     var record: TestRecord
-    var verdict = Verdict.unknown("the test has not ended")
+    var ending = TestEnding()
     /// Set if the test has ended before its verdict.
     var mishap: Mishap?
     /// When the clients began, in microseconds since 1970.
     var start = Timestamp.microsecondsNow()
     /// How long they asked.
     var duration = Duration.zero
-    /// The time from the end of the faults to the last final reads.
-    var settling = Duration.zero
-    /// The messages between nodes and services, up to the end of the last final reads.
-    var messages = 0
-    /// Whether seq-kv answered from an old state the last time that the final reads were wrong.
-    var hasReadStaleState = false
-    /// True if the nodes were still busy at the deadline for agreeing. The verdict is then unknown.
-    var wasOverloaded = false
 
     init(_ record: TestRecord) {
         self.record = record
     }
 
     var history: History { record.history }
-    var breach: Breach? { mishap == nil ? verdict.breach : nil }
+    var breach: Breach? { mishap == nil ? ending.verdict.breach : nil }
 
     /// The witnesses that are worth showing. Of many, such as all additions to a counter, these are the first and the last.
     var shownWitnesses: [Call] {
@@ -41,7 +33,7 @@ struct TestResult {
     /// The messages for each request, counting the final reads once, as Maelstrom does.
     var messagesPerRequest: Double? {
         let requests = record.requestCount + Set(history.after.map(\.node)).count
-        return requests == 0 ? nil : Double(messages) / Double(requests)
+        return requests == 0 ? nil : Double(ending.messages) / Double(requests)
     }
 }
 

@@ -9,14 +9,15 @@ struct DescribedDialect: Dialect {
     let cas: RequestPlan?
 
     var traits: DialectTraits {
-        DialectTraits(
-            canRead: read != nil,
-            canCompare: cas != nil,
-            writesKeys: write?.uses("key") == true,
-            readsKeys: read?.uses("key") == true,
-            isAdjustable: true,
-            portOfReads: read?.port
-        )
+        var traits = DialectTraits()
+        traits.canRead = read != nil
+        traits.canCompare = cas != nil
+        traits.writesKeys = write?.uses("key") == true
+        traits.readsKeys = read?.uses("key") == true
+        traits.isAdjustable = true
+        traits.portOfReads = read?.port
+        traits.mayElect = true
+        return traits
     }
 
     func send(_ asked: NodeRequest, from client: WorkloadClient, for exchange: Exchange) {
@@ -50,6 +51,7 @@ struct DescribedDialect: Dialect {
             WebSocketCall(message, port: port, path: path, over: client.transport, for: exchange) { reply in
                 if let answer = rules.answer(toMessage: reply) { return exchange.finish(answer) }
                 exchange.remark = "neither yes nor no matches: \(reply.plain)"
+                exchange.unmatchedKey = "yes"
             }
         }
     }
@@ -69,8 +71,14 @@ struct DescribedDialect: Dialect {
     }
 
     func advice(on call: Call, afterWaiting wait: Duration?) -> String {
+        if let key = call.answer.unmatchedKey {
+            let hint =
+                "`\(key)` of \(call.operation.name) in hunt.yaml matches nothing in this answer. "
+                + "If the answer is right, correct that expression"
+            return call.answer.blamesRequest ? hint : adviceToTryByHand(hint: hint, afterWaiting: wait)
+        }
         let line =
-            call.isRead && call.answer.text.hasPrefix("HTTP 404") ? HuntPlan.line("no", matching: call.answer) : nil
+            call.isRead && call.answer.text.hasPrefix("HTTP 404") ? call.answer.matchingLine("no") : nil
         let hint = line.map { "A 404 counts as no value. If this one is a refusal, add `\($0)` to read in hunt.yaml" }
         return adviceToTryByHand(hint: hint, afterWaiting: wait)
     }

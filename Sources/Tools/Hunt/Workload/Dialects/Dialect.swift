@@ -25,32 +25,13 @@ extension Dialect {
     func qualified(_ breach: Breach, in history: History) -> Breach { breach }
 
     func adviceToTryByHand(hint: String? = nil, afterWaiting wait: Duration?) -> String {
-        let patience = wait.map {
+        let slowness = wait.map {
             let time = ReadableText.duration(seconds: $0.seconds)
             return "The hunt has waited \(time); if the nodes need longer, raise `settle` in hunt.yaml"
         }
-        return ["Try the request by hand, after: supervisor up", hint, patience].compactMap(\.self)
+        return ["Try the request by hand, after: supervisor up", hint, slowness].compactMap(\.self)
             .joined(separator: "\n")
     }
-}
-
-/// Describes which requests a dialect supports, and who defines the meaning of its answers.
-package struct DialectTraits {
-    package var canRead: Bool = true
-    package var canCompare: Bool = false
-    /// Whether the requests name a key. A read without one shows the values of all keys.
-    package var writesKeys: Bool = false
-    package var readsKeys: Bool = false
-    /// True if the protocol defines what a read returns. The hunt then tolerates no repeated or extra values.
-    package var hasExactReads: Bool = false
-    /// True if hunt.yaml defines what the answers mean. Advice may then suggest a line for that file.
-    package var isAdjustable: Bool = false
-    /// True if the dialect comes with its own checker. hunt.yaml then cannot set `keep`.
-    var fixesPromise: Bool = false
-    /// The name of the port that serves reads; nil for a node's first port.
-    var portOfReads: String?
-    /// How a value of a story appears in messages; nil if that needs no explanation.
-    var legend: String?
 }
 
 /// An operation on a key, addressed to one node.

@@ -31,7 +31,7 @@ final class GossipDialect: Dialect {
     }
 
     func text(of call: Call, at node: NodeSettings) -> String {
-        call.isRead ? "a look into \(node.name)/transactions.json" : "a TRANSACTION to \(node.name)"
+        call.isRead ? "a read of \(node.name)/transactions.json" : "a TRANSACTION to \(node.name)"
     }
 
     func advice(on call: Call, afterWaiting wait: Duration?) -> String {

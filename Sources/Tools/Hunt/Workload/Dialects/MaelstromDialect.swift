@@ -4,7 +4,7 @@ import MaelstromLines
 
 /// Sends the requests of one of Maelstrom's workloads.
 struct MaelstromDialect: Dialect {
-    let traits: DialectTraits
+    private(set) var traits = DialectTraits()
     private let workload: any MaelstromWorkload
     private let timeout: Duration
 
@@ -14,15 +14,14 @@ struct MaelstromDialect: Dialect {
         timeout = max(WorkloadLimits.requestTime, latency * 10)
         let (needs, otherKey) = (workload.checker.needs, ClientRequest.key(2))
         let hasKeys = workload.request(for: .read, key: otherKey).key == otherKey
-        traits = DialectTraits(
-            canRead: needs.finalReads,
-            canCompare: needs.writes == .replace,
-            writesKeys: hasKeys,
-            readsKeys: hasKeys,
-            hasExactReads: true,
-            fixesPromise: true,
-            legend: workload.legend
-        )
+        traits.canRead = needs.finalReads
+        traits.canCompare = needs.writes == .replace
+        traits.writesKeys = hasKeys
+        traits.readsKeys = hasKeys
+        traits.hasExactReads = true
+        traits.fixesPromise = true
+        traits.legend = workload.legend
+        traits.mayElect = true
     }
 
     func send(_ request: NodeRequest, from client: WorkloadClient, for exchange: Exchange) {

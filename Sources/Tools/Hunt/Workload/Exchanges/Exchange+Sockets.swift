@@ -13,6 +13,7 @@ extension Exchange {
             guard !piece.isEmpty else { return }
             let problem = received.last == lineFeed ? "neither yes nor no matches" : "no line feed follows"
             self.remark = "\(problem): \(AnswerText(received.prefix(NodeAnswer.maxTextLength)).plain)"
+            self.unmatchedKey = received.last == lineFeed ? "yes" : nil
             guard let end = received.lastIndex(of: lineFeed),
                 let answer = rules.answer(toMessage: AnswerText(received[...end], isLines: true))
             else { return }

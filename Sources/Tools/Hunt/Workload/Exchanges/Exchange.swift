@@ -9,6 +9,8 @@ package final class Exchange {
     var isSent = false
     /// What the node has said so far, or what is awaited; explains a failure.
     var remark: String?
+    /// The ``NodeAnswer/unmatchedKey`` of a failure.
+    var unmatchedKey: String?
     /// The node to which the request was redirected last.
     var redirectedTo: Int?
     private var done: ((NodeAnswer) -> Void)?
@@ -47,6 +49,7 @@ package final class Exchange {
     func fail(_ reason: String) {
         var answer = NodeAnswer(isSent ? .unknown : .refused, reason + (remark.map { "; \($0)" } ?? ""))
         answer.isFromNode = remark != nil
+        answer.unmatchedKey = unmatchedKey
         finish(answer)
     }
 

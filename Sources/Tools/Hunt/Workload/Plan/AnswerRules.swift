@@ -57,9 +57,20 @@ struct AnswerRules {
             return isAmbiguous ? NodeAnswer(.unknown, "both yes and no match: \(quote)") : NodeAnswer(.refused, quote)
         }
         guard outcome == .acknowledged else { return NodeAnswer(outcome, quote) }
-        guard saysYes != false else { return NodeAnswer(.unknown, "yes does not match: \(quote)") }
+        guard saysYes != false else {
+            var answer = NodeAnswer(.unknown, "yes does not match: \(quote)")
+            answer.unmatchedKey = "yes"
+            return answer
+        }
         guard let values = values(in: text) else { return NodeAnswer(.unknown, "a value is not base64: \(quote)") }
-        return NodeAnswer(.acknowledged, quote, values: values)
+        var answer = NodeAnswer(.acknowledged, quote, values: values)
+        if values.isEmpty, each != nil, seemsToHoldValue(text.plain) { answer.unmatchedKey = "each" }
+        return answer
+    }
+
+    /// In base64, every value of the hunt begins with `dj`.
+    private func seemsToHoldValue(_ text: String) -> Bool {
+        !content.values(in: text).isEmpty || decodesBase64 && NodeAnswer.words(of: text).contains { $0.hasPrefix("dj") }
     }
 
     private func notFound(_ quote: String) -> NodeAnswer {

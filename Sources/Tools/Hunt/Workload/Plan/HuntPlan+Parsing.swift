@@ -103,7 +103,7 @@ extension HuntPlan {
     }
 
     private mutating func readPromises(_ file: ConfigSection) {
-        let example = "[python3, judge.py]"
+        let example = "[python3, check.py]"
         if file.node("keep")?.items != nil {
             keep = file.command("keep", example: example).map(CommandChecker.init) ?? keep
         } else {

@@ -61,23 +61,4 @@ package struct HuntPlan {
         guard let fairFaults, kinds == fairFaults.kinds else { return nil }
         return "\(fairFaults.others); add them with --faults usual,drop"
     }
-
-    /// Returns a line for hunt.yaml that matches this answer, such as `no: [503]`; nil if the answer has neither fixed
-    /// words nor a status.
-    ///
-    /// - Parameter key: `no`, `missing` or `mismatch`.
-    package static func line(_ key: String, matching answer: NodeAnswer) -> String? {
-        let words = answer.text.split(separator: " ")
-        let codeAt = answer.text.hasPrefix("HTTP ") ? 1 : answer.text.hasPrefix("exit code ") ? 2 : nil
-        let code = codeAt.flatMap { words.dropFirst($0).first }.flatMap { Int($0.prefix(while: \.isNumber)) }
-        // Other texts begin with our own words, up to a colon.
-        let said =
-            codeAt == 1
-            ? words.dropFirst(2) : answer.text.split(separator: ": ").dropFirst().last?.split(separator: " ")[...]
-        // Signs would need care in an expression, and words with digits change.
-        let plain = (said ?? []).map { $0.contains(where: \.isNumber) ? "0" : $0 }.joined(separator: " ")
-        let phrases = plain.split { !$0.isLetter && $0 != " " }.map { $0.split(separator: " ").prefix(4) }
-        let phrase = phrases.max { $0.count < $1.count }?.joined(separator: " ") ?? ""
-        return phrase.isEmpty ? code.map { "\(key): [\($0)]" } : "\(key): '\(phrase)'"
-    }
 }

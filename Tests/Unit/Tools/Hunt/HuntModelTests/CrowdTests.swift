@@ -24,7 +24,7 @@ import Testing
         let race = { member($0, needsQuiet: true) }
         #expect(Crowd.nextToPlay(among: lives(2, starting: 1) + [race(.awaitingQuiet)]) == nil)
         #expect(Crowd.nextToPlay(among: lives(2, starting: 0) + [race(.awaitingQuiet)]) == 2)
-        let phases: [Crowd.Phase] = [.starting, .awaitingQuiet, .playing, .judging]
+        let phases: [Crowd.Phase] = [.starting, .awaitingQuiet, .playing, .settling]
         #expect(phases.map { crowd.admits(beside: [race($0)]) } == [true, false, false, true])
     }
 

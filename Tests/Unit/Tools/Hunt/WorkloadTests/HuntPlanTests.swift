@@ -153,7 +153,7 @@ struct HuntPlanTests {
         ("exit code 1; last output: READONLY replica", "no: 'READONLY replica'"),
     ])
     func theLineToAddMatchesTheAnswer(text: String, line: String) {
-        #expect(HuntPlan.line("no", matching: NodeAnswer(.unknown, text)) == line)
+        #expect(NodeAnswer(.unknown, text).matchingLine("no") == line)
     }
 
     @Test(arguments: [
@@ -172,6 +172,19 @@ struct HuntPlanTests {
             from: HTTPCall(method: "GET", target: "/kv/k1?a", body: "", port: NodePort(4_001, of: nodes[0], Loopback()))
         )
         #expect(found.map { "\($0.node) \($1)" } == place)
+    }
+
+    @Test(arguments: [
+        ("each: 'w[0-9]'", "v0", "`each` of read", false), ("each: 'v[0-9]'", "[]", "by hand", true),
+        ("yes: ^OK", "+OK", "`yes` of read", false), ("yes: ^OK", "no leader", "`yes` of read", true),
+    ])
+    func adviceNamesTheExpressionThatMatchesNothing(rule: String, body: String, hint: String, waits: Bool) throws {
+        let plan = try huntPlan("write: {http: 'PUT /{value}'}\nread: {http: GET /, \(rule)}")
+        let rules = try #require((plan.dialect as? DescribedDialect)?.read?.rules)
+        let answer = rules.answer(toStatus: 200, body: AnswerText(body.utf8))
+        let read = Call(.read, key: "k1", node: "node-1", time: .zero ... .zero, answer)
+        let advice = plan.dialect.advice(on: read, afterWaiting: .seconds(5))
+        #expect(advice.contains(hint) && advice.contains("settle") == waits)
     }
 
     @Test func decodesBase64() throws {

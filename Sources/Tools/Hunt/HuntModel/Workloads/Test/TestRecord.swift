@@ -47,7 +47,7 @@ package struct TestRecord: Sendable {
         tallies[request.type] = tally
         workload.saw(call)
         latencies?.saw(call)
-        // The reads of a set would take memory in the square of the test's length, and only the final ones are judged.
+        // The reads of a set would take memory in the square of the test's length, and only the final ones are checked.
         if latencies == nil || !call.isRead || !call.isAcknowledged { history.calls.append(call) }
     }
 

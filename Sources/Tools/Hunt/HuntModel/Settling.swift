@@ -1,10 +1,10 @@
-/// Gives the verdict on a life.
+/// Decides when a healed cluster has had enough time, and gives the verdict on its life.
 ///
-/// After the story the life looks at its cluster again and again, and tells the judge of each look. The checkers say what is
+/// After the story the life looks at its cluster again and again, and reports each look here. The checkers say what is
 /// wrong in an observation; ``Waits`` says whether it has been wrong for long enough. Once the promise holds, the cluster
 /// has to take a write. That comes last, because a new write can repair or hide what the faults have done.
-package struct Judge: Sendable {
-    package enum Ruling: Equatable, Sendable {
+package struct Settling: Sendable {
+    package enum Step: Equatable, Sendable {
         case look, write, decided
     }
 
@@ -20,18 +20,18 @@ package struct Judge: Sendable {
     private var breach: Breach?
     /// The longest time in which nothing changed although something still had to.
     package private(set) var longestLull = Duration.zero
-    /// What the life has to do next, unless the judge has decided.
-    package private(set) var next = Ruling.look
+    /// What the life has to do next, unless the verdict is final.
+    package private(set) var next = Step.look
 
     /// - Parameter checkers: if several find a breach, the last one counts.
     package init(_ checkers: [any Checker], nodes: Int, _ waits: Waits) {
         (self.checkers, self.nodes, self.waits) = (checkers, nodes, waits)
     }
 
-    /// Rules on a look at the cluster.
+    /// Returns the step after a look at the cluster.
     ///
     /// - Parameter time: from the end of the story to when the reads were sent or the command was started.
-    package mutating func looked(_ observation: Observation, at time: Duration) -> Ruling {
+    package mutating func looked(_ observation: Observation, at time: Duration) -> Step {
         let reads = FinalReads(observation.history)
         let seen = Dictionary(
             uniqueKeysWithValues: reads.holders.map { ($0.node, $0.reads.flatMap(\.answer.values).sorted()) }
@@ -45,27 +45,27 @@ package struct Judge: Sendable {
             (holdings, changedAt, wasSilent) = (seen, time, reads.silence != nil)
         }
         breach = checkers.filter { !$0.needs.messages }.compactMap { $0.verdict(on: observation).breach }.last
-        if breach != nil { return ruling(at: time) }
+        if breach != nil { return step(at: time) }
         (next, changedAt) = (.write, time)
         return next
     }
 
-    /// Rules on a write after healing.
+    /// Returns the step after a write after healing.
     ///
     /// - Parameter time: from the end of the story to when the write was sent.
-    package mutating func wrote(_ observation: Observation, at time: Duration) -> Ruling {
+    package mutating func wrote(_ observation: Observation, at time: Duration) -> Step {
         writes += 1
         breach = Checkers.afterHealing.verdict(on: observation).breach
         // Each attempt begins at another node, and only one of them may lead.
-        return breach != nil && writes < nodes ? next : ruling(at: time)
+        return breach != nil && writes < nodes ? next : step(at: time)
     }
 
-    private func ruling(at time: Duration) -> Ruling {
+    private func step(at time: Duration) -> Step {
         guard let breach else { return .decided }
         return waits.suffice(for: breach.property, sinceChange: time - changedAt, sinceHealing: time) ? .decided : next
     }
 
-    /// Returns the verdict of each checker and the breach, once the judge has decided and the observation has got its
+    /// Returns the verdict of each checker and the breach, once the wait is over and the observation has got its
     /// messages and crashes.
     package func verdicts(on observation: Observation) -> (all: [Verdict], breach: Breach?) {
         let all = checkers.map { $0.verdict(on: observation) }

@@ -1,0 +1,73 @@
+import Basics
+import ClusterConfig
+
+/// What the clients of a story have learnt from their answers. It decides which nodes they ask, and when they retry.
+package struct ClientView: Sendable {
+    /// One try of a story's request.
+    package struct Attempt: Sendable {
+        package let step: ClientRequest
+        package let operation: ClientOperation
+        /// The nodes to ask, one after the other while they refuse.
+        package let order: [Int]
+    }
+
+    private let nodes: ClosedRange<Int>
+    private let needs: CheckerNeeds
+    private var formerLeader: Int?
+    /// The latest value of each key that a client has written or read.
+    private var latest: [String: String] = [:]
+    private var retries = 0
+    package private(set) var leader: Int
+    package private(set) var calls: [Call] = []
+
+    package init(of nodes: ClosedRange<Int>, after start: FirstWrite.Start, _ needs: CheckerNeeds) {
+        (self.nodes, self.needs, leader) = (nodes, needs, start.leader)
+        latest[ClientRequest.key(1)] = start.history.initial
+    }
+
+    package func firstAttempt(at step: ClientRequest) -> Attempt {
+        let node = step.node.number(leader: leader, before: formerLeader)
+        var order = step.value == nil ? [node] : [node, leader] + nodes
+        if let search = step.leaderSearch {
+            let others = nodes.filter { $0 != leader || !search.wantsNew }
+            order = Array(others.drop { $0 != node } + others.prefix { $0 != node })
+        }
+        return Attempt(step: step, operation: step.operation(latest: latest[step.key]), order: order)
+    }
+
+    /// Records a call. Returns the next attempt if the request goes on seeking a leader.
+    ///
+    /// - Parameter waited: the time since the first attempt.
+    package mutating func answered(_ attempt: Attempt, with call: Call, waited: Duration) -> Attempt? {
+        var call = call
+        call.step = attempt.step
+        if call.isAcknowledged {
+            if !call.isRead, let node = NodeName.number(in: call.node), node != leader {
+                (formerLeader, leader) = (leader, node)
+            }
+            // Only values of the hunt may go into a request.
+            if let value = attempt.operation.value ?? call.found, ClientRequest.isValue(value) {
+                latest[call.key] = value
+            }
+        }
+        let isOverdue = waited >= .milliseconds(attempt.step.leaderSearch?.timeout ?? 0)
+        let isLast = isOverdue || call.isAcknowledged && attempt.order.contains(leader)
+        if isLast || call.outcome != .refused { calls.append(call) }
+        if isLast { return nil }
+        retries += 1
+        var retry = attempt.step
+        retry.value = isValueSpent(by: call) ? OwnWrite.leaderSearch.value(retries) : attempt.operation.value
+        // Each attempt starts at the next node. Otherwise a node that always times out would keep the client from
+        // trying the others.
+        let order = Array(attempt.order.dropFirst() + attempt.order.prefix(1))
+        return Attempt(step: attempt.step, operation: retry.operation(latest: latest[retry.key]), order: order)
+    }
+
+    /// Returns whether the attempt after this one needs a new value.
+    ///
+    /// After a redirection to the old leader, the program may ignore the value that it has acknowledged. After a timeout
+    /// both attempts may take effect, and a correct log would then hold the value twice.
+    private func isValueSpent(by attempt: Call) -> Bool {
+        attempt.isAcknowledged || attempt.outcome == .unknown && needs.distinctValues
+    }
+}

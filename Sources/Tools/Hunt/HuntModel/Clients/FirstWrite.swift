@@ -1,0 +1,124 @@
+import Basics
+import ClusterConfig
+
+/// Decides whether a new cluster works: a node has to acknowledge a write, and the promise has to hold for that write.
+///
+/// Times count from when the nodes were ready.
+package struct FirstWrite: Sendable {
+    /// The state in which a story finds the cluster.
+    package struct Start: Sendable {
+        /// The node that has acknowledged the write.
+        package var leader = 1
+        /// Has the values that were written.
+        package var history = History()
+        /// How long the ready nodes took to acknowledge any write.
+        package var firstWriteDelay = Duration.zero
+        /// The wait for earlier writes that were acknowledged, but did not reach all nodes.
+        package var timeOfLostWrites = Duration.zero
+
+        package init() {}
+    }
+
+    package enum Step: Sendable { case write, read, begin }
+
+    private let keep: any Checker
+    private let traits: DialectTraits
+    private let waits: Waits
+    private let isSettleFixed: Bool
+    private var latestValue = ""
+    /// When the first acknowledged write was sent.
+    private var acknowledgedAt: Duration?
+    /// The latest write that has failed; one that a node has answered is preferred.
+    private var failedWrite: Call?
+    package private(set) var start = Start()
+
+    package init(keep: any Checker, _ traits: DialectTraits, habits: Set<Habit>, _ waits: Waits, isSettleFixed: Bool) {
+        (self.keep, self.traits, self.waits, self.isSettleFixed) = (keep, traits, waits, isSettleFixed)
+        start.history.habits = habits.union(traits.writesKeys && !traits.readsKeys ? [.readsAllKeys] : [])
+    }
+
+    /// Whether the write would hide an old value, so that a read has to come first.
+    package var hidesOldData: Bool { keep.needs.writes == .replace || start.history.habits.contains(.replacesValues) }
+
+    /// Returns the value to write, and the nodes to try.
+    package mutating func nextWrite(among nodes: ClosedRange<Int>) -> (value: String, order: [Int]) {
+        let attempts = start.history.earlier.count
+        latestValue = attempts == 0 ? "v0" : OwnWrite.warmUp.value(attempts - 1)
+        // Each attempt starts at the next node. Otherwise a node that always times out would keep the client from
+        // trying the others.
+        return (latestValue, [attempts % nodes.count + 1] + nodes)
+    }
+
+    package mutating func wrote(_ write: Call, now: Duration) throws(Flaw) -> Step {
+        if write.outcome != .refused { start.history.earlier.insert(latestValue) }
+        if write.isAcknowledged {
+            acknowledgedAt = acknowledgedAt ?? write.began
+            return .read
+        }
+        let shown = write.outcome == .unknown || write.answer.isFromNode ? write : failedWrite ?? write
+        failedWrite = shown
+        let mayBeElecting = traits.mayElect && !isSettleFixed && !shown.answer.blamesRequest
+        let limit = mayBeElecting ? waits.firstElection : waits.recovery
+        if now - (acknowledgedAt ?? .zero) <= limit { return .write }
+        throw Flaw(problem: "no node acknowledges a write", call: shown, wait: limit)
+    }
+
+    package mutating func read(_ reads: [Call], after write: Call, now: Duration) throws(Flaw) -> Step {
+        try refuseOldData(in: reads)
+        start.firstWriteDelay = acknowledgedAt ?? .zero
+        if let (problem, call) = flaw(write, reads) {
+            if waits.isStartOverdue(after: now - start.firstWriteDelay) {
+                throw Flaw(problem: problem, call: call, advice: advice(on: reads), wait: waits.recovery)
+            }
+            return waits.isFirstWriteLost(age: now - write.ended, delay: write.ended) ? .write : .read
+        }
+        start.history.initial = keep.needs.writes == .identify ? write.answer.values.first ?? latestValue : latestValue
+        start.history.firstLeader = write.node
+        start.leader = NodeName.number(in: write.node) ?? 1
+        start.timeOfLostWrites = write.began - start.firstWriteDelay
+        return .begin
+    }
+
+    /// Refuses values that this life has not written. They could hide lost ones, and the hunt may be writing to real data.
+    package func refuseOldData(in reads: [Call]) throws(Flaw) {
+        let isOld = { ClientRequest.isValue($0) && !start.history.earlier.contains($0) }
+        for read in reads {
+            guard let old = read.answer.values.first(where: isOld) else { continue }
+            var advice = """
+                Store all data in the node's folder or in ../data. Delete old data from ../data and from the template
+                If the program writes elsewhere, the hunt has added values such as v0 and v1 there
+                """
+            if traits.isAdjustable {
+                advice +=
+                    "\nIf \(old) is not a stored value, add an `each` to read in hunt.yaml that matches only the values"
+            }
+            let problem = "a new cluster already holds \(old), so its data does not seem to start empty"
+            throw Flaw(problem: problem, call: read, advice: advice)
+        }
+    }
+
+    /// Returns what to do if the promise compares the nodes, and they leave all reads to one.
+    private func advice(on reads: [Call]) -> String? {
+        guard keep.needs.severalReaders, reads.count > 1,
+            reads.allSatisfy({ $0.isAcknowledged || $0.answer.isFromNode }),
+            Set(reads.filter(\.isAcknowledged).map(\.node)).count == 1
+        else { return nil }
+        return "Give read a request that each node answers from its own data, or say `keep: acknowledged` in hunt.yaml"
+    }
+
+    /// Returns what is wrong with a life of this one write, and the call that shows it.
+    private func flaw(_ write: Call, _ reads: [Call]) -> (String, Call)? {
+        var life = start.history
+        life.earlier.remove(latestValue)
+        (life.calls, life.after) = ([write], reads)
+        let answered = reads.filter(\.isAcknowledged)
+        if keep.needs.finalReads, let empty = answered.first(where: \.answer.values.isEmpty) {
+            return ("a read does not show the write that \(write.node) has acknowledged", empty)
+        }
+        switch keep.verdict(on: Observation(life)) {
+        case .kept: return nil
+        case .broken(let breach): return (breach.text, breach.witnesses.last ?? write)
+        case .unknown(let reason): return (reason, reads.first { !$0.isAcknowledged } ?? reads.last ?? write)
+        }
+    }
+}

@@ -1,0 +1,111 @@
+import Basics
+
+/// Concludes from the answers of a cluster without faults how a program behaves, so that the hunt takes none of its habits
+/// for a bug.
+///
+/// Where an answer stays doubtful, it assumes the harmless meaning, and notes the line of hunt.yaml that would settle it.
+package struct SurveyFindings: Sendable {
+    package var profile: Profile
+    package private(set) var notes: [String] = []
+    private let needs: CheckerNeeds
+    private let traits: DialectTraits
+    /// The values of the survey that may have been stored.
+    private var written: Set<String> = []
+
+    package init(_ profile: Profile, _ needs: CheckerNeeds, _ traits: DialectTraits) {
+        (self.profile, self.needs, self.traits) = (profile, needs, traits)
+    }
+
+    package var wantsValues: Bool { needs.finalReads && needs.writes.storesValues && !traits.hasExactReads }
+
+    package func showsNew(_ read: Call) -> Bool { !written.isDisjoint(with: read.answer.values) }
+
+    package mutating func sawMissingKey(_ read: Call) {
+        if read.isAcknowledged { return }
+        profile.missingKeyAnswer = read.answer
+        note("a read of a missing key fails (\(read.answer.text))", "if it always means that", "missing", read)
+    }
+
+    /// Learns which nodes serve reads. Call this after ``sawMissingKey(_:)``.
+    package mutating func sawReads(_ reads: [Call]) {
+        let failed = reads.filter { !$0.isAcknowledged }
+        let isHabit = failed.allSatisfy {
+            $0.answer.isFromNode && profile.missingKeyAnswer?.resembles($0.answer) != true
+        }
+        guard let refusal = failed.first, isHabit else { return }
+        profile.habits.insert(.readsAtLeaderOnly)
+        let verb = failed.count == 1 ? "serves" : "serve"
+        notes.append(
+            "\(ReadableText.few(failed.map(\.node))) \(verb) no reads (\(refusal.answer.text)), "
+                + "so the hunt checks only the nodes that do"
+        )
+    }
+
+    /// Checks that a compare-and-set succeeds with the right value only.
+    package mutating func sawComparisons(wrong: Call, right: Call) throws(Flaw) {
+        if wrong.isAcknowledged {
+            let advice = "Add `mismatch:` to cas, with an expression for the answer that says so"
+            throw Flaw(problem: "a cas succeeds although the key holds another value", call: wrong, advice: advice)
+        }
+        if wrong.outcome != .mismatch {
+            note("a cas from a wrong value fails (\(wrong.answer.text))", "if it always means that", "mismatch", wrong)
+        }
+        guard right.isAcknowledged else { throw Flaw(problem: "a cas from the right value fails", call: right) }
+    }
+
+    /// Learns from a write at each node whether one leads.
+    package mutating func sawWrites(_ writes: [Call]) {
+        profile.hasLeader = writes.count > 1 && Set(writes.filter(\.isAcknowledged).map(\.node)).count == 1
+        if traits.isAdjustable, let id = writes.lazy.flatMap(\.answer.values).first { sawID(id) }
+        if profile.hasLeader, let write = writes.first(where: { $0.outcome == .unknown && $0.answer.isFromNode }) {
+            let finding =
+                "a write at a follower fails (\(write.answer.text)), and the hunt assumes that it may take effect"
+            note(finding, "if it never does", "no", write)
+        }
+        written = Set(writes.filter { $0.outcome != .refused }.compactMap(\.operation.value))
+    }
+
+    /// Notes an id with several numbers. If one of them is a time, no id ever repeats.
+    private mutating func sawID(_ id: String) {
+        guard NodeAnswer.words(of: id).count(where: { $0.contains(where: \.isNumber) }) > 1 else { return }
+        let quote = ReadableText.onOneLine(String(id.prefix(NodeAnswer.maxTextLength)))
+        notes.append("all of \"\(quote)\" counts as one id; if only a part is, add `each` to write in hunt.yaml")
+    }
+
+    /// Learns how a read shows the values of several writes.
+    package mutating func sawValues(_ reads: [Call], earlier: Set<String>) throws(Flaw) {
+        if needs.writes == .replace, let read = reads.first(where: { $0.answer.values.count > 1 }) {
+            let advice =
+                "Tell read with `each` how to find the current value, or say `keep: acknowledged` if writes add up"
+            throw Flaw(problem: "a read of one key shows several values", call: read, advice: advice)
+        }
+        if let read = reads.first(where: { Set($0.answer.values).count < $0.answer.values.count }) {
+            profile.habits.insert(.repeatsValues)
+            notes.append(
+                "a read repeats values (\(read.answer.text)), so doubled writes go unnoticed; to check that, let `each` in hunt.yaml find each value once"
+            )
+        }
+        if let word = reads.flatMap(\.answer.values).first(where: { !ClientRequest.isValue($0) }) {
+            profile.habits.insert(.showsOtherWords)
+            let finding = "`each` also finds \(ReadableText.onOneLine(word)), so some invented values go unnoticed"
+            if needs.lastingWrites { notes.append("\(finding); to check that, let it find only the values") }
+        }
+        let current = reads.filter(showsNew).map(\.answer.values)
+        guard needs.lastingWrites, traits.isAdjustable, !current.isEmpty,
+            current.allSatisfy(earlier.isDisjoint)
+        else { return }
+        profile.habits.insert(.replacesValues)
+        notes.append(
+            "a write replaces the value before it, so "
+                + (traits.writesKeys
+                    ? "each write gets a key of its own" : "the nodes have to keep only the latest value")
+                + "; to check that reads return the latest write, say `keep: register` in hunt.yaml"
+        )
+    }
+
+    private mutating func note(_ finding: String, _ condition: String, _ key: String, _ call: Call) {
+        let line = traits.isAdjustable ? call.answer.matchingLine(key) : nil
+        let remedy = line.map { "; \(condition), add `\($0)` to \(call.operation.name) in hunt.yaml" }
+        notes.append(finding + (remedy ?? ""))
+    }
+}

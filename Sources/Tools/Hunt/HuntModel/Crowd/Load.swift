@@ -1,0 +1,18 @@
+/// Decides whether an overloaded machine may have caused a breach, for the hunt and for `maelstrom test`.
+package struct Load: Sendable {
+    private let readings: [Bool]
+
+    /// - Parameters:
+    ///   - isMachineBusy: nil under a CPU quota or an affinity mask, where the machine's idle time says nothing.
+    ///   - areNodesWorking: whether the nodes run or wait for a processor; nil if that was not measured. Other programs
+    ///     may keep the machine busy, which does not excuse idle nodes.
+    package init(isMachineBusy: Bool?, areNodesWorking: Bool? = nil) {
+        readings = [isMachineBusy, areNodesWorking].compactMap(\.self)
+    }
+
+    /// - Parameter hasBacklog: whether the nodes are known to have requests or messages left to handle.
+    package func mayExplain(_ breach: Breach, hasBacklog: Bool = false) -> Bool {
+        let isHigh = !readings.isEmpty && !readings.contains(false)
+        return isHigh && breach.property != .safety && (breach.restsOnTimeout || hasBacklog)
+    }
+}

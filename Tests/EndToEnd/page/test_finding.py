@@ -96,6 +96,8 @@ def read(node, values, began=9000, **members) -> dict:
 
 def fault(kind, nodes, began, ended, **members) -> dict:
     names = [f"node-{node}" for node in nodes]
+    effects = {"cut": "partition", "silence": "partition", "oneway": "block", "delay": "impair", "power": "kill", "pause": "node"}
+    members |= {"name": kind, "effect": effects.get(kind, kind)}
     return {"kind": kind, "nodes": names, "began": began * 1000, "ended": ended * 1000, "met": True, "text": kind} | members
 
 
@@ -342,7 +344,7 @@ def test_an_arrow_says_what_faults_did_to_its_message(show, page: Tab) -> None:
     ]
     show("command", faults=faults, messages=messages)
     assert texts(page, ".message") == [
-        "A", "A held", "B may wait", "C may wait", "D", "4 bytes lost", "H may be lost", "E meets a fault",
+        "A", "A held", "B may wait", "C may wait", "D", "4 bytes lost", "H may be lost", "E at a fault",
         "piece of a request lost", "F lost", "G delayed 40 ms", "PUT v7", "I may be lost", "J",
     ]
 

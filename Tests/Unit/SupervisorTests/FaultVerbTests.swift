@@ -1,5 +1,4 @@
 import ControlAPI
-import Foundation
 import TestSupport
 import Testing
 
@@ -152,12 +151,10 @@ import Testing
         #expect(try order("") == .show)
     }
 
-    @Test func theGuideHasTheFiguresOfAllNetworks() throws {
-        let page = URL(filePath: repositoryPath("docs/guide/faults.md"))
-        let text = try String(contentsOf: page, encoding: .utf8)
-        for network in TypicalNetwork.allCases {
-            #expect(text.contains("| `\(network.rawValue)` | \(network.impairment.text) |"))
-        }
+    @Test func theFormerOptionsOfLossMeanTheSame() throws {
+        #expect(try order("--packet-loss 30%") != order("--message-loss 30%"))
+        #expect(try order("--packet-loss 30%") == order("--loss 30% --resend"))
+        #expect(try order("--message-loss 30%") == order("--loss 30%"))
     }
 
     /// The command line is refused before anybody looks for a cluster.

@@ -63,9 +63,9 @@ package struct Coverage: Sendable {
 
     package mutating func count(_ history: History) {
         lives += 1
-        let effective = history.faults.filter(\.hasMet)
+        let effective = history.faults.filter(\.hadEffect)
         for fault in effective { faults[fault.kind, default: 0] += 1 }
-        for kind in history.faults.filter({ !$0.hasMet }).map(\.kind) + history.omittedFaults {
+        for kind in history.faults.filter({ !$0.hadEffect }).map(\.kind) + history.omittedFaults {
             idleFaults[kind, default: 0] += 1
         }
         for call in history.calls where !call.isRead {
@@ -122,7 +122,7 @@ package struct Coverage: Sendable {
         guard idle > 0 else {
             return Doubt(Self.noEffect, advice: "Hunt for longer, or with other --faults")
         }
-        let kinds = (profile.fairKinds?.filter(\.isOfNode) ?? [.kill, .pause, .disk, .clock]).map(\.rawValue)
+        let kinds = (profile.fairKinds ?? Fault.Kind.usual).filter(\.isOfNode).map(\.name)
         return Doubt(
             "no fault has touched any traffic between the nodes",
             advice: "See what the nodes send each other with: supervisor up && supervisor messages\n"
@@ -207,7 +207,7 @@ package struct Coverage: Sendable {
 
     package func members(_ profile: Profile?) -> JSONObject {
         var counts = JSONObject()
-        for kind in Fault.Kind.allCases { counts[kind.rawValue] = faults[kind].map(JSONValue.integer) }
+        for kind in Fault.Kind.allCases { counts[kind.jsonName] = faults[kind].map(JSONValue.integer) }
         return [
             "lives": .integer(lives), "writes": .integer(writes[.acknowledged] ?? 0), "faults": .object(counts),
             "shaken": [
@@ -231,23 +231,4 @@ package struct Coverage: Sendable {
 
 extension ReadableText {
     package static func lives(_ count: Int) -> String { "\(count) \(count == 1 ? "life" : "lives")" }
-}
-
-extension Fault.Kind {
-    fileprivate var noun: String {
-        switch self {
-        case .kill, .pause, .cut, .delay, .race: rawValue
-        case .silence: "silent cut"
-        case .oneway: "one-way cut"
-        case .tear: "torn message"
-        case .hold: "late message"
-        case .loss: "lossy link"
-        case .drop: "dropping link"
-        case .duplicate: "duplicating link"
-        case .reorder: "reordering link"
-        case .power: "power cut"
-        case .disk: "slow disk"
-        case .clock: "wrong clock"
-        }
-    }
 }

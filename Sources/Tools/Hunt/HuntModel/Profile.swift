@@ -143,7 +143,7 @@ package struct Profile: Sendable {
             untried["no type of message is sent by several nodes"] = [.race]
         }
         return untried.compactMap { reason, kinds in
-            reason.map { "not tried: \(kinds.map(\.rawValue).joined(separator: ", ")) (\($0))" }
+            reason.map { "not tried: \(kinds.map(\.name).joined(separator: ", ")) (\($0))" }
         }.sorted()
     }
 

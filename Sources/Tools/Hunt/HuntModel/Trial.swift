@@ -21,7 +21,7 @@ package struct Trial: Sendable {
         if history.omittedFaults.isEmpty { wereFaultsComplete = true }
         if history.faults.allSatisfy({ $0.race?.isComplete != false }) { wereMovesComplete = true }
         let isFaultless = history.faults.isEmpty && history.omittedFaults.isEmpty
-        if isFaultless || history.faults.contains(where: \.hasMet) { hadEffect = true }
+        if isFaultless || history.faults.contains(where: \.hadEffect) { hadEffect = true }
     }
 
     /// Why no life has played the whole story; nil if one has.

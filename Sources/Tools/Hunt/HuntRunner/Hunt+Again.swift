@@ -43,7 +43,7 @@ extension Hunt {
                 else { continue }
                 throw Failure(
                     .configuration,
-                    "\(file.path): the fault \(fault.kind.rawValue) is not possible: \(reason)"
+                    "\(file.path): the fault \(fault.kind.name) is not possible: \(reason)"
                 )
             }
             let earlier = report.stories

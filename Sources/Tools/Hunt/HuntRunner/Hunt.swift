@@ -12,7 +12,7 @@ import Posix
 //     Hunter          runs lives side by side, in as many clusters of a ClusterPool as its Crowd admits
 //     StoryGenerator  draws the stories, from the seed and the Profile, each by a Strategy
 //     Life            one run: a reset, then WarmUp, StoryPlayer, and reads until the verdict is final
-//     StoryPlayer     makes the faults; StoryClients make the requests, and a RacePlayer orders the messages of a race
+//     StoryPlayer     sends the calls of a FaultLedger; StoryClients make the requests, and a RacePlayer plays a race
 //     Settling        asks the Checkers what is wrong, and Waits whether it has been wrong for long enough
 //     Coverage        counts what the faults have affected, and decides between "not broken" and "unknown"
 //     Shrinker        finds a short story that repeats the breach, among Candidates
@@ -34,10 +34,10 @@ extension Verb {
             Programs that speak HANDSHAKE and TRANSACTION need no file. For others, hunt.yaml has three lines, such as
             `write: {http: "PUT /kv/{value}"}`, `read: {http: GET /kv}` and `keep: acknowledged`.
 
-            The fault loss delays messages, like `link --loss --resend`. The fault drop loses them, like `link --loss`.
-            Both lose datagrams for good, and only datagrams meet the faults duplicate and reorder. The fault power takes
-            from files what was not synchronised; like drop, it is tried only if you name it. The fault race holds all
-            messages of a type, and lets them through in a chosen order.
+            The usual faults are \(ReadableText.list(Fault.Kind.usual.map(\.name))). The hunt tries
+            \(ReadableText.list(Fault.Kind.allCases.filter { !$0.isUsual }.map(\.name))) only if you name them. The faults
+            duplicate and reorder affect only datagrams, power takes unsynchronised data from files, and race lets the
+            messages of a type through in a chosen order.
             """,
         examples: [
             ("hunt", "search for two minutes"),

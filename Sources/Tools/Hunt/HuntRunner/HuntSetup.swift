@@ -80,7 +80,7 @@ struct HuntSetup {
         guard let words = list?.split(separator: ",", omittingEmptySubsequences: false).map(String.init) else {
             return nil
         }
-        if let word = words.first(where: { !Fault.Kind.words.contains($0) }) {
+        if let word = words.first(where: { !Fault.Kind.isWord($0) }) {
             throw .usage("--faults takes some of \(Fault.Kind.words.joined(separator: ",")), not \"\(word)\"", of: verb)
         }
         return Fault.Kind.named(words)

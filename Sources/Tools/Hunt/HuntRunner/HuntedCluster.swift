@@ -17,8 +17,6 @@ final class HuntedCluster {
     private static let searchedLogLines = 50
     /// How long a new cluster may take to make its links.
     private static let formationTime: Duration = .seconds(3)
-    /// Longer than any fault, so that the hunt starts a killed node again, and not the restart policy.
-    static let secondsDead = 3_600
 
     let mesh: TemporaryMesh
     let plan: HuntPlan
@@ -91,9 +89,9 @@ final class HuntedCluster {
         client.missingKeyAnswer = profile.missingKeyAnswer
         isResting = false
         let formation = profile.formsLinks ? Self.formationTime : .zero
-        let kinds = faults.map(\.kind)
+        let needs = faults.flatMap(\.kind.needs)
         client.syncObserver = nil
-        if kinds.contains(.power) {
+        if needs.contains(.trackedWrites) {
             client.syncObserver = { [control] path, done in
                 // A daemon that refuses this request refuses the power cut, too.
                 control.sendAside(APICall(.writeBack, ["file": path])) { _ in done() }
@@ -101,7 +99,10 @@ final class HuntedCluster {
         }
         let call = APICall(
             .reset,
-            ["formed": formation.seconds, "disks": kinds.contains(.disk), "power": kinds.contains(.power)]
+            [
+                "formed": formation.seconds, "disks": needs.contains(.interceptedSyncs),
+                "power": needs.contains(.trackedWrites),
+            ]
         )
         control.send(call) { [unowned self] answer in
             let result = Result { () throws(Failure) in
@@ -119,7 +120,7 @@ final class HuntedCluster {
         if exchange(&isResting, with: true) { return }
         for node in nodes {
             // The daemon refuses if the node is dead already, and the next reset reports any other failure.
-            control.send(APICall(.kill, on: NodeName.name(of: node), ["for": Self.secondsDead])) { _ in }
+            control.send(APICall(.kill, on: NodeName.name(of: node), ["for": Fault.secondsDead])) { _ in }
         }
     }
 
@@ -210,17 +211,29 @@ final class HuntedCluster {
 
     /// Returns why this machine or configuration does not allow a kind of fault; nil if it does.
     func obstacle(to kind: Fault.Kind) throws(Failure) -> String? {
-        if kind.needsWire, !mesh.plan.needsWireProcess { return "`wire: off` in cluster.yaml forbids it" }
-        if kind.needsWire, !kind.isOfNode, nodes.count == 1 { return "one node has no links" }
-        if kind == .race, !Race.nodeCounts.contains(nodes.count) { return Race.needOfNodes }
-        if kind == .disk || kind == .power { return mesh.obstacle }
+        for need in kind.needs {
+            if let obstacle = try obstacle(to: need) { return obstacle }
+        }
+        return kind.obstacle(among: nodes.count)
+    }
+
+    private func obstacle(to need: Fault.Need) throws(Failure) -> String? {
+        let wireObstacle = mesh.plan.needsWireProcess ? nil : "`wire: off` in cluster.yaml forbids it"
+        switch need {
+        case .links:
+            guard wireObstacle == nil, nodes.count > 1 else { return wireObstacle ?? "one node has no links" }
+            let network = ActiveFault.network(under: [.slightDelay], nodes: nodes.count)
+            return try refusal(of: APICall(.setFaults, body: network.json.bytes()))
+        case .interceptedSyncs, .trackedWrites: return wireObstacle ?? mesh.obstacle
+        case .clocks: return try refusal(of: APICall(.clock, on: "node-1", ["seconds": 0]))
+        // The profile and the kind check these without a daemon.
+        case .datagrams, .nodes: return nil
+        }
+    }
+
+    private func refusal(of call: APICall) throws(Failure) -> String? {
         do {
-            let client = try ControlClient(mesh.layout, waiter)
-            if kind == .clock {
-                try client.request(APICall(.clock, on: "node-1", ["seconds": 0]))
-            } else if kind.needsWire {
-                _ = try client.setFaults(ActiveFault.network(under: [.slightDelay], nodes: nodes.count))
-            }
+            try ControlClient(mesh.layout, waiter).request(call)
             return nil
         } catch let error where error.exitCode == .failed {
             return error.message

@@ -69,8 +69,9 @@ final class Life {
 
     /// Returns whether the nodes were started as another story needs them.
     func isPrepared(for other: Story) -> Bool {
-        [Fault.Kind.disk, .power].allSatisfy { kind in
-            story.faults.contains { $0.kind == kind } == other.faults.contains { $0.kind == kind }
+        [Fault.Need.interceptedSyncs, .trackedWrites].allSatisfy { need in
+            story.faults.contains { $0.kind.needs.contains(need) }
+                == other.faults.contains { $0.kind.needs.contains(need) }
         }
     }
 

@@ -34,7 +34,11 @@ final class RacePlayer {
         since start: Instant,
         ask: @escaping (Request) -> Void
     ) {
-        (self.director, self.name, self.cluster, self.start, self.ask) = (director, name, cluster, start, ask)
+        self.director = director
+        self.name = name
+        self.cluster = cluster
+        self.start = start
+        self.ask = ask
     }
 
     func begin() { perform(director.begin(at: elapsed)) }
@@ -66,7 +70,8 @@ final class RacePlayer {
     }
 
     private func set(_ trap: RaceDirector.Trap) {
-        let (from, to) = (NodeName.name(of: trap.from), NodeName.name(of: trap.to))
+        let from = NodeName.name(of: trap.from)
+        let to = NodeName.name(of: trap.to)
         let call = APICall(
             .setTrap,
             on: "\(name)-\(trap.id)",

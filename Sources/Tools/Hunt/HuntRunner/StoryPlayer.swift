@@ -50,22 +50,25 @@ final class StoryPlayer {
     private var race: (index: Int, player: RacePlayer, restart: Int?)?
     private let warmUp: WarmUp.Start
     private lazy var clients = StoryClients(in: cluster, after: warmUp, since: start) { [unowned self] in answered($0) }
-    private lazy var faults = FaultPlayer(in: cluster, since: start) { [unowned self] in
-        order($0, refused: $1, then: $2)
-    }
+    private lazy var faults = FaultLedger(nodes: cluster.nodes.count, traffic: cluster.profile.traffic)
+    private var elapsed: Duration { MonotonicClock.now() - start }
     private var leader: Int { clients.leader }
 
     /// - Parameter done: called when all faults are over and all requests are answered.
     init(_ story: Story, in cluster: HuntedCluster, after warmUp: WarmUp.Start, at start: Instant, done: @escaping Done)
     {
-        (self.story, self.cluster, self.start, self.done) = (story, cluster, start, done)
-        (self.warmUp, script) = (warmUp, story.faults)
+        self.story = story
+        self.cluster = cluster
+        self.start = start
+        self.done = done
+        self.warmUp = warmUp
+        script = story.faults
         for (index, fault) in story.faults.enumerated() {
             plan(fault.trigger.map { .arm(index, $0) } ?? .begin(index, nil), at: fault.at)
         }
         for request in story.requests { plan(.request(request), at: request.at) }
         // A power cut may take only what the story has written.
-        if story.faults.contains(where: { $0.kind == .power }) { order(APICall(.writeBack)) }
+        if story.faults.contains(where: \.kind.losesWrites) { send(APICall(.writeBack)) }
         timer.set(to: start)
     }
 
@@ -79,7 +82,8 @@ final class StoryPlayer {
             stopWaiting()
         }
         while unconfirmed == 0, awaited == nil, let (time, step) = agenda.first {
-            let (due, now) = (clock.since + .milliseconds(time - clock.time), MonotonicClock.now())
+            let due = clock.since + .milliseconds(time - clock.time)
+            let now = MonotonicClock.now()
             guard due <= now else { return timer.set(to: due) }
             agenda.removeFirst()
             // On a busy machine a step can be late, and the story must not understate its faults.
@@ -103,6 +107,7 @@ final class StoryPlayer {
         var history = warmUp.history
         history.calls = clients.calls
         faults.enter(script, in: &history)
+        cluster.notesOnPower.formUnion(faults.notes)
         done.take()?(.success((history, leader)))
     }
 
@@ -132,7 +137,7 @@ final class StoryPlayer {
         let call = APICall(
             .setTrap,
             on: trap(of: index),
-            ["nth": trigger.nth, "half": script[index].kind == .tear, "type": trigger.type, "from": sender]
+            ["nth": trigger.nth, "half": script[index].kind.tearsMessage, "type": trigger.type, "from": sender]
         )
         // The wait starts after the requests of this millisecond, because one of them may cause the message.
         if let timeout = trigger.timeout { plan(.awaitMessage(index, timeout), at: clock.time) }
@@ -169,7 +174,7 @@ final class StoryPlayer {
         advance()
     }
 
-    private func release(_ index: Int) { order(APICall(.releaseTrap, on: trap(of: index))) }
+    private func release(_ index: Int) { send(APICall(.releaseTrap, on: trap(of: index))) }
 
     private func trap(of index: Int) -> String { "fault-\(index)" }
 
@@ -204,37 +209,40 @@ final class StoryPlayer {
     private func endRace() {
         guard let (index, player, _) = race.take() else { return }
         let (record, releases) = player.end()
-        for call in releases { order(call) }
+        for call in releases { send(call) }
         faults.note(record, ofRace: index)
     }
 
     // MARK: Faults
 
     private func begin(_ index: Int, at message: HeldMessage?) {
-        let fault = faults.begin(script[index], numbered: index, leader: leader, at: message)
-        plan(.end(index), at: clock.time + fault.fault.length)
-        if let order = fault.fault.race { begin(order, index, of: fault) }
-        if message != nil, fault.fault.kind != .hold { release(index) }
+        let planned = script[index]
+        carryOut(faults.begin(ActiveFault(planned, leader: leader, message: message), numbered: index, at: elapsed))
+        plan(.end(index), at: clock.time + planned.length)
+        if let order = planned.race, let fault = faults[index] { begin(order, index, of: fault) }
+        if message != nil, !planned.kind.holdsMessage { release(index) }
     }
 
     private func end(_ index: Int) {
-        switch faults.end(index) {
-        case .hold: release(index)
-        case .race: endRace()
-        default: break
-        }
+        carryOut(faults.end(index, at: elapsed))
+        if script[index].kind.holdsMessage { release(index) }
+        if race?.index == index { endRace() }
     }
 
-    /// - Parameter refused: nil if the life cannot go on after a refusal.
-    private func order(_ call: APICall, refused: (() -> Void)? = nil, then: FaultPlayer.Answered? = nil) {
+    private func carryOut(_ orders: [FaultLedger.Order]) {
+        for order in orders { send(order.call, for: order) }
+    }
+
+    /// Sends a call to the daemon, and stops the story's clock until the answer.
+    private func send(_ call: APICall, for order: FaultLedger.Order? = nil) {
         unconfirmed += 1
         cluster.control.send(call) { [unowned self] result in
             do throws(Failure) {
                 let answer = try result.get()
-                try ControlClient.read(then?(answer))
+                if let order { try ControlClient.read(faults.answered(order, with: answer)) }
             } catch {
-                guard error.exitCode == .failed, let refused else { return done.take()?(.failure(error)) ?? () }
-                refused()
+                let canGoOn = if let order, error.exitCode == .failed { faults.refused(order) } else { false }
+                guard canGoOn else { return done.take()?(.failure(error)) ?? () }
             }
             unconfirmed -= 1
             clock.since = MonotonicClock.now()

@@ -39,10 +39,11 @@
  *
  * @typedef {object} PastFault
  * @property {'fault'} is
- * @property {string} kind
+ * @property {string} name
+ * @property {'kill' | 'node' | 'partition' | 'tear' | 'block' | 'impair' | 'hold' | 'race'} effect
  * @property {string[]} nodes
  * @property {string} text
- * @property {boolean} met
+ * @property {boolean} met whether the fault affected traffic or a process
  * @property {{from: string, to: string, name: string}} [message]
  * @property {{from: string, to: string, type: string | null, began: number, ended: number}[]} [held] the links that a race has blocked
  * @property {{from: string, to: string, name: string, at: number}[]} [passed] what a race has let through

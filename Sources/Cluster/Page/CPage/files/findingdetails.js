@@ -56,8 +56,8 @@ function factsOf(item) {
   }
   if (item.is === 'fault') {
     return [
-      ['time', `${period}, by the hunt's clock; both ends take effect a little later`], ['kind', item.kind],
-      ['effect', item.met ? 'it has met a message, a connection or a process' : 'it has met no message and no process'],
+      ['time', `${period}, by the hunt's clock; both ends take effect a little later`], ['kind', item.name],
+      ['effect', item.met ? 'it affected traffic or a process' : 'none'],
       ['unseen', closesConnections(item) && 'what a node writes into a cut connection is not recorded, and has no arrow'],
     ];
   }

@@ -14,10 +14,10 @@ const ARROW_LIMITS = {
 };
 
 /** @param {PastFault} fault */
-const closesConnections = ({ kind }) => ['cut', 'silence', 'tear', 'kill', 'power'].includes(kind);
+const closesConnections = ({ effect }) => ['partition', 'tear', 'kill'].includes(effect);
 
 /** @type {(fault: PastFault, node: string) => boolean} */
-const kills = ({ kind, nodes }, node) => (kind === 'kill' || kind === 'power') && (!nodes.length || nodes.includes(node));
+const kills = ({ effect, nodes }, node) => effect === 'kill' && (!nodes.length || nodes.includes(node));
 
 /**
  * Marks each message with its fate, and returns them in order of time, with those that only a fault names.
@@ -85,12 +85,12 @@ function fateUnder(faults, message) {
   if (lost) return { fate: 'lost' };
   const current = faults.filter((fault) => fault.began < began && began < fault.ended);
   if (current.some((fault) => kills(fault, to)) || isCutBetween(-Infinity, began, message, current)) return { fate: 'endangered' };
-  const race = current.find(({ kind }) => kind === 'race'), raced = race && fateInRace(race, message, faults);
+  const race = current.find(({ effect }) => effect === 'race'), raced = race && fateInRace(race, message, faults);
   if (raced) return raced;
   // The record does not say that a message has waited in a blocked direction, or behind a held one.
   const active = current.filter(({ nodes }) => nodes[0] === from && nodes[1] === to);
-  if (active.some(({ kind }) => kind === 'oneway')) return { fate: 'stalled' };
-  if (active.some(({ kind }) => kind === 'hold') && !datagram) return { fate: 'queued' };
+  if (active.some(({ effect }) => effect === 'block')) return { fate: 'stalled' };
+  if (active.some(({ effect }) => effect === 'hold') && !datagram) return { fate: 'queued' };
   if (!delay) return {};
   const ended = began + delay * 1e6;
   return isCutBetween(began, ended, message, faults) ? { fate: 'caught' } : { fate: 'delayed', ended };
@@ -101,9 +101,9 @@ function fateUnder(faults, message) {
  * @type {(began: number, ended: number, message: PastMessage, faults: PastFault[]) => boolean}
  */
 function isCutBetween(began, ended, { from, to }, faults) {
-  return faults.filter((fault) => began <= fault.began && fault.began <= ended).some(({ kind, nodes }) => (kind === 'tear'
+  return faults.filter((fault) => began <= fault.began && fault.began <= ended).some(({ effect, nodes }) => (effect === 'tear'
     ? nodes.includes(from) && nodes.includes(to)
-    : (kind === 'cut' || kind === 'silence') && nodes.includes(from) !== nodes.includes(to)));
+    : effect === 'partition' && nodes.includes(from) !== nodes.includes(to)));
 }
 
 /**
@@ -128,8 +128,8 @@ function trappedBy(fault, { from, to, name }, messages) {
  * @returns {Partial<PastMessage>}
  */
 function fateAt(fault, message, faults) {
-  const isHold = fault.kind === 'hold', ended = message.began;
-  if (fault.kind === 'tear' && !message.datagram) return { fate: 'torn', ended };
+  const isHold = fault.effect === 'hold', ended = message.began;
+  if (fault.effect === 'tear' && !message.datagram) return { fate: 'torn', ended };
   if (isCutBetween(fault.began, isHold ? fault.ended : fault.began, message, faults)) return { fate: 'lost', ended };
   return isHold ? { fate: 'held', ended: fault.ended } : { fate: 'caught', ended };
 }
@@ -188,7 +188,7 @@ function chooseArrows({ messages, faults, breach, witnesses, history }, wantsAll
     const echoes = isEcho(message, phase), isOffTopic = subjects.size > 0 && values.length > 0 && !subject;
     if (isEssential(message)) return 0;
     // A race holds dozens of messages, and only those of its moves matter.
-    const isInRace = faults.some((fault) => fault.kind === 'race' && fault.began < message.began && message.began < fault.ended);
+    const isInRace = faults.some((fault) => fault.effect === 'race' && fault.began < message.began && message.began < fault.ended);
     if (echoes || (isInRace && !subject) || message.began > proven) return Infinity;
     const isRare = !isOffTopic && (totals.get(kind) ?? 0) <= ARROW_LIMITS.rare;
     if (isRepeat) return isRare ? 3 : Infinity;

@@ -25,10 +25,10 @@ class StoryInWords {
     const { steps, witnesses } = finding, listed = listedWitnesses(witnesses);
     const calls = listed.filter((witness) => witness.is === 'message' || !witness.isFinal);
     /** @type {(one: PastItem, other: PastItem) => boolean} */
-    const meet = (one, other) => one.began <= other.ended && other.began <= one.ended;
+    const overlap = (one, other) => one.began <= other.ended && other.began <= one.ended;
     /** @param {ToldStep} step */
     const matters = ({ number, item, witnesses: own }) => number === steps.length || own.some((one) => listed.includes(one))
-      || item?.is === 'crash' || (item?.is === 'fault' && (finding.faults.length <= STORY_LIMITS.faults || calls.some((call) => meet(item, call))));
+      || item?.is === 'crash' || (item?.is === 'fault' && (finding.faults.length <= STORY_LIMITS.faults || calls.some((call) => overlap(item, call))));
     this.folded = new Set(steps.length > STORY_LIMITS.steps ? steps.filter((step) => !matters(step)) : []);
     // A button for one step would take as much room as the step.
     for (const step of [...this.folded]) {

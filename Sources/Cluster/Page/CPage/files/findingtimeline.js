@@ -222,7 +222,7 @@ class LifeTimeline {
    */
   #band(fault) {
     const { columns } = this, own = fault.nodes.map((node) => columns[this.#columnOf(node)]).filter(Boolean);
-    const isOfNodes = ['kill', 'power', 'pause', 'disk', 'clock', 'cut', 'silence'].includes(fault.kind);
+    const isOfNodes = ['kill', 'node', 'partition'].includes(fault.effect);
     // A fault of links that names no pair of nodes may touch any link.
     const ends = (own.length > 1 ? own : columns).map(({ middle }) => middle);
     const stretches = isOfNodes && own.length
@@ -232,7 +232,7 @@ class LifeTimeline {
     const { left } = stretches[0], right = stretches.reduce((x, next) => (next.left === x ? x + next.width : x), left);
     const width = Math.min(right - left, this.scroller.clientWidth - columns[0].left);
     const touched = columns.flatMap((one, index) => (one.left < left + width && left < one.left + one.width ? [index] : []));
-    const classes = fault.met ? 'fault' : 'fault unmet';
+    const classes = fault.met ? 'fault' : 'fault ineffective';
     const placed = this.#button(fault, 'band', { classes, columns: touched, span: { left, width } }, ...unbroken(faultLabel(fault)));
     return { ...placed, area: stretches.map((stretch) => setPixels(element('i', { class: `area ${classes}` }), stretch)) };
   }

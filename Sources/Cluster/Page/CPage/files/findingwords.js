@@ -6,7 +6,7 @@
 const LABEL_VALUES = 3, LABEL_CHARACTERS = 28;
 
 /** @type {Record<string, string>} the fates whose label is not their name */
-const FATE_LABELS = { caught: 'meets a fault', withheld: 'held', queued: 'may wait', stalled: 'may wait', endangered: 'may be lost' };
+const FATE_LABELS = { caught: 'at a fault', withheld: 'held', queued: 'may wait', stalled: 'may wait', endangered: 'may be lost' };
 
 /** @param {string} text */
 const clipped = (text) => (text.length > LABEL_CHARACTERS ? `${text.slice(0, LABEL_CHARACTERS)}…` : text);

@@ -21,7 +21,7 @@ extension StoryDraw {
         }
         var awaited: [ClientRequest] = []
         // A power cut takes what was written last. Without a slow disk, it would hardly ever come during a sync.
-        for cut in faults where cut.kind == .power {
+        for cut in faults where cut.kind.losesWrites {
             let role = cut.roles.first(where: profile.roles.contains) ?? profile.roles[0]
             awaited.append(ClientRequest(at: cut.at - 1, value: "v", node: role, isAwaited: true))
             guard pick([true, false]) else { continue }
@@ -82,7 +82,7 @@ extension StoryDraw {
 
     /// Returns a write that a fault keeps from a node, and reads at that node, where a stale answer is then likely.
     private mutating func staleReads(during fault: Fault) -> [ClientRequest] {
-        guard profile.reads, profile.nodes > 1, fault.kind != .clock, fault.kind != .race, fault.trigger == nil else {
+        guard profile.reads, profile.nodes > 1, fault.kind.canDelayWrites, fault.trigger == nil else {
             return []
         }
         let victim = fault.roles.last ?? pick(profile.roles)
@@ -100,7 +100,7 @@ extension StoryDraw {
                 value: nil,
                 key: key,
                 node: victim,
-                isAwaited: fault.kind == .oneway
+                isAwaited: fault.kind.blocksDirection
             ),
         ]
     }

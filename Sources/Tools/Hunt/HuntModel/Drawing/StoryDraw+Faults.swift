@@ -2,7 +2,8 @@
 extension StoryDraw {
     /// Returns the same one-way cut from the other nodes, if nobody knows which of them would tell the receiver of a write.
     func otherSenders(of fault: Fault) -> [Fault] {
-        guard profile.reads, !profile.hasLeader, fault.kind == .oneway, fault.trigger == nil, profile.nodes <= 5 else {
+        guard profile.reads, !profile.hasLeader, fault.kind.blocksDirection, fault.trigger == nil, profile.nodes <= 5
+        else {
             return []
         }
         return profile.roles.filter { !fault.roles.contains($0) }.map { sender in
@@ -13,8 +14,9 @@ extension StoryDraw {
     }
 
     mutating func fault(within span: Milliseconds) -> Fault {
-        let kind = pick(profile.kinds.flatMap { repeatElement($0, count: weight(of: $0)) })
-        if kind == .race { return race(within: span) }
+        let weighted = profile.kinds.flatMap { repeatElement($0, count: $0.weight(profile)) }
+        let kind = pick(weighted.isEmpty ? profile.kinds : weighted)
+        if kind.targets == .race { return race(within: span) }
         var fault = Fault(kind: kind, at: number(in: 0...span / 3), length: number(in: 1 + span / 5...1 + span))
         var cast = profile.roles.shuffled(using: &random)
         if profile.hasLeader, pick([true, false]) { cast = [.leader] + cast.filter { $0 != .leader } }
@@ -28,39 +30,13 @@ extension StoryDraw {
             if pick([true, false]) { fault.trigger?.timeout = 2 * span }
             cast = [.sender, .receiver].shuffled(using: &random)
         }
-        let isGroup = kind == .cut || kind == .silence
-        fault.roles = Array(
-            cast.prefix(pick(kind.roleCounts(among: isGroup ? max(1, profile.nodes / 2) : profile.nodes)))
-        )
-        if kind == .power {
-            fault.at += Self.minPowerCutTime
-            // Half of the cuts hit all nodes, because a surviving node usually restores the data that the others lose.
-            if fault.roles.count == profile.nodes || pick([true, false]) { fault.roles = [] }
-        }
-        fault.amount = amount(of: kind, within: span)
+        let maxNodes = kind.targets == .group ? max(1, profile.nodes / 2) : profile.nodes
+        fault.roles = Array(cast.prefix(pick(kind.targets.counts(among: maxNodes))))
+        // Half of these faults hit all nodes, because a surviving node usually restores the data that the others lose.
+        if kind.targets == .nodesOrAll, fault.roles.count == profile.nodes || pick([true, false]) { fault.roles = [] }
+        if kind.losesWrites { fault.at += Self.minPowerCutTime }
+        if let amount = kind.amount { fault.amount = pick(amount.choices(span, profile)) }
         return fault
-    }
-
-    private func weight(of kind: Fault.Kind) -> Int {
-        switch kind {
-        // In the field, crashes and partitions cause the most failures.
-        case .kill, .cut: 2
-        // The receiver of a one-way cut keeps serving reads, but misses new writes.
-        case .oneway: profile.reads ? 3 : 1
-        // A race needs messages with types.
-        case .race: profile.census.contestedTypes.isEmpty && profile.kinds.contains { $0 != .race } ? 0 : 1
-        default: 1
-        }
-    }
-
-    private mutating func amount(of kind: Fault.Kind, within span: Milliseconds) -> Int {
-        switch kind {
-        case .kill, .pause, .cut, .silence, .oneway, .tear, .hold, .race: 0
-        case .delay, .disk: min(5 + span / pick([2, 5, 20]), 1_000)
-        case .loss, .drop, .duplicate, .reorder: pick([10, 30, 50])
-        case .power: pick([0, 0, 30, 80])
-        case .clock: pick([-3_600, -30, -2, 1, 4, 30].filter { .seconds($0) <= profile.maxClockLead })
-        }
     }
 
     /// Returns a type of message, or nil for any. Rare types are preferred: the code behind them has run the least.

@@ -49,7 +49,10 @@ package struct Call: Equatable, Sendable {
         time: ClosedRange<Duration>,
         _ answer: NodeAnswer
     ) {
-        (self.operation, self.key, self.time, self.answer) = (operation, key, time, answer)
+        self.operation = operation
+        self.key = key
+        self.time = time
+        self.answer = answer
         self.node = answer.redirectedTo.map(nodeName) ?? node
     }
 

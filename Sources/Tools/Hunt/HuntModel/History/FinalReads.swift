@@ -34,7 +34,8 @@ struct FinalReads {
             return Holder(node: node, reads: reads, showsAllKeys: history.habits.contains(.readsAllKeys))
         }
         isComplete = !history.after.isEmpty && holders.reduce(0) { $0 + $1.reads.count } == reads.count
-        (self.unanswered, self.history) = (unanswered, history)
+        self.unanswered = unanswered
+        self.history = history
     }
 
     /// Returns the reads that stand in for the final ones in a history that has none: the last of each key at each node,

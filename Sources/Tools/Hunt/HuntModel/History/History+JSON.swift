@@ -44,12 +44,14 @@ extension History {
             }
             habits.insert(habit)
         }
-        let (story, end) = (try fields.objects("calls"), try fields.optional("after", fields.objects) ?? [])
+        let story = try fields.objects("calls")
+        let end = try fields.optional("after", fields.objects) ?? []
         let written = earlier.union(
             (story + end).filter { $0.json("kind") != "read" }.compactMap { $0.json("value")?.scalarText }
         )
         func call(_ fields: FieldReader) throws(DocumentError) -> Call { try Call(fields, writes, written: written) }
-        (calls, after) = (try story.map(call), try end.map(call))
+        calls = try story.map(call)
+        after = try end.map(call)
         // A write that the final reads can have seen belongs to the story.
         let lastRead = after.filter(\.isRead).map(\.ended).max() ?? .seconds(-1)
         calls += after.filter { !$0.isRead && $0.began < lastRead }
@@ -72,9 +74,8 @@ extension Call {
         if isRead || !answer.values.isEmpty { members["values"] = .strings(answer.values) }
         if answer.isMissingKey { members["missing"] = true }
         members["client"] = client.map(JSONValue.integer)
-        (members["asked"], members["told"]) = (
-            answer.gist.map { .string($0.asked) }, answer.gist.map { .string($0.told) }
-        )
+        members["asked"] = answer.gist.map { .string($0.asked) }
+        members["told"] = answer.gist.map { .string($0.told) }
         if !answer.roundTrips.isEmpty {
             members["bodies"] = .array(answer.roundTrips.map { ["request": $0.request, "reply": $0.reply ?? .null] })
         }
@@ -130,11 +131,12 @@ extension Call {
 extension History.PastFault {
     fileprivate func json(renaming rename: (String) -> String) -> JSONValue {
         var members: JSONObject = [
-            "kind": .string(kind.rawValue), "nodes": .strings(active.nodes.map(nodeName).map(rename)),
-            "began": .microseconds(time.lowerBound), "ended": .microseconds(time.upperBound), "met": .bool(hasMet),
+            "kind": .string(kind.jsonName), "name": .string(kind.name), "effect": .string(kind.effect.name),
+            "nodes": .strings(active.nodes.map(nodeName).map(rename)),
+            "began": .microseconds(time.lowerBound), "ended": .microseconds(time.upperBound), "met": .bool(hadEffect),
             "text": .string(rename(active.beginning)),
         ]
-        if kind == .power { members["lost"] = .array(losses.map(\.json)) }
+        if kind.losesWrites { members["lost"] = .array(losses.map(\.json)) }
         members["held"] = race.map { .array($0.holds.map(\.json)) }
         members["passed"] = race.map { .array($0.passes.map { $0.message.json(at: $0.at) }) }
         members["message"] = active.message?.json(at: nil)

@@ -24,7 +24,7 @@ extension History {
             // The sentence about a restart has already said that the node starts again.
             return end < lastStart && !fault.active.fault.isRestartInRace
                 && !faults.contains {
-                    ($0.kind, $0.active.nodes) == (fault.kind, fault.active.nodes) && $0.kind != .hold
+                    ($0.kind, $0.active.nodes) == (fault.kind, fault.active.nodes) && !$0.kind.holdsMessage
                         && $0.time.contains(end) && $0.time.upperBound > end
                 }
         }
@@ -70,8 +70,9 @@ extension History {
     /// Returns whether another fault may have discarded the message before the race let it through.
     private func mayBeLost(_ pass: RaceRecord.Pass, in race: PastFault) -> Bool {
         faults.contains { other in
-            let (from, to) = (pass.message.from, pass.message.to)
-            let isCut = [.cut, .silence, .tear].contains(other.kind) && other.active.concerns(from: from, to: to)
+            let from = pass.message.from
+            let to = pass.message.to
+            let isCut = other.kind.effect.contact == .cut && other.active.concerns(from: from, to: to)
             let isKill = other.kind.kills && other.active.nodes.contains(to) && !other.active.fault.isRestartInRace
             return (isCut || isKill) && other.time.overlaps(race.time.lowerBound...pass.at)
         }
@@ -80,7 +81,8 @@ extension History {
     /// Returns this life with only one fault of its story, and what that has caused.
     package func only(_ fault: Fault) -> History {
         var excerpt = self
-        (excerpt.calls, excerpt.faults) = ([], faults.filter { $0.active.fault.at == fault.at })
+        excerpt.calls = []
+        excerpt.faults = faults.filter { $0.active.fault.at == fault.at }
         excerpt.crashes = crashes.filter { crash in excerpt.faults.contains { $0.time.contains(crash.at) } }
         return excerpt
     }
@@ -94,7 +96,9 @@ extension History {
         func distance(_ fault: PastFault) -> Duration {
             max(.zero, fault.time.lowerBound - last.upperBound, last.lowerBound - fault.time.upperBound)
         }
-        excerpt.faults = Array(faults.filter(\.hasMet).sorted { distance($0) < distance($1) }.prefix(Self.maxExcerpted))
+        excerpt.faults = Array(
+            faults.filter(\.hadEffect).sorted { distance($0) < distance($1) }.prefix(Self.maxExcerpted)
+        )
         return excerpt
     }
 
@@ -165,78 +169,9 @@ extension History.PastFault {
     private static let maxToldLosses = 4
 
     fileprivate var sentencesOnLosses: [String] {
-        if kind == .power, losses.isEmpty { return ["no file loses anything"] }
+        if kind.losesWrites, losses.isEmpty { return ["no file loses anything"] }
         guard losses.count > Self.maxToldLosses else { return losses.map(\.sentence) }
         let rest = losses[(Self.maxToldLosses - 1)...].map(\.file)
         return losses.dropLast(rest.count).map(\.sentence) + ["\(ReadableText.few(rest)) lose data too"]
-    }
-}
-
-extension ActiveFault {
-    private var who: String {
-        if fault.roles.isEmpty { return nodes.count == 1 ? nodeName(nodes[0]) : "all nodes" }
-        return ReadableText.list(
-            zip(nodes, fault.roles).map { $1 == .leader ? "the leader \(nodeName($0))" : nodeName($0) }
-        )
-    }
-
-    private var way: String {
-        nodes.isEmpty ? "between all nodes" : "from \(nodeName(nodes[0])) to \(nodeName(nodes[1]))"
-    }
-    private var are: String { nodes.count == 1 ? "is" : "are" }
-
-    private var subject: String? {
-        message.map { "\(nodeName($0.from))'s \($0.name) to \(nodeName($0.to))" }
-    }
-
-    package var beginning: String {
-        let time = .milliseconds(fault.length) + overtime
-        let length = time <= .milliseconds(Fault.moment) ? "a moment" : ReadableText.span(time)
-        let (amount, units) = (fault.amount, traffic == .messages ? "messages" : "datagrams")
-        let deed =
-            switch fault.kind {
-            case .kill: "\(who) is killed, and starts again after \(length)"
-            case .power: "the power of \(who) fails for \(length)"
-            case .pause: "\(who) stands still for \(length)"
-            case .cut: "\(who) \(are) cut off from the others for \(length)"
-            case .silence:
-                "\(who) \(are) cut off from the others for \(length)" + (traffic == .messages ? "" : ", and dials hang")
-            case .oneway: "nothing passes \(way) for \(length)"
-            case .tear where traffic.hasSingleMessages:
-                "the link breaks for \(length), and \(subject ?? "") does not get through"
-            case .tear: "the link breaks for \(length), in the middle of \(subject ?? "")"
-            case .hold: "\(subject ?? "") is \(length) late"
-            case .race:
-                "all \(fault.race?.type.map { "\($0) " } ?? "")messages are held"
-                    + (nodes.isEmpty ? "" : ", and so is everything from \(who)")
-            case .delay: "messages \(way) take \(amount) ms"
-            case .loss where traffic == .messages: "\(amount) % of the messages \(way) are lost"
-            case .loss where traffic == .datagrams:
-                "\(amount) % of the packets \(way) are lost; only TCP sends them again"
-            case .loss: "\(amount) % of the packets \(way) have to be sent again"
-            case .drop: "\(amount) % of the messages \(way) are lost"
-            case .duplicate: "\(amount) % of the \(units) \(way) arrive twice"
-            case .reorder: "\(amount) % of the \(units) \(way) arrive after the next one"
-            case .disk: "the disk of \(who) takes \(amount) ms for each sync"
-            case .clock: "the clock of \(who) jumps \(abs(amount)) s \(amount < 0 ? "back" : "ahead")"
-            }
-        guard let subject, !fault.kind.needsTrigger else { return deed }
-        return "while \(subject) is on its way, \(deed)"
-    }
-
-    fileprivate var ending: String {
-        let who = ReadableText.list(nodes.map(nodeName))
-        return switch fault.kind {
-        case .kill: "\(who) starts again"
-        case .power: "the power of \(who) is back"
-        case .pause: "\(who) goes on"
-        case .cut, .silence: "\(who) can be reached again"
-        case .tear: "\(who) can reach each other again"
-        case .hold: "\(subject ?? "") arrives"
-        case .race: "the messages that are still held go on"
-        case .oneway, .delay, .loss, .drop, .duplicate, .reorder: "messages \(way) pass as usual again"
-        case .disk: "the disk of \(who) is fast again"
-        case .clock: "the clock of \(who) is right again"
-        }
     }
 }

@@ -4,23 +4,25 @@ import ControlAPI
 /// What has really happened in a life. Times count from the beginning of its story.
 package struct History: Sendable {
     package struct PastFault: Sendable {
-        package let active: ActiveFault
-        package let time: ClosedRange<Duration>
-        /// Whether the fault has met a message or a process. Otherwise the program cannot have noticed it.
-        package var hasMet: Bool
+        package internal(set) var active: ActiveFault
+        package internal(set) var time: ClosedRange<Duration>
+        /// Whether the fault affected traffic or a process. Otherwise the program cannot have noticed it.
+        package var hadEffect: Bool
         /// What a power cut has taken from the files.
         package var losses: [FileLoss] = []
         package var race: RaceRecord?
 
-        package init(_ active: ActiveFault, time: ClosedRange<Duration>, hasMet: Bool) {
-            (self.active, self.time, self.hasMet) = (active, time, hasMet)
+        package init(_ active: ActiveFault, time: ClosedRange<Duration>, hadEffect: Bool) {
+            self.active = active
+            self.time = time
+            self.hadEffect = hadEffect
         }
 
         /// The same fault, whose words give the time that it has really taken. A reader can add that to its beginning.
         package var asMeasured: PastFault {
             var measured = active
             measured.overtime = length - .milliseconds(active.fault.length)
-            return PastFault(measured, time: time, hasMet: hasMet)
+            return PastFault(measured, time: time, hadEffect: hadEffect)
         }
 
         var kind: Fault.Kind { active.fault.kind }
@@ -34,7 +36,9 @@ package struct History: Sendable {
         package let reason: String
 
         package init(of node: String, at: Duration, reason: String) {
-            (self.node, self.at, self.reason) = (node, at, reason)
+            self.node = node
+            self.at = at
+            self.reason = reason
         }
     }
 

@@ -30,7 +30,8 @@ package struct NodeAnswer: Equatable, Sendable {
         package let told: String
 
         init(asked: String, told: String) {
-            (self.asked, self.told) = (asked, ReadableText.onOneLine(String(told.prefix(NodeAnswer.maxTextLength))))
+            self.asked = asked
+            self.told = ReadableText.onOneLine(String(told.prefix(NodeAnswer.maxTextLength)))
         }
     }
 

@@ -1,7 +1,5 @@
 /// The words of a race in a story, from `on` to the end of the line.
 extension Race {
-    package static let needOfNodes = "a race takes \(nodeCounts.lowerBound) to \(nodeCounts.upperBound) nodes"
-
     var words: [String] {
         var words = ["on", "\(count)", type ?? "*"]
         for (move, previous) in zip(moves, [nil] + moves) {

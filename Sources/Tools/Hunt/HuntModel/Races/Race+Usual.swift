@@ -11,9 +11,11 @@ extension Race {
         }
         // With its rival, a camp of this size is the smallest majority.
         let size = min(nodes / 2, audience.count)
-        let (camp, rest) = (audience.prefix(size), audience.dropFirst(size).prefix(max(0, size - 1)))
+        let camp = audience.prefix(size)
+        let rest = audience.dropFirst(size).prefix(max(0, size - 1))
         let shared = camp.suffix(size - rest.count)
-        let (first, second) = (passes(from: .first, to: camp), passes(from: .second, to: rest + shared))
+        let first = passes(from: .first, to: camp)
+        let second = passes(from: .second, to: rest + shared)
         let sharingRival =
             passes(from: .first, to: camp.dropLast() + [.second])
             + passes(from: .second, to: [.first] + audience.dropFirst(max(0, size - 1)))

@@ -76,8 +76,12 @@ package struct RaceDirector: Sendable {
     package private(set) var deadline: Duration?
 
     package init(_ race: Race, of fault: ActiveFault, leader: Int, nodes: Int) {
-        (self.race, self.nodes, silenced, moves) = (race, 1...nodes, fault.nodes, race.moves[...])
-        (traffic, timeout) = (fault.traffic, .milliseconds(max(10, fault.fault.length / 40)))
+        self.race = race
+        self.nodes = 1...nodes
+        silenced = fault.nodes
+        moves = race.moves[...]
+        traffic = fault.traffic
+        timeout = .milliseconds(max(10, fault.fault.length / 40))
         if race.moves.contains(where: { $0.parties.contains(.leader) }) { cast[.leader] = leader }
     }
 
@@ -93,8 +97,10 @@ package struct RaceDirector: Sendable {
 
     package mutating func sprang(_ id: Int, name: String, at time: Duration) -> [Action] {
         guard let index = gates.firstIndex(where: { $0.trap.id == id }) else { return [] }
-        (now, gates[index].held) = (time, name)
-        let (trap, purpose) = (gates[index].trap, gates[index].purpose)
+        now = time
+        gates[index].held = name
+        let trap = gates[index].trap
+        let purpose = gates[index].purpose
         if purpose == .count { set(.signal, from: trap.from, to: trap.to, type: race.type, nth: race.count - 1) }
         if purpose == .count || purpose == .signal, !senders.contains(trap.from) { senders.append(trap.from) }
         if state == .awaitingAnswer(trap: id) {
@@ -106,7 +112,8 @@ package struct RaceDirector: Sendable {
     }
 
     package mutating func timedOut(at time: Duration) -> [Action] {
-        (now, deadline) = (time, nil)
+        now = time
+        deadline = nil
         switch state {
         case .hesitating: advance(acceptsAnyReceiver: true)
         case .awaitingAnswer(let id):
@@ -138,7 +145,10 @@ package struct RaceDirector: Sendable {
 
     /// Returns what has happened. The caller releases all traps that are still set.
     package mutating func end(at time: Duration) -> RaceRecord {
-        (now, deadline, state, record.isComplete) = (time, nil, .finished, moves.isEmpty)
+        now = time
+        deadline = nil
+        state = .finished
+        record.isComplete = moves.isEmpty
         release { _ in true }
         return record
     }
@@ -154,7 +164,8 @@ package struct RaceDirector: Sendable {
         case nil: if !race.moves.isEmpty { wait(in: .lingering) }
         case .restart(let party):
             guard let node = assign(party) else { return }
-            (state, deadline) = (.restarting(node: node), nil)
+            state = .restarting(node: node)
+            deadline = nil
             actions.append(.restart(node))
         case .pass(let from, let to):
             guard let sender = assign(from) else { return }
@@ -172,7 +183,9 @@ package struct RaceDirector: Sendable {
     }
 
     private mutating func pass(_ message: HeldMessage) {
-        let (sender, receiver, newest) = (message.from, message.to, lastID)
+        let sender = message.from
+        let receiver = message.to
+        let newest = lastID
         let isFirst = !record.passes.contains { ($0.message.from, $0.message.to) == (sender, receiver) }
         record.passes.append(RaceRecord.Pass(at: now, message: message, areSeveral: race.count > 1 && isFirst))
         if silenced.contains(receiver) { release { $0.from == receiver && $0.to == sender && $0.type == nil } }
@@ -185,10 +198,14 @@ package struct RaceDirector: Sendable {
     private mutating func endMove(repeating: Bool = false) {
         if case .awaitingAnswer(let id) = state { release { $0.id == id } }
         if !repeating { moves.removeFirst() }
-        (state, deadline) = (.choosing, nil)
+        state = .choosing
+        deadline = nil
     }
 
-    private mutating func wait(in state: State) { (self.state, deadline) = (state, now + timeout) }
+    private mutating func wait(in state: State) {
+        self.state = state
+        deadline = now + timeout
+    }
 
     /// Returns the message that a move may let through on a link.
     private func message(from: Int, to: Int) -> HeldMessage? {

@@ -98,7 +98,7 @@ extension Fault {
             // A race ends by itself, so its length is only a limit.
             { if $0.race == nil { $0.length = min($0.length, Self.moment) } },
             { $0.trigger?.nth = 1 },
-            { if $0.kind == .power { $0.amount = 0 } },
+            { if $0.kind.amount?.option != nil { $0.amount = 0 } },
             { $0.race?.count = 1 },
             // The other moves of a race stay. Without one of them it often still breaks the promise, but only by luck.
             { $0.race?.moves.removeAll(where: \.isRestart) },

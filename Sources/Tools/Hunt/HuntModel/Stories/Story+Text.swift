@@ -18,7 +18,7 @@ extension Story {
 
     /// - Parameter comments: lines for people, which come first.
     package func text(comments: [String]) -> String {
-        let steps = (faults.map { ($0.at, $0.words + $0.remark) } + requests.map { ($0.at, $0.words) }).sorted {
+        let steps = (faults.map { ($0.at, $0.words) } + requests.map { ($0.at, $0.words) }).sorted {
             $0.0 < $1.0
         }
         let lines = steps.map { "\($0)ms \($1.joined(separator: " "))" }
@@ -65,14 +65,15 @@ extension Story {
 
     private mutating func read(_ line: inout StoryLine) throws(StoryError) {
         let at = try line.milliseconds(in: Self.times)
-        if let kind = Fault.Kind.allCases.first(where: { line.skip($0.rawValue) }) {
+        if let kind = line.words.first.flatMap({ Fault.Kind(named: String($0)) }) {
+            line.words.removeFirst()
             return faults.append(try Fault(kind, at: at, &line))
         }
         let isCAS = line.skip("cas")
         let value = isCAS || line.skip("write") ? "v\(try line.number(in: 1...Self.maxValue, prefix: "v"))" : nil
         guard value != nil || line.skip("read") else {
             throw line.expected(
-                "write, read or a fault (\(Fault.Kind.allCases.map(\.rawValue).joined(separator: ", "))), or cas"
+                "write, read or a fault (\(Fault.Kind.allCases.map(\.name).joined(separator: ", "))), or cas"
             )
         }
         let from = isCAS && line.skip("from") ? "v\(try line.number(in: 0...Self.maxValue, prefix: "v"))" : nil
@@ -118,9 +119,9 @@ extension ClientRequest.LeaderSearch {
 
 extension Fault {
     fileprivate var words: [String] {
-        var words = [kind.rawValue] + (race == nil || roles.isEmpty ? [] : ["without"]) + roles.map(\.word)
-        if let unit = kind.measure?.unit, kind != .power || amount > 0 {
-            words += [kind.preposition, "\(amount)\(unit)"]
+        var words = [kind.name] + (race == nil || roles.isEmpty ? [] : ["without"]) + roles.map(\.word)
+        if let form = kind.amount, form.option == nil || amount != 0 {
+            words += [form.option ?? "by", "\(amount)\(form.unit.rawValue)"]
         }
         words += ["for", "\(length)ms"]
         guard let trigger else { return words + (race?.words ?? []) }
@@ -128,19 +129,10 @@ extension Fault {
             + (trigger.timeout.map { ["and", "wait", "\($0)ms"] } ?? [])
     }
 
-    /// A comment for the two kinds whose names would lead to the wrong option of `supervisor link`.
-    fileprivate var remark: [String] {
-        guard kind == .loss || kind == .drop else { return [] }
-        return [
-            " # by hand: link --loss \(amount)%" + (kind == .loss ? " --resend" : "")
-                + (roles.isEmpty ? "" : " --one-way")
-        ]
-    }
-
     fileprivate init(_ kind: Kind, at: Milliseconds, _ line: inout StoryLine) throws(StoryError) {
         self.init(kind: kind, at: at, length: 0)
-        if kind == .race {
-            guard Race.nodeCounts.contains(line.nodes) else { throw line.mistake(Race.needOfNodes) }
+        if let obstacle = kind.obstacle(among: line.nodes) { throw line.mistake(obstacle) }
+        if kind.targets == .race {
             if line.skip("without") {
                 guard let role = line.role(ofMessage: false) else { throw line.expected("a node") }
                 roles = [role]
@@ -151,19 +143,11 @@ extension Fault {
             return
         }
         while let role = line.role(ofMessage: true) { roles.append(role) }
-        if let (unit, range) = kind.measure, kind != .power || line.words.first == kind.preposition[...] {
-            guard line.skip(kind.preposition) else { throw line.expected("one of the \(line.nodes) nodes, or \"by\"") }
-            amount =
-                switch unit {
-                case "ms": try line.milliseconds(in: range)
-                case "s": try line.seconds(in: range)
-                default: try line.number(in: range, unit: unit)
-                }
-        }
+        amount = try kind.amount?.read(from: &line) ?? 0
         guard line.skip("for") else { throw line.expected("one of the \(line.nodes) nodes, or \"for\"") }
         length = try line.milliseconds(in: 1...Story.times.upperBound)
-        guard kind.roleCounts(among: line.nodes).contains(roles.count) else {
-            throw line.mistake("\(kind.rawValue) cannot name \(ReadableText.count(roles.count, "node"))")
+        guard kind.targets.counts(among: line.nodes).contains(roles.count) else {
+            throw line.mistake("\(kind.name) cannot name \(ReadableText.count(roles.count, "node"))")
         }
         if line.skip("on") {
             trigger = try Trigger(&line)
@@ -173,9 +157,18 @@ extension Fault {
     }
 }
 
-extension Fault.Kind {
-    /// The word before the amount.
-    fileprivate var preposition: String { self == .power ? "torn" : "by" }
+extension Fault.Amount {
+    fileprivate func read(from line: inout StoryLine) throws(StoryError) -> Int {
+        guard line.skip(option ?? "by") else {
+            if option != nil { return 0 }
+            throw line.expected("one of the \(line.nodes) nodes, or \"by\"")
+        }
+        return switch unit {
+        case .milliseconds: try line.milliseconds(in: range)
+        case .seconds: try line.seconds(in: range)
+        case .percent: try line.number(in: range, unit: unit.rawValue)
+        }
+    }
 }
 
 extension Fault.Trigger {

@@ -83,7 +83,11 @@ package struct ClientRequest: Hashable, Sendable {
     package var leaderSearch: LeaderSearch?
 
     package init(at: Milliseconds, value: String?, key: String = Self.key(1), node: Role, isAwaited: Bool = false) {
-        (self.at, self.value, self.key, self.node, self.isAwaited) = (at, value, key, node, isAwaited)
+        self.at = at
+        self.value = value
+        self.key = key
+        self.node = node
+        self.isAwaited = isAwaited
     }
 
     /// Returns a write that waits for a leader.
@@ -148,6 +152,8 @@ package struct HeldMessage: Equatable, Sendable {
     package var name: String
 
     package init(from: Int, to: Int, name: String) {
-        (self.from, self.to, self.name) = (from, to, name)
+        self.from = from
+        self.to = to
+        self.name = name
     }
 }

@@ -3,7 +3,7 @@ import JSON
 
 /// `g-counter` and `pn-counter`: every node comes to know the sum of all additions.
 struct CounterWorkload: MaelstromWorkload {
-    /// Many counters ask the other nodes only when they are read. Without reads, no fault would meet their messages.
+    /// Many counters ask the other nodes only when they are read. Without reads, no fault would affect their messages.
     let checker: any Checker = CounterChecker(needs: CheckerNeeds(writes: .count, readsDuringFaults: true))
     let replies: [String: KeyValuePairs<String, ReplyShape>] = ["add": [:], "read": ["value": .integer]]
     let deltas: ClosedRange<Int>

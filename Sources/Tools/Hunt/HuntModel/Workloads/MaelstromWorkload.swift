@@ -44,7 +44,7 @@ package protocol MaelstromWorkload: Sendable {
 extension MaelstromWorkload {
     /// Maelstrom loses, delays and reorders messages. It neither kills nodes nor duplicates messages, so a right program
     /// need not survive that.
-    package var usualFaults: [Fault.Kind] { [.pause, .cut, .oneway, .hold, .delay, .drop, .reorder, .race] }
+    package var usualFaults: [Fault.Kind] { [.pause, .cut, .oneway, .hold, .delay, .messageLoss, .reorder, .race] }
 
     package var legend: String? { checker.needs.writes.storesValues ? "the value v5 is 5" : nil }
 

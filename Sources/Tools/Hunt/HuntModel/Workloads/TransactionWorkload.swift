@@ -5,7 +5,7 @@ import JSON
 /// `txn-rw-register`: transactions read and write several keys. No value is written to a key twice, so each read shows
 /// which transaction it has seen.
 struct TransactionWorkload: MaelstromWorkload {
-    /// A story's transactions share so few keys that they meet.
+    /// A story's transactions share so few keys that they conflict.
     private static let storyKeys = 1...3
     /// The transaction for the value `v5` of a story writes 50, 51, ….
     fileprivate static let valuesPerStoryWrite = 10

@@ -215,7 +215,7 @@ struct TestReport {
         let kinds: [(Fault.Kind, String)] = [(.cut, "partition"), (.kill, "kill"), (.pause, "pause")]
         let counted = kinds.compactMap { kind, noun -> String? in
             let all = result.history.faults.filter { $0.active.fault.kind == kind }
-            let idle = all.count { !$0.hasMet }
+            let idle = all.count { !$0.hadEffect }
             let length = all.reduce(Duration.zero) { $0 + $1.time.upperBound - $1.time.lowerBound }
             let remark =
                 idle == 0 ? "" : idle == all.count ? " (no message tried to cross)" : " (\(idle) had no effect)"

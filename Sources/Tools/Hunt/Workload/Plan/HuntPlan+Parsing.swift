@@ -128,7 +128,7 @@ extension HuntPlan {
         if file.has("life") { life = file.value("life", as: .duration(ConfigLimits.period), default: .zero) }
         guard file.has("faults") else { return }
         let names = Fault.Kind.words
-        let name = ConfigValueKind.string("one of \(names.joined(separator: ", "))") { names.contains($0) }
+        let name = ConfigValueKind.string("one of \(names.joined(separator: ", "))") { Fault.Kind.isWord($0) }
         faults = Fault.Kind.named(file.list("faults", of: name, example: "[kill, cut]", default: []))
     }
 }

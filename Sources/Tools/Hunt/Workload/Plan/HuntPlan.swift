@@ -59,6 +59,6 @@ package struct HuntPlan {
     /// - Returns: nil if the hunt leaves out no usual fault, or if the user has chosen the faults in `kinds`.
     package func omission(from kinds: [Fault.Kind]) -> String? {
         guard let fairFaults, kinds == fairFaults.kinds else { return nil }
-        return "\(fairFaults.others); add them with --faults usual,drop"
+        return "\(fairFaults.others); add them with --faults usual,message-loss"
     }
 }

@@ -51,7 +51,7 @@ import Testing
     }
 
     @Test func faultsWithoutEffectProveNothing() {
-        let (idle, kill) = (life([fault(.cut, 0...10, hasMet: false)]), life([fault(.kill, 0...10)]))
+        let (idle, kill) = (life([fault(.cut, 0...10, hadEffect: false)]), life([fault(.kill, 0...10)]))
         let untouched = ["no fault has touched any traffic between the nodes"]
         #expect(reasons([life([])]) == ["no fault has affected a message or a process"])
         #expect(reasons([idle]) == untouched)
@@ -89,10 +89,10 @@ import Testing
         profile.countLife(with: broadcast("COPY", from: 1) + broadcast("VOTE", from: 1))
         let hold = Fault(kind: .hold, at: 0, length: 5, trigger: .init())
         let held = ActiveFault(hold, leader: 1, message: HeldMessage(from: 1, to: 2, name: "COPY"))
-        var killed = life([fault(.kill, 0...250), fault(.cut, 0...999, hasMet: false)], by: 2)
+        var killed = life([fault(.kill, 0...250), fault(.cut, 0...999, hadEffect: false)], by: 2)
         killed.restarts = 1
         coverage.count(killed)
-        coverage.count(life([History.PastFault(held, time: .zero ... .milliseconds(5), hasMet: true)]))
+        coverage.count(life([History.PastFault(held, time: .zero ... .milliseconds(5), hadEffect: true)]))
         #expect(coverage.tried == "2 acknowledged writes, 1 kill and 1 late message")
         #expect(
             coverage.lines(profile).dropLast() == [

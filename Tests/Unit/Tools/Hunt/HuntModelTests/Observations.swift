@@ -44,11 +44,11 @@ func observation(
     return observation
 }
 
-func fault(_ kind: Fault.Kind, _ time: ClosedRange<Int>, hasMet: Bool = true) -> History.PastFault {
+func fault(_ kind: Fault.Kind, _ time: ClosedRange<Int>, hadEffect: Bool = true) -> History.PastFault {
     History.PastFault(
         ActiveFault(Fault(kind: kind, at: 0, length: time.count - 1, roles: [.leader, .follower(1)]), leader: 1),
         time: .milliseconds(time.lowerBound) ... .milliseconds(time.upperBound),
-        hasMet: hasMet
+        hadEffect: hadEffect
     )
 }
 

@@ -4,15 +4,17 @@ import Testing
 @testable import HuntModel
 
 @Suite struct StoryTests {
-    @Test func lossAndDropNameTheOptionsOfLink() throws {
+    @Test func formerNamesAreReadAndPresentOnesWritten() throws {
         let story = try Story(parsing: "nodes 2\n0ms loss node-1 node-2 by 30% for 5ms\n1ms drop by 10% for 5ms")
         let text = """
             nodes 2
-            0ms loss node-1 node-2 by 30% for 5ms  # by hand: link --loss 30% --resend --one-way
-            1ms drop by 10% for 5ms  # by hand: link --loss 10%
+            0ms packet-loss node-1 node-2 by 30% for 5ms
+            1ms message-loss by 10% for 5ms
 
             """
         #expect(story.text(comments: []) == text)
+        #expect(story.faults.map(\.kind.jsonName) == ["loss", "drop"])
+        #expect(Fault.Kind.named(["usual", "loss"]).count == Fault.Kind.usual.count)
     }
 
     private func stories(

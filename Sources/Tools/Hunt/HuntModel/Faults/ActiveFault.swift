@@ -1,0 +1,113 @@
+import Basics
+import ClusterConfig
+import ControlAPI
+
+/// A fault that has begun, with nodes in place of roles.
+package struct ActiveFault: Equatable, Sendable {
+    /// Shows whether links can have faults, without doing harm.
+    package static let slightDelay = ActiveFault(Fault(kind: .delay, at: 0, length: 1, amount: 1), leader: 1)
+
+    package let fault: Fault
+    package var nodes: [Int]
+    package let message: HeldMessage?
+    package var traffic = Traffic.connections
+    /// How much longer than planned the fault has lasted, because the story has waited or was late.
+    package var overtime = Duration.zero
+
+    package init(_ fault: Fault, leader: Int, message: HeldMessage? = nil) {
+        self.fault = fault
+        self.message = message
+        let roles = fault.kind.needsTrigger ? [.sender, .receiver] : fault.roles
+        nodes = roles.map { $0.number(leader: leader, message: message) }
+    }
+
+    package var kind: Fault.Kind { fault.kind }
+    var amount: Int { fault.amount }
+
+    /// Returns whether this fault has done what the wire reports.
+    func explains(_ contact: FaultContact) -> Bool {
+        guard let from = NodeName.number(in: contact.from), let to = NodeName.number(in: contact.to) else {
+            return false
+        }
+        return kind.effect.contact == contact.effect && concerns(from: from, to: to)
+    }
+
+    func concerns(from: Int, to: Int) -> Bool {
+        switch kind.effect {
+        case .nodes, .hold, .race: false
+        case .partition: nodes.contains(from) != nodes.contains(to)
+        case .tear: nodes.contains(from) && nodes.contains(to)
+        case .block, .impair: nodes.isEmpty || nodes == [from, to]
+        }
+    }
+
+    /// Returns the state of all links under these faults together.
+    package static func network(under active: [ActiveFault], nodes: Int) -> Faults {
+        var network = Faults()
+        network.revision = nil
+        // The page draws partitions, so the first cut is set as one. `divide` fails if the cut names all nodes, and
+        // such a cut separates nothing.
+        for cut in active {
+            guard case .partition(let silently) = cut.kind.effect else { continue }
+            let sides = [true, false].map { side in (1...nodes).filter { cut.nodes.contains($0) == side } }
+            try? network.divide(into: sides.map { $0.map(nodeName) }, silently: silently)
+            break
+        }
+        for from in 1...nodes {
+            for to in 1...nodes where from != to && !network.isCut(nodeName(from), nodeName(to)) {
+                let faults = active.filter { $0.concerns(from: from, to: to) }.map(\.fault)
+                // Only a link from a node to itself would be refused.
+                if !faults.isEmpty { try? apply(faults, from: nodeName(from), to: nodeName(to), in: &network) }
+            }
+        }
+        return network
+    }
+
+    private static func apply(_ faults: [Fault], from: String, to: String, in network: inout Faults) throws(FaultError)
+    {
+        var link = LinkImpairment.none
+        for fault in faults {
+            switch fault.kind.effect {
+            case .partition(let silently): return try network.takeDown(from, to, silently: silently)
+            case .tear: return try network.takeDown(from, to, silently: false)
+            case .impair(_, let add): add(&link, fault)
+            case .block, .nodes, .hold, .race: break
+            }
+        }
+        if faults.contains(where: \.kind.blocksDirection) {
+            link.loss = 1
+            link.retransmits = true
+        }
+        try network.impair(from: from, to: to, link)
+    }
+}
+
+/// The sentences about a fault, and the phrases from which its kind builds them.
+extension ActiveFault {
+    package var beginning: String {
+        (message == nil || kind.needsTrigger ? "" : "while \(subject) is on its way, ") + kind.beginning(self)
+    }
+
+    var ending: String { kind.ending(self) }
+
+    /// The name of the first node.
+    var node: String { nodeName(nodes[0]) }
+    var names: String { ReadableText.list(nodes.map(nodeName)) }
+
+    /// The nodes with their roles, as in "the leader node-1 and node-3".
+    var who: String {
+        if fault.roles.isEmpty { return nodes.count == 1 ? node : "all nodes" }
+        return ReadableText.list(zip(nodes, fault.roles).map { ($1 == .leader ? "the leader " : "") + nodeName($0) })
+    }
+
+    var way: String { nodes.isEmpty ? "between all nodes" : "from \(node) to \(nodeName(nodes[1]))" }
+    var subject: String { message.map { "\(nodeName($0.from))'s \($0.name) to \(nodeName($0.to))" } ?? "a message" }
+    var datagrams: String { traffic == .messages ? "messages" : "datagrams" }
+
+    var length: String {
+        let time = .milliseconds(fault.length) + overtime
+        return time <= .milliseconds(Fault.moment) ? "a moment" : ReadableText.span(time)
+    }
+}
+
+func nodeName(_ node: Int) -> String { "node-\(node)" }

@@ -1,0 +1,154 @@
+// The faults of the hunt:
+//
+//     Fault.Kind     defines a kind of fault; each has a file in Kinds/ and a place in `allCases`
+//     Fault.Effect   the ways in which a kind can act on nodes and links
+//     Fault          a step of a story: a kind with its time, roles and amount
+//     ActiveFault    a fault that has begun, with nodes in place of roles
+//     FaultLedger    decides what to ask of the daemon when faults begin, overlap and end
+
+extension Fault {
+    /// The definition of a kind of fault. No member has a default, so the compiler names those that a new kind lacks.
+    package struct Kind: CaseIterable, Sendable {
+        package static let allCases: [Kind] = [
+            .kill, .pause, .cut, .silence, .oneway, .tear, .hold, .delay, .packetLoss, .messageLoss, .disk, .clock,
+            .duplicate, .reorder, .power, .race,
+        ]
+
+        /// The word in stories, `--faults` and hunt.yaml.
+        package let name: String
+        /// The word in a count, as in "3 power cuts".
+        let noun: String
+        /// Whether a hunt tries the fault without being asked to. Every correct program has to survive such a fault.
+        package let isUsual: Bool
+        package let needs: [Need]
+        let targets: Targets
+        let amount: Amount?
+        /// Returns how often the fault is drawn, relative to the others. Most have the weight 1.
+        let weight: @Sendable (Profile) -> Int
+        let effect: Effect
+        /// The two sentences that tell the fault in a story.
+        let beginning: @Sendable (ActiveFault) -> String
+        let ending: @Sendable (ActiveFault) -> String
+    }
+
+    /// Something that a cluster or its machine has to offer before a fault is possible.
+    package enum Need: Equatable, Sendable {
+        /// Links that pass through the wire.
+        case links
+        /// Messages that travel one by one; see ``Traffic/hasSingleMessages``.
+        case datagrams
+        case nodes(ClosedRange<Int>)
+        case clocks
+        case interceptedSyncs
+        /// A record of the writes to files that are not yet synchronised.
+        case trackedWrites
+    }
+
+    /// The nodes that a story names after the fault.
+    enum Targets {
+        case node
+        /// One side of a partition.
+        case group
+        /// Any number of nodes; none stands for all.
+        case nodesOrAll
+        /// A sender and a receiver.
+        case direction
+        /// A sender and a receiver; none stands for all links.
+        case directionOrAll
+        /// None: the fault takes the two ends of the message at which it begins.
+        case message
+        /// At most one node, after `without`, and then the moves of a ``Race``.
+        case race
+
+        /// Returns the allowed numbers of named nodes.
+        func counts(among nodes: Int) -> [Int] {
+            switch self {
+            case .node: [1]
+            case .group: Array(1...nodes)
+            case .nodesOrAll: Array(0...nodes)
+            case .direction: [2]
+            case .directionOrAll: [0, 2]
+            case .message: [0]
+            case .race: [0, 1]
+            }
+        }
+    }
+
+    /// How a story writes the strength of a fault, and how the hunt draws it.
+    struct Amount {
+        enum Unit: String {
+            case milliseconds = "ms"
+            case seconds = "s"
+            case percent = "%"
+        }
+
+        static let share = Amount(unit: .percent, range: 1...100, option: nil) { _, _ in [10, 30, 50] }
+        static let latency = Amount(unit: .milliseconds, range: 1...10_000, option: nil) { span, _ in
+            [2, 5, 20].map { min(5 + span / $0, 1_000) }
+        }
+
+        let unit: Unit
+        let range: ClosedRange<Int>
+        /// The word before an amount that a story may leave out, which is then 0. Nil for one that must follow `by`.
+        let option: String?
+        /// Returns equally likely amounts for an episode of this length.
+        let choices: @Sendable (Milliseconds, Profile) -> [Int]
+    }
+}
+
+/// The names of kinds.
+extension Fault.Kind: Hashable, CustomStringConvertible {
+    package static let usual = allCases.filter(\.isUsual)
+    /// The words that `--faults` and hunt.yaml offer.
+    package static let words = allCases.map(\.name) + ["usual"]
+    /// The names before 0.10.0, which still work.
+    private static let formerNames: [Self: String] = [.packetLoss: "loss", .messageLoss: "drop"]
+
+    package init?(named word: String) {
+        guard let kind = Self.allCases.first(where: { word == $0.name || word == $0.jsonName }) else { return nil }
+        self = kind
+    }
+
+    package static func isWord(_ word: String) -> Bool { words.contains(word) || Self(named: word) != nil }
+
+    /// Returns the kinds that some of the ``words`` name.
+    package static func named(_ words: [String]) -> [Self] {
+        let explicit = words.compactMap(Self.init(named:))
+        return words.flatMap { Self(named: $0).map { [$0] } ?? usual.filter { !explicit.contains($0) } }
+    }
+
+    /// The name in `--json` and in histories, which scripts rely on.
+    var jsonName: String { Self.formerNames[self] ?? name }
+    package var description: String { name }
+
+    package static func == (one: Self, other: Self) -> Bool { one.name == other.name }
+    package func hash(into hasher: inout Hasher) { hasher.combine(name) }
+}
+
+/// Properties that follow from a definition.
+extension Fault.Kind {
+    package var needsDatagrams: Bool { needs.contains(.datagrams) }
+    package var losesWrites: Bool { needs.contains(.trackedWrites) }
+    var needsTrigger: Bool { targets == .message }
+
+    var nodeEffect: Fault.NodeEffect? { if case .nodes(let effect) = effect { effect } else { nil } }
+    package var isOfNode: Bool { nodeEffect != nil }
+    package var kills: Bool { nodeEffect?.process == .killed }
+    package var tearsMessage: Bool { if case .tear = effect { true } else { false } }
+    package var holdsMessage: Bool { if case .hold = effect { true } else { false } }
+    var blocksDirection: Bool { if case .block = effect { true } else { false } }
+
+    /// Whether the fault can keep a write from a node that is known in advance.
+    var canDelayWrites: Bool { nodeEffect?.process != .altered && targets != .race }
+
+    /// Whether the others lose sight of a node, so that their timeouts run.
+    var isOutage: Bool { if case .partition = effect { true } else { kills || nodeEffect?.process == .paused } }
+
+    /// Returns why the fault is impossible with so many nodes; nil if it is possible.
+    package func obstacle(among nodes: Int) -> String? {
+        for case .nodes(let counts) in needs where !counts.contains(nodes) {
+            return "a \(noun) takes \(counts.lowerBound) to \(counts.upperBound) nodes"
+        }
+        return nil
+    }
+}

@@ -1,0 +1,37 @@
+/// Something that goes wrong for a while.
+package struct Fault: Hashable, Sendable {
+    /// The message at which a fault begins. A time hits the same moment of a protocol only by luck.
+    package struct Trigger: Hashable, Sendable {
+        /// Nil for any message.
+        package var type: String?
+        /// Counted from ``Fault/at``.
+        package var nth = 1
+        package var from: Role?
+        /// If set, the story's time stands still until the message comes, for at most so long. The following steps then
+        /// happen during the fault, however late that begins.
+        package var timeout: Milliseconds?
+    }
+
+    /// A length that does not matter to the story.
+    static let moment: Milliseconds = 20
+    /// Longer than any fault, so that the hunt starts a killed node again, and not the restart policy.
+    package static let secondsDead = 3_600
+
+    package var kind: Kind
+    package var at: Milliseconds
+    package var length: Milliseconds
+    package var roles: [Role] = []
+    package var amount = 0
+    package var trigger: Trigger?
+    /// Nil unless the kind is `race`.
+    package var race: Race?
+
+    /// An amount in percent, as a number from 0 to 1.
+    var share: Double { Double(amount) / 100 }
+
+    /// No fault of a story has the length 0.
+    var isRestartInRace: Bool { length == 0 }
+
+    /// Returns the kill with which this race restarts a node.
+    package func restart(of node: Int) -> Fault { Fault(kind: .kill, at: at, length: 0, roles: [.node(node)]) }
+}

@@ -1,0 +1,171 @@
+import ControlAPI
+
+/// Decides which calls begin and end the faults of a life, and records their effects. The caller numbers the faults, sends
+/// the orders in turn, and reports each answer. Holds and races get only a record, because traps carry them out.
+package struct FaultLedger: Sendable {
+    package struct Order: Sendable {
+        fileprivate enum Subject {
+            case links
+            case nodes(Fault.NodeEffect.Evidence)
+        }
+
+        package let call: APICall
+        fileprivate let subject: Subject
+        /// The fault that the call begins.
+        fileprivate var begun: Int?
+        /// The faults that applied until the call, whose effects the answer reports.
+        fileprivate var replaced: [Int] = []
+    }
+
+    private let nodes: Int
+    private let traffic: Traffic
+    private var records: [Int: History.PastFault] = [:]
+    /// The numbers of the active faults, the latest last.
+    private var active: [Int] = []
+    private var restarts = 0
+    /// The files that power cuts have spared, a sentence each.
+    package private(set) var notes: Set<String> = []
+
+    package init(nodes: Int, traffic: Traffic) {
+        self.nodes = nodes
+        self.traffic = traffic
+    }
+
+    package var activeCount: Int { active.count }
+
+    /// The fault with this number; nil unless it is active.
+    package subscript(number: Int) -> ActiveFault? { active.contains(number) ? records[number]?.active : nil }
+
+    // MARK: Beginning and ending
+
+    package mutating func begin(_ fault: ActiveFault, numbered number: Int, at now: Duration) -> [Order] {
+        var fault = fault
+        fault.traffic = traffic
+        if fault.kind.targets == .nodesOrAll, fault.nodes.isEmpty { fault.nodes = Array(1...nodes) }
+        if fault.kind.kills {
+            let pauses = numbers {
+                $0.kind.nodeEffect?.process == .paused && $0.nodes.contains(where: fault.nodes.contains)
+            }
+            for pause in pauses { retire(pause, at: now) }
+        }
+        let isCertain =
+            switch fault.kind.nodeEffect?.evidence {
+            case .acceptance, .lostData: true
+            case .counter: false
+            case nil: fault.kind.needsTrigger
+            }
+        let before = active
+        let orders = nodeOrders(\.begin, of: fault, begun: number, replacing: twins(of: fault))
+        records[number] = History.PastFault(fault, time: now...now, hadEffect: isCertain)
+        active.append(number)
+        return orders + linkOrders(after: fault, replacing: before)
+    }
+
+    /// Ends a fault, unless a refusal or a kill has ended it already.
+    package mutating func end(_ number: Int, at now: Duration) -> [Order] {
+        guard let fault = self[number] else { return [] }
+        retire(number, at: now)
+        let revived = fault.kind.kills ? Set(fault.nodes).subtracting(dead).sorted() : []
+        restarts += revived.count
+        return nodeOrders(\.end, of: fault, begun: nil, replacing: twins(of: fault) + [number])
+            + revived.flatMap(restartOrders) + linkOrders(after: fault, replacing: active + [number])
+    }
+
+    /// Notes that the active faults last longer than planned.
+    package mutating func extend(by time: Duration) {
+        for number in active { records[number]?.active.overtime += time }
+    }
+
+    private mutating func retire(_ number: Int, at now: Duration) {
+        active.removeAll { $0 == number }
+        if let began = records[number]?.time.lowerBound { records[number]?.time = began...now }
+    }
+
+    // MARK: Effects
+
+    package mutating func answered(_ order: Order, with answer: [UInt8]) throws(DocumentError) {
+        switch order.subject {
+        case .links:
+            let contacts = try FaultContact.list(inAnswer: answer)
+            for number in order.replaced {
+                guard let fault = records[number]?.active, contacts.contains(where: fault.explains) else { continue }
+                records[number]?.hadEffect = true
+            }
+        case .nodes(.acceptance): break
+        case .nodes(.counter(let member)):
+            guard try FieldReader(parsing: answer).integer(member) > 0 else { return }
+            for number in order.replaced { records[number]?.hadEffect = true }
+        case .nodes(.lostData):
+            guard let number = order.begun, let noun = records[number]?.kind.noun else { return }
+            let result = try PowerCutResult(parsing: answer)
+            records[number]?.losses = result.losses
+            notes.formUnion(result.notes.map { "in a \(noun), \($0)" })
+        }
+    }
+
+    /// Forgets the fault that a refused order was to begin, and returns whether the life can go on.
+    package mutating func refused(_ order: Order) -> Bool {
+        if let number = order.begun {
+            active.removeAll { $0 == number }
+            records[number] = nil
+        }
+        return switch order.subject {
+        case .nodes(.acceptance), .nodes(.counter): true
+        case .nodes(.lostData), .links: false
+        }
+    }
+
+    package mutating func note(_ record: RaceRecord, ofRace number: Int) {
+        records[number]?.race = record
+        records[number]?.hadEffect = record.hasHeld
+    }
+
+    /// Enters the faults into a history once all have ended. Their places in `planned` are their numbers.
+    package func enter(_ planned: [Fault], in history: inout History) {
+        history.restarts = restarts
+        history.faults = planned.indices.compactMap { records[$0] }.sorted { $0.time.upperBound < $1.time.upperBound }
+        history.omittedFaults = planned.indices.filter { records[$0] == nil }.map { planned[$0].kind }
+    }
+
+    // MARK: Overlapping faults
+
+    private func numbers(where matches: (ActiveFault) -> Bool) -> [Int] {
+        active.filter { records[$0].map { matches($0.active) } == true }
+    }
+
+    private func twins(of fault: ActiveFault) -> [Int] { numbers { $0.kind == fault.kind && $0.nodes == fault.nodes } }
+
+    /// The nodes that the active faults keep without a process.
+    private var dead: Set<Int> { Set(numbers(where: \.kind.kills).flatMap { self[$0]?.nodes ?? [] }) }
+
+    /// - Parameter fault: is not among the active ones.
+    private func nodeOrders(
+        _ calls: (Fault.NodeEffect) -> Fault.NodeEffect.Calls,
+        of fault: ActiveFault,
+        begun: Int?,
+        replacing replaced: [Int]
+    ) -> [Order] {
+        guard let effect = fault.kind.nodeEffect else { return [] }
+        if effect.process == .altered, dead.isSuperset(of: fault.nodes) { return [] }
+        let overlap = Fault.NodeEffect.Overlap(dead: dead, twin: twins(of: fault).last.flatMap { self[$0]?.fault })
+        return calls(effect)(fault, overlap).map {
+            Order(call: $0, subject: .nodes(effect.evidence), begun: begun, replaced: replaced)
+        }
+    }
+
+    /// Returns the orders that start a node, and give its new process the settings of the active faults.
+    private func restartOrders(of node: Int) -> [Order] {
+        var calls = [APICall(.start, on: nodeName(node))]
+        for number in numbers(where: { $0.kind.nodeEffect?.process == .altered && $0.nodes.contains(node) }) {
+            guard let fault = self[number], twins(of: fault).last == number else { continue }
+            calls += fault.kind.nodeEffect?.begin(fault, .init(dead: dead, twin: nil)) ?? []
+        }
+        return calls.map { Order(call: $0, subject: .nodes(.acceptance)) }
+    }
+
+    private func linkOrders(after fault: ActiveFault, replacing replaced: [Int]) -> [Order] {
+        guard fault.kind.effect.contact != nil else { return [] }
+        let network = ActiveFault.network(under: active.sorted().compactMap { self[$0] }, nodes: nodes)
+        return [Order(call: APICall(.setFaults, body: network.json.bytes()), subject: .links, replaced: replaced)]
+    }
+}

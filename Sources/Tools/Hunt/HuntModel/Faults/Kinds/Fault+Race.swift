@@ -1,0 +1,18 @@
+extension Fault.Kind {
+    /// Holds all messages of a type, and lets them through in the order of a ``Race``.
+    package static let race = Self(
+        name: "race",
+        noun: "race",
+        isUsual: true,
+        needs: [.links, .nodes(Race.nodeCounts)],
+        targets: .race,
+        amount: nil,
+        weight: { $0.census.contestedTypes.isEmpty ? 0 : 1 },
+        effect: .race,
+        beginning: { active in
+            "all \(active.fault.race?.type.map { "\($0) " } ?? "")messages are held"
+                + (active.nodes.isEmpty ? "" : ", and so is everything from \(active.who)")
+        },
+        ending: { _ in "the messages that are still held go on" }
+    )
+}

@@ -1,0 +1,14 @@
+extension Fault.Kind {
+    package static let silence = Self(
+        name: "silence",
+        noun: "silent cut",
+        isUsual: true,
+        needs: [.links],
+        targets: .group,
+        amount: nil,
+        weight: { _ in 1 },
+        effect: .partition(silently: true),
+        beginning: { cut.beginning($0) + ($0.traffic == .messages ? "" : ", and dials hang") },
+        ending: { cut.ending($0) }
+    )
+}

@@ -1,79 +1,166 @@
-"""Hunts in the real servers that docs/guide/real-bugs.md describes, and in the Raft with races in its elections."""
+"""Hunts in real servers with known anomalies, and in programs with planted bugs."""
 
 from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
+import signal
 import subprocess
 import tempfile
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
+from subprocess import PIPE, STDOUT
 from typing import Any
 
 from cluster import REPOSITORY, SUPERVISOR, SUPPORT
 
-#: Debian's etcd has the cure for the lost write, so this one comes from conda-forge.
-OLD_ETCD = REPOSITORY / ".build/etcd-3.4.16"
+#: Debian has no Consul, and its etcd has the cure for the lost write. These come from conda-forge.
+INSTALLED = {"OLD_ETCD": str(REPOSITORY / ".build/etcd-3.4.16/bin/etcd"), "CONSUL": str(REPOSITORY / ".build/consul/bin/consul")}
+
+
+@dataclass
+class Timeline:
+    """What a hunt has printed, and when. Times are in seconds, and None for what has not happened."""
+
+    #: From the start of the command.
+    breach: float | None = None
+    #: These count from the breach.
+    story: float | None = None
+    counted: float | None = None
+    end: float | None = None
+    faults: int = 0
+    writes: int = 0
+    breaches: int = 0
+    lives: int = 0
+    #: The strategies that have led to the breach, and from there to the story.
+    found_by: list[str] = field(default_factory=list)
+    shrunk_by: list[str] = field(default_factory=list)
+    output: str = ""
+
+    def read(self, line: str, now: float) -> None:
+        self.output += f"{now:5.1f} {line}"
+        if line.startswith(("✗", "withdrawn")):
+            self.breach = now if line.startswith("✗") else None
+            self.story = self.counted = None
+        elif self.breach is None:
+            return
+        elif line.startswith("found by:"):
+            self.found_by = line.split()[2:]
+        elif line.startswith("shrunk by:"):
+            self.shrunk_by = line.split()[2:]
+        elif match := re.match(r"  (?:a better story: )?\d+ faults? → (\d+), \d+ writes? → (\d+)", line):
+            self.story = self.story or now - self.breach
+            self.faults, self.writes = map(int, match.groups())
+        elif match := re.match(r"  breaks it (\d+) of (\d+)", line):
+            self.counted = now - self.breach
+            self.breaches, self.lives = map(int, match.groups())
+
+    @property
+    def is_reliable(self) -> bool:
+        return self.counted is not None and self.lives > 1 and self.breaches >= 0.8 * self.lives
+
+    def __str__(self) -> str:
+        times = {"breach": self.breach, "story": self.story, "counted": self.counted, "end": self.end}
+        text = ", ".join(f"{name} {seconds:.0f} s" for name, seconds in times.items() if seconds is not None)
+        story = f"; {self.faults} faults, {self.writes} writes, {self.breaches} of {self.lives}" if self.counted else ""
+        return (text + story) or "not found"
 
 
 @dataclass(frozen=True)
 class Server:
     name: str
     #: The programs and files that have to be installed.
-    needs: tuple[str, ...]
-    #: The text in its files that causes the anomaly, and the one that cures it; None if nothing does.
-    cure: tuple[str, str] | None
-    #: The value of BUG for programs/raft; None for a server of its own.
-    race: str | None = None
-
-    @property
-    def search_seconds(self) -> int:
-        """How long a hunt may take to find the anomaly."""
-        return 120 if self.race else 60
+    needs: tuple[str, ...] = ()
+    #: The text in its YAML files that causes the anomaly, and the one that cures it; None if nothing does.
+    cure: tuple[str, str] | None = None
+    #: Its folder, unless that is in Tests/Support/servers.
+    source: Path | None = None
+    #: The value of BUG that plants the bug.
+    bug: str = ""
+    build: str = ""
+    #: How long a hunt may take to find the anomaly.
+    search_seconds: int = 60
 
     def missing(self) -> list[str]:
         return [need for need in self.needs if not (shutil.which(need) or Path(need).is_file())]
 
     @contextmanager
-    def folder(self, is_cured: bool) -> Iterator[Path]:
+    def started(self, options: list[str], is_cured: bool = False, without: str = "") -> Iterator[subprocess.Popen[str]]:
         with tempfile.TemporaryDirectory() as root:
-            source = SUPPORT / "programs/raft" if self.race else SUPPORT / "servers" / self.name
-            folder = Path(shutil.copytree(source, Path(root, self.name)))
-            for file in folder.glob("*.yaml"):
-                text = file.read_text().replace("${BUG:-}", self.race or "")
-                file.write_text(text.replace(*self.cure) if is_cured and self.cure else text)
-            yield folder
+            folder = Path(shutil.copytree(self.source or SUPPORT / "servers" / self.name, Path(root, self.name)))
+            if is_cured and self.cure:
+                for file in folder.glob("*.yaml"):
+                    file.write_text(file.read_text().replace(*self.cure))
+            if self.build:
+                subprocess.run(self.build.split(), cwd=folder, check=True)
+            variables = os.environ | INSTALLED | {"BUG": "" if is_cured else self.bug, "SUPERVISOR_HUNT_WITHOUT": without}
+            errors = PIPE if "--json" in options else STDOUT
+            command = [str(SUPERVISOR), "hunt", *options]
+            with subprocess.Popen(command, cwd=folder, env=variables, stdout=PIPE, stderr=errors, text=True) as process:
+                yield process
 
-    def hunt(self, seed: int, seconds: int, is_cured: bool = False) -> dict[str, Any]:
-        """Returns the report of one hunt."""
-        command = [str(SUPERVISOR), "hunt", "--json", "--seed", str(seed), "--seconds", str(seconds)]
-        with self.folder(is_cured) as folder:
-            result = subprocess.run(command, cwd=folder, env=environment(), capture_output=True, text=True, check=False)
-        if not result.stdout:
-            raise RuntimeError(f"{self.name}: the hunt exited with {result.returncode}\n{result.stderr}")
-        report: dict[str, Any] = json.loads(result.stdout)
+    def hunt_cure(self, seed: int, seconds: int, *options: str) -> dict[str, Any]:
+        """Returns the report of one hunt in the cured program."""
+        with self.started(["--json", "--seed", str(seed), "--seconds", str(seconds), *options], is_cured=True) as process:
+            output, errors = process.communicate()
+        if not output:
+            raise RuntimeError(f"{self.name}: the hunt exited with {process.returncode}\n{errors}")
+        report: dict[str, Any] = json.loads(output)
         return report
 
+    def hunt(self, seed: int, until: str = "end", without: str = "") -> Timeline:
+        """Hunts until a time of the timeline is known, without the strategies that are named."""
+        timeline = Timeline()
+        is_interrupted = False
+        with self.started(["--seed", str(seed), "--seconds", str(self.search_seconds)], without=without) as process:
+            start = time.monotonic()
+            for line in process.stdout or []:
+                timeline.read(line, time.monotonic() - start)
+                if getattr(timeline, until) is not None and not is_interrupted:
+                    is_interrupted = True
+                    process.send_signal(signal.SIGINT)
+        if process.returncode not in ((0, 7) if timeline.breach is None else (1,)):
+            raise RuntimeError(f"{self.name}: the hunt exited with {process.returncode}\n{timeline.output}")
+        if timeline.breach is not None and not is_interrupted:
+            timeline.end = time.monotonic() - start - timeline.breach
+        return timeline
 
-def environment() -> dict[str, str]:
-    return os.environ | {"OLD_ETCD": str(OLD_ETCD / "bin/etcd")}
+
+SERVERS = [
+    Server("consul-stale", (INSTALLED["CONSUL"],), ("&stale", "&consistent")),
+    Server("etcd-serializable", ("etcd", "curl"), ('"serializable":true', '"serializable":false')),
+    Server("etcd-single-node", ("etcd", "curl", INSTALLED["OLD_ETCD"]), ("${OLD_ETCD:-etcd}", "etcd")),
+    Server("redis-everysec", ("redis-server", "redis-cli"), ("appendfsync, everysec", "appendfsync, always")),
+    Server("redis-sentinel", ("redis-server", "redis-cli", "redis-sentinel")),
+    Server(
+        "zookeeper-stale-read",
+        ("java", "/usr/share/java/zookeeper.jar"),
+        ("localSessionsEnabled=true", "localSessionsEnabled=false"),
+    ),
+]
+PLANTED = [
+    Server("backup", source=REPOSITORY / "Examples/backup"),
+    Server("swim", source=REPOSITORY / "Examples/swim"),
+    Server("commit", ("perl",), source=SUPPORT / "programs/commit", bug="1"),
+    Server("register", ("cc",), source=SUPPORT / "programs/register", bug="1", build="cc -pthread -o node node.c"),
+    *(
+        Server(bug, source=SUPPORT / "programs/raft", bug=bug, search_seconds=120)
+        for bug in ("forgets-vote", "counts-retries", "votes-twice")
+    ),
+]
+PROGRAMS = {program.name: program for program in SERVERS + PLANTED}
 
 
-SERVERS = {
-    server.name: server
-    for server in [
-        Server("etcd-serializable", ("etcd", "curl"), ('"serializable":true', '"serializable":false')),
-        Server("etcd-single-node", ("etcd", "curl", str(OLD_ETCD / "bin/etcd")), ("${OLD_ETCD:-etcd}", "etcd")),
-        Server("redis-everysec", ("redis-server", "redis-cli"), ("appendfsync, everysec", "appendfsync, always")),
-        Server("redis-sentinel", ("redis-server", "redis-cli", "redis-sentinel"), None),
-        Server(
-            "zookeeper-stale-read",
-            ("java", "/usr/share/java/zookeeper.jar"),
-            ("localSessionsEnabled=true", "localSessionsEnabled=false"),
-        ),
-    ]
-}
-RACES = {bug: Server(bug, ("python3",), (bug, ""), race=bug) for bug in ("forgets-vote", "counts-retries", "votes-twice")}
+def program(word: str) -> Server:
+    """Returns the program with this name, or the one in FOLDER or FOLDER:BUG."""
+    if word in PROGRAMS:
+        return PROGRAMS[word]
+    folder, _, bug = word.partition(":")
+    if not Path(folder).is_dir():
+        raise ValueError(word)
+    return Server(Path(folder).name, source=Path(folder), bug=bug)

@@ -9,6 +9,7 @@ package struct Profile: Sendable {
     private static let failoverTimeouts: ClosedRange<Milliseconds> = 2_000...120_000
     /// A shorter wait for the first write may be no election, but just a slow start.
     private static let minElectionTime: Duration = .seconds(1)
+    private static let slowStart: Duration = .seconds(3)
     /// Messages are read in the first so many lives, and then in one of so many.
     private static let censusInterval = 16
 
@@ -115,6 +116,8 @@ package struct Profile: Sendable {
 
     package var waits: Waits { Waits(settle: settle, start: max(startTime, slowFailover ?? .zero)) }
     package var shortWaits: Waits { waits.shortened(tempo: tempo, longestLull: longestLull) }
+    /// Whether a start or an election takes so long that only a few lives in a row fit into the time for shrinking.
+    package var isSlow: Bool { max(startTime, slowFailover ?? .zero) >= Self.slowStart }
     /// Whether a fault can begin at a message.
     package var canTrigger: Bool { obstacles[.hold] == nil }
     /// Whether each write gets a key of its own, so that none replaces another.

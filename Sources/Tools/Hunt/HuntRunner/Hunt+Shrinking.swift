@@ -34,7 +34,7 @@ extension Hunt {
     private func shrink(_ first: Life, _ original: Evidence, in file: StoryFile, _ hunter: Hunter) throws(Failure) {
         let start = MonotonicClock.now()
         let lull = first.settling.longestLull
-        var shrinker = Shrinker(first.attempt, original.breach, took: first.duration, lull: lull, hunter.profile)
+        var shrinker = Shrinker(first.story, original.breach, took: first.duration, lull: lull, hunter.profile)
         var evidence = [0: original]
         var saved: Int? = 0
         var told: Int?
@@ -54,7 +54,7 @@ extension Hunt {
             told = place
         }
         line.show { "  " + shrinker.progress }
-        noteStrategies(first.attempt.strategies)
+        note("found by", first.attempt.strategies)
         try hunter.run { running in
             shrinker.next(beside: running)
         } wants: { attempt throws(Failure) in
@@ -77,13 +77,14 @@ extension Hunt {
         if told != shrinker.result { try tell(shrinker.result) }
         let result = shrinker.candidates[shrinker.result]
         let limit = result.trial.lives < Shrinker.repetitions ? "; there was no time for more repeats" : ""
-        noteStrategies(result.strategies)
+        note("shrunk by", result.strategies)
         try print("  breaks it \(result.trial.breaches) of \(result.trial.lives) times\(limit)")
     }
 
-    private func noteStrategies(_ used: Set<Strategy>) {
+    /// Tells a benchmark which strategies have helped.
+    private func note(_ label: String, _ used: Set<Strategy>) {
         guard setup.omittedStrategies != nil else { return }
-        invocation.console.note("strategies: " + used.map(\.rawValue).sorted().joined(separator: " "))
+        invocation.console.note("\(label): " + used.map(\.rawValue).sorted().joined(separator: " "))
     }
 
     private func save(_ story: Story, _ evidence: Evidence) throws(Failure) -> StoryFile {

@@ -115,7 +115,7 @@ final class Hunter {
                 try learn(from: life)
                 try ended(life)
             } else if !spares.isEmpty
-                || pool.crowd.admits(beside: running.map(\.member), startingIn: profile.startTime),
+                || pool.crowd.admits(beside: running.map(\.member), areSlow: profile.isSlow),
                 let attempt = next(running.map(\.attempt))
             {
                 running.append(try begin(attempt, beside: running))

@@ -71,6 +71,10 @@ struct LinearizabilityChecker: Checker {
             reason = "although \(rival) replaces it at the same time"
         } else if wasThere, !setters.isEmpty {
             reason = "although \(held) had " + (claimed == nil ? "been written" : "replaced it")
+        } else if wasThere, let read = before.last(where: { $0.found.map(register.unconfirmed.contains) == true }) {
+            // No call has written that value, since it is from before the story.
+            reason = "although \(read.node) had already answered with \(history.name(of: read.found, at: call.key))"
+            witnesses = [read]
         } else if origin != nil || claimed.map(register.unconfirmed.contains) == true {
             reason =
                 "although the key held \(setters.isEmpty ? history.name(of: register.initial, at: call.key) : held)"

@@ -44,8 +44,6 @@ package struct Crowd: Sendable {
     private static let minIdleShare = 0.4
     private static let minFreeShare = 0.5
     private static let quietElections = 4
-    /// Slow starts that compete for the processors all end late. So these join beyond half the width only with room.
-    private static let slowStart: Duration = .seconds(3)
     /// A cluster that has started before may fail to once, as when another process has taken one of its ports.
     private static let maxFailedStarts = 3
 
@@ -66,12 +64,13 @@ package struct Crowd: Sendable {
     }
 
     /// Returns whether another life may begin.
-    package func admits(beside lives: [Member], startingIn time: Duration = .zero) -> Bool {
+    package func admits(beside lives: [Member], areSlow: Bool = false) -> Bool {
         if lives.contains(where: { $0.needsQuiet && ($0.phase == .awaitingQuiet || $0.phase == .playing) }) {
             return false
         }
         let starting = lives.count { $0.phase == .starting }
-        let isSlow = grows && time >= Self.slowStart
+        // Slow starts that compete for the processors all end late, but those that only wait can be many.
+        let isSlow = grows && areSlow
         if lives.count < width, !isSlow || starting < max(1, width / 2) { return true }
         return grows && hasRoom && lives.count < Self.maxLives && starting < (isSlow ? 4 : 2) * width
     }

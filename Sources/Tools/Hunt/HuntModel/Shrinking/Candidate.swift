@@ -2,8 +2,6 @@
 package struct Candidate: Sendable {
     /// The guesses of so many steps or fewer run first.
     private static let maxShortSteps = 4
-    /// Lives that take longer leave no time for probes before the repetitions.
-    private static let maxQuickLife: Duration = .seconds(6)
 
     package let story: Story
     package let strategies: Set<Strategy>
@@ -24,7 +22,6 @@ package struct Candidate: Sendable {
 
     /// Whether the story has broken the promise in each probe, and in all repetitions but one.
     var isReliable: Bool { first != nil && probes.misses == 0 && repetitions.misses <= 1 }
-    var isSlow: Bool { first.map { $0.time > Self.maxQuickLife } ?? false }
 
     /// The count that the user sees: the repetitions, and the probes too while no repetition has broken the promise.
     package var trial: Trial {

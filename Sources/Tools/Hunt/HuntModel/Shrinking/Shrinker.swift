@@ -43,12 +43,12 @@ package struct Shrinker: Sendable {
     /// - Parameters:
     ///   - took: the time of the life that has broken the promise.
     ///   - lull: the longest time in that life after which the nodes' answers still changed.
-    package init(_ attempt: Attempt, _ breach: Breach, took: Duration, lull: Duration, _ profile: Profile) {
+    package init(_ story: Story, _ breach: Breach, took: Duration, lull: Duration, _ profile: Profile) {
         self.profile = profile
         original = breach
         areProbesTooShort = lull > profile.shortWaits.quiet
-        places = [attempt.story: 0]
-        candidates = [Candidate(attempt.story, by: attempt.strategies)]
+        places = [story: 0]
+        candidates = [Candidate(story, by: [])]
         candidates[0].first = (breach, took)
         candidates[0].probes = Trial(lives: 1, breaches: 1)
         candidates[0].isConfirmed = true
@@ -62,11 +62,20 @@ package struct Shrinker: Sendable {
     }
 
     /// Returns whether the result of a running attempt still matters.
-    package func wants(_ attempt: Attempt) -> Bool { agenda.contains { $0.purpose == attempt.purpose } }
+    package func wants(_ attempt: Attempt) -> Bool {
+        if agenda.contains(where: { $0.purpose == attempt.purpose }) { return true }
+        // An equally short story may have to replace the best one, and a slow program has no time to try it again.
+        guard profile.isSlow, !hasChosen, !agenda.isEmpty, case .probe(let place) = attempt.purpose else {
+            return false
+        }
+        return size(place) <= size(best)
+    }
 
     /// Whether the user should see the best story now.
     package var isTimeToTell: Bool {
-        if time >= Self.timeToTell, best != 0 { return true }
+        let isShort =
+            profile.isSlow && candidates[best].story.faults.count <= 1 && candidates[best].story.stepCount <= 4
+        if best != 0, isShort || time >= Self.timeToTell { return true }
         return isRepeating && (candidates[best].isConfirmed || profile.settle > Self.shortSettle)
     }
 
@@ -137,7 +146,7 @@ package struct Shrinker: Sendable {
         agenda = []
         if hasChosen { return planRepetitions(of: best) }
         let lead = candidates.indices.filter { candidates[$0].isReliable }.min {
-            candidates[$0].size < candidates[$1].size
+            size($0) < size($1)
         }
         best = candidates.indices.max { candidates[$0].merit < candidates[$1].merit } ?? 0
         let (guesses, reductions) = propose(from: lead ?? best)
@@ -153,22 +162,28 @@ package struct Shrinker: Sendable {
         guard let lead else { return agenda.isEmpty ? choose() : () }
         planProbes(of: reductions, smallerThan: lead)
         planProbes(ofLead: lead, upTo: Self.probes.all)
-        if agenda.isEmpty { best = lead }
-        if agenda.isEmpty || candidates[lead].isSlow { planRepetitions(of: lead) }
+        if agenda.isEmpty || profile.isSlow && size(lead) <= size(best) { best = lead }
+        if agenda.isEmpty || profile.isSlow { planRepetitions(of: lead) }
+    }
+
+    /// Returns a candidate's size. In a slow program, neither details nor the last few requests are worth further lives.
+    private func size(_ place: Int) -> (steps: Int, details: Int) {
+        let candidate = candidates[place]
+        return profile.isSlow ? (candidate.size.steps + max(0, 3 - candidate.story.requests.count), 0) : candidate.size
     }
 
     private func isUntried(_ place: Int) -> Bool { candidates[place].probes.lives == 0 }
 
     private mutating func planProbes(of places: some Sequence<Int>, smallerThan lead: Int?) {
         for place in places
-        where isUntried(place) && lead.map({ candidates[place].size < candidates[$0].size }) != false {
+        where isUntried(place) && lead.map({ size(place) < size($0) }) != false {
             agenda.append((place, .probe(candidate: place), 1))
         }
     }
 
     private mutating func planProbes(ofLead place: Int, upTo count: Int) {
         let missing = count - candidates[place].probes.lives
-        if missing > 0, !candidates[place].isSlow { agenda.append((place, .probe(candidate: place), missing)) }
+        if missing > 0, !profile.isSlow { agenda.append((place, .probe(candidate: place), missing)) }
     }
 
     private mutating func planRepetitions(of place: Int) {

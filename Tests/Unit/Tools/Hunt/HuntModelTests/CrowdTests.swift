@@ -50,10 +50,10 @@ import Testing
     @Test func slowStartsDoNotCompeteForABusyMachine() {
         var crowd = Crowd(width: 4, grows: true)
         #expect(
-            [1, 2].map { crowd.admits(beside: lives(2, starting: $0), startingIn: .seconds(10)) } == [true, false]
+            [1, 2].map { crowd.admits(beside: lives(2, starting: $0), areSlow: true) } == [true, false]
         )
         crowd.saw(roomy)
-        #expect(crowd.admits(beside: lives(12, starting: 12), startingIn: .seconds(10)))
+        #expect(crowd.admits(beside: lives(12, starting: 12), areSlow: true))
     }
 
     @Test func onlyAProgramThatHasStartedMayFailToAFewTimes() {

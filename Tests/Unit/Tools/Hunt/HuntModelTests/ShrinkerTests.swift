@@ -17,7 +17,9 @@ import Testing
         -> (result: Candidate, told: Duration?, ended: Duration)
     {
         let breach = Breach(of: "equal", .convergence, "")
-        var shrinker = Shrinker(Attempt(story, for: .search), breach, took: life, lull: .zero, profile)
+        var profile = profile
+        profile.startTime = life * 0.8
+        var shrinker = Shrinker(story, breach, took: life, lull: .zero, profile)
         var running: [(attempt: Attempt, end: Duration)] = []
         var lives = [story: 1]
         var time = Duration.zero

@@ -93,6 +93,21 @@ def test_faults_that_are_shorter_than_an_election_give_no_verdict(store):
     assert report["shaken"]["leader_changes"] == 0
 
 
+def test_a_single_fault_gives_no_verdict(store):
+    store.promises(more="life: 2s\n")
+    assert unknown(store, "--faults", "pause", "--nodes", 1, "--clusters", 1)["reasons"] == ["only 1 fault had an effect"]
+
+
+def test_a_hunt_that_is_cut_short_says_what_it_has(store):
+    with store.start("hunt", "--faults", "pause", "--nodes", 1, "--clusters", 1) as hunt:
+        read_until(hunt, "faults so far")
+        hunt.send_signal(signal.SIGINT)
+        assert re.search(r"\? no verdict after \d+ lives .* pauses", hunt.stdout.read())
+        assert hunt.wait() == 130
+    store.write("cluster.yaml", "template: none\nworker: {command: [sleep, '600']}\n")
+    assert "no verdict: the first cluster" in store.run("hunt", "--timeout", "1s", code=5).stdout
+
+
 def test_a_promise_that_no_life_could_break_is_unknown(store):
     store.promises(more="one_sender: [{type: APPEND, per: term}]\n")
     store.story("0ms write v1 at node-2")

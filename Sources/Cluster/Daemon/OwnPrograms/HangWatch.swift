@@ -48,7 +48,7 @@ final class HangWatch {
         guard let current, let silence = node.lifecycle.silence, node.loop.now >= silence.overdueFrom else {
             return reason
         }
-        let lack = node.lifecycle.state == .starting ? HangJudge.Finding.slowStart : "fails the health check"
+        let lack = node.lifecycle.state == .starting ? "not ready yet" : "fails the health check"
         return "\(reason ?? lack); \(current.judge.finding.remark)"
     }
 

@@ -118,9 +118,6 @@ extension Vitals {
 }
 
 extension HangJudge.Finding {
-    /// How `status` begins its remark on a slow start for which no cause is known.
-    package static let slowStart = "not ready yet"
-
     /// What `status` says of a program that is overdue, and not killed.
     package var remark: String {
         switch self {

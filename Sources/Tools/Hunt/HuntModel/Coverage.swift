@@ -24,7 +24,7 @@ package struct Coverage: Sendable {
     /// A message without a type is named by its first bytes, which may never repeat.
     private static let maxTypes = 10_000
     /// A verdict needs so many faults with an effect, or so many for each kind if that is fewer.
-    private static let minFaults = (all: 8, ofKind: 3)
+    private static let minFaults = (all: 8, ofKind: 2)
     static let noEffect = "no fault has affected a message or a process"
 
     package private(set) var lives = 0

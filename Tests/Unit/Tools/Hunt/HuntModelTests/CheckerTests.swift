@@ -8,6 +8,13 @@ import Testing
         Checkers.named.first { $0.name == promise }?.verdict(on: observation).breach
     }
 
+    @Test func aValueFromBeforeTheStoryCannotComeAndGo() {
+        var seen = observation([call(0...1, found: "v0", at: 2), call(2...3, found: "v10000")], initial: "v10000")
+        seen.history.earlier.insert("v0")
+        let text = "node-1 answers a read with the initial value, although node-2 had already answered with v0"
+        #expect(breach("register", seen)?.text == text)
+    }
+
     @Test func lostWritesAreCountedAndTheFirstHasItsWitnesses() {
         let calls = [call(0...1, write: "v1"), call(2...3, write: "v2"), call(4...5, write: "v3")]
         let seen = observation(calls, holding: ["v1 v2 v3", "v2"])

@@ -2,14 +2,14 @@ import Basics
 import Posix
 import Supervision
 
-/// Examines a user's program while it is silent, and has a ``HangJudge`` weigh what it finds.
+/// Examines a user's program while it is silent, and has a ``HangDetector`` weigh what it finds.
 ///
 /// A program that answers its health check is never examined.
 final class HangWatch {
     private struct Examination {
         /// The beginning of the silence, which tells it from the next one.
         let since: Instant
-        var judge = HangJudge()
+        var detector = HangDetector()
         var nextSample: Instant
     }
 
@@ -24,9 +24,9 @@ final class HangWatch {
     }
 
     var isExamining: Bool { current != nil }
-    var hungTime: Duration { current?.judge.hungTime ?? .zero }
+    var hungTime: Duration { current?.detector.hungTime ?? .zero }
     /// What the program was doing at the deadline that has just been reached, if it showed a sign of life.
-    var lastActivity: String? { latest?.judge.finding.lastActivity }
+    var lastActivity: String? { latest?.detector.finding.lastActivity }
 
     /// When to call ``sampleIfDue()``; nil while no deadline of `health` applies.
     var nextSample: Instant? { current?.nextSample ?? node.lifecycle.silence?.suspectFrom }
@@ -38,8 +38,8 @@ final class HangWatch {
         else { return }
         var examination = latest ?? Examination(since: silence.since, nextSample: due)
         // The loop's time stands still during a turn, in which the daemon may have lost the processor.
-        examination.judge.sampled(vitals(under: pid), at: MonotonicClock.now())
-        examination.nextSample = node.loop.now + HangJudge.interval
+        examination.detector.sampled(vitals(under: pid), at: MonotonicClock.now())
+        examination.nextSample = node.loop.now + HangDetector.interval
         latest = examination
     }
 
@@ -49,7 +49,7 @@ final class HangWatch {
             return reason
         }
         let lack = node.lifecycle.state == .starting ? "not ready yet" : "fails the health check"
-        return "\(reason ?? lack); \(current.judge.finding.remark)"
+        return "\(reason ?? lack); \(current.detector.finding.remark)"
     }
 
     private func vitals(under pid: Int32) -> Vitals {
@@ -62,7 +62,7 @@ final class HangWatch {
         vitals.writtenBytes = ProcessTree.writtenBytes(of: processes)
         // A program may listen long before it has loaded.
         vitals.isAwaited = node.lifecycle.silence?.isLoading == false && node.driver.owesAnswer
-        // The sockets are costly to read, and matter only then. If they are unknown, the judge spares the program.
+        // The sockets are costly to read, and matter only then. If they are unknown, the detector spares the program.
         if vitals.isAwaited {
             vitals.sockets = try? ProcessTree.socketUse(of: processes)
             vitals.closedConnections = ProcessTree.closedConnections()

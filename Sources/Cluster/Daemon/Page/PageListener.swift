@@ -183,7 +183,7 @@ final class PageListener {
     private func serve(_ request: IncomingRequest, _ reply: Reply) throws(RequestRefusal) -> Bool {
         guard let address else { throw RequestRefusal(.notFound, "there is no page") }
         let rules = PageRules(key: address.key, access: access, ticket: pass?.ticket)
-        switch try rules.judge(request.head, body: request.body) {
+        switch try rules.decide(on: request.head, body: request.body) {
         case .api:
             return true
         case .pass:

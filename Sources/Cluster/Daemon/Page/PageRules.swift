@@ -45,7 +45,7 @@ struct PageRules {
             + "then: supervisor down --keep && supervisor up"
     }
 
-    func judge(_ request: HTTPRequestHead, body: [UInt8]) throws(RequestRefusal) -> Verdict {
+    func decide(on request: HTTPRequestHead, body: [UInt8]) throws(RequestRefusal) -> Verdict {
         let host = request.fields["Host"] ?? ""
         guard let (name, port) = Self.parts(of: host.lowercased()), isOwn(name) else {
             let scheme = request.fields["X-Forwarded-Proto"] == "https" ? "https" : "http"

@@ -77,7 +77,7 @@ extension NodeLifecycle {
         let isStarting = incarnation.condition == .starting
         let since = incarnation.lastHeartbeat
         let allowed = isStarting ? health.startup : health.timeout
-        let calm = max(allowed - health.timeout, health.interval + HangJudge.interval / 2)
+        let calm = max(allowed - health.timeout, health.interval + HangDetector.interval / 2)
         return Silence(
             since: since,
             suspectFrom: since + calm,
@@ -88,7 +88,7 @@ extension NodeLifecycle {
 
     /// Handles the armed deadline. If called too early, arms it again.
     ///
-    /// - Parameter hungTime: for how long a ``HangJudge`` has seen the process hang; nil for the built-in node, whose
+    /// - Parameter hungTime: for how long a ``HangDetector`` has seen the process hang; nil for the built-in node, whose
     ///   silence is evidence enough.
     package mutating func deadlineReached(at now: Instant, hungTime: Duration? = nil) -> [LifecycleAction] {
         guard let reached = deadline else { return [] }
@@ -131,7 +131,7 @@ extension NodeLifecycle {
         let isStarting = incarnation.condition == .starting
         let evidence = (isStarting ? health.isStartupStrict : health.isTimeoutStrict) ? nil : hungTime
         if let evidence, evidence < health.timeout {
-            return enter(.running(incarnation), until: Deadline(reached.purpose, at: now + HangJudge.interval))
+            return enter(.running(incarnation), until: Deadline(reached.purpose, at: now + HangDetector.interval))
         }
         let isLateStart = isStarting && (evidence == nil || !incarnation.isAdopted)
         let reason: KillReason = isLateStart ? .startupTimedOut(health.startup) : .silent(evidence ?? silence)

@@ -10,7 +10,7 @@ import Testing
     private var rules = PageRules(key: "k3y")
     private static let session = ("Cookie", "mesh-4000=k3y")
 
-    private func judge(
+    private func decide(
         _ target: String,
         _ method: String = "GET",
         host: String = "localhost:4000",
@@ -18,7 +18,7 @@ import Testing
         body: String = ""
     ) throws(RequestRefusal) -> PageRules.Verdict {
         let head = HTTPRequestHead(method: method, target: target, fields: HTTPFields([("Host", host)] + fields))
-        return try rules.judge(head, body: Array(body.utf8))
+        return try rules.decide(on: head, body: Array(body.utf8))
     }
 
     private func refusal(
@@ -29,7 +29,7 @@ import Testing
         body: String = ""
     ) -> APIError.Code? {
         do {
-            _ = try judge(target, method, host: host, fields: fields, body: body)
+            _ = try decide(target, method, host: host, fields: fields, body: body)
             return nil
         } catch {
             return error.error.code
@@ -38,9 +38,9 @@ import Testing
 
     @Test mutating func aPassNeedsASessionAndItsTicketOpensOne() throws {
         #expect(refusal("/v1/pass", "POST") == .noSession)
-        #expect(try judge("/proof", "POST") == .proof)
+        #expect(try decide("/proof", "POST") == .proof)
         rules.ticket = "t1cket"
-        #expect(try judge("/session", "POST", body: "t1cket") == judge("/session", "POST", body: "k3y"))
+        #expect(try decide("/session", "POST", body: "t1cket") == decide("/session", "POST", body: "k3y"))
     }
 
     @Test func ticketsAndProofsDependOnSecretDirectoryPortAndKey() {
@@ -52,16 +52,16 @@ import Testing
     }
 
     @Test func anybodyMayReadTheFiles() throws {
-        #expect(try judge("/") == .file("mesh.html"))
-        #expect(try judge("/?theme=dark") == .file("mesh.html"))
-        #expect(try judge("/graph.js", "HEAD") == .file("graph.js"))
+        #expect(try decide("/") == .file("mesh.html"))
+        #expect(try decide("/?theme=dark") == .file("mesh.html"))
+        #expect(try decide("/graph.js", "HEAD") == .file("graph.js"))
         #expect(refusal("/", "POST") == .methodNotAllowed)
     }
 
     @Test func theKeyGivesACookie() throws {
         let cookie = "=k3y; Path=/v1; HttpOnly; SameSite=Strict"
-        #expect(try judge("/session", "POST", body: "k3y") == .session(cookie: "mesh-4000\(cookie)"))
-        #expect(try judge("/session", "POST", host: "[::1]:81", body: "k3y") == .session(cookie: "mesh-81\(cookie)"))
+        #expect(try decide("/session", "POST", body: "k3y") == .session(cookie: "mesh-4000\(cookie)"))
+        #expect(try decide("/session", "POST", host: "[::1]:81", body: "k3y") == .session(cookie: "mesh-81\(cookie)"))
         #expect(refusal("/session", body: "k3y") == .methodNotAllowed)
     }
 
@@ -78,14 +78,14 @@ import Testing
             for character in "0123456789abcdefghijklmnopqrstuvwxyz".utf8 where character != key.utf8[place] {
                 var guess = Array(key.utf8)
                 guess[key.utf8.distance(from: key.utf8.startIndex, to: place)] = character
-                #expect(throws: RequestRefusal.self) { try rules.judge(head, body: guess) }
+                #expect(throws: RequestRefusal.self) { try rules.decide(on: head, body: guess) }
             }
         }
     }
 
     @Test func theCookieOpensTheAPI() throws {
-        #expect(try judge("/v1/status", fields: [Self.session]) == .api)
-        #expect(try judge("/v1/faults", "PUT", fields: [("Cookie", "a=b; mesh-4000=old;mesh-4000=k3y; c")]) == .api)
+        #expect(try decide("/v1/status", fields: [Self.session]) == .api)
+        #expect(try decide("/v1/faults", "PUT", fields: [("Cookie", "a=b; mesh-4000=old;mesh-4000=k3y; c")]) == .api)
         #expect(refusal("/v1/status") == .noSession)
         #expect(
             refusal("/v1/status", fields: [("Cookie", "mesh-4001=k3y")]) == .noSession,
@@ -96,7 +96,7 @@ import Testing
 
     @Test(arguments: ["localhost", "LOCALHOST:4000", "127.0.0.1:4000", "[::1]:4000", "localhost:8000"])
     func thisMachineHasThreeNames(host: String) throws {
-        #expect(try judge("/", host: host) == .file("mesh.html"))
+        #expect(try decide("/", host: host) == .file("mesh.html"))
     }
 
     @Test(arguments: [
@@ -123,7 +123,7 @@ import Testing
     }
 
     @Test func httpsIsTheSamePageAndKeepsItsCookieToItself() throws {
-        let verdict = try judge("/session", "POST", fields: [("Origin", "https://localhost:4000")], body: "k3y")
+        let verdict = try decide("/session", "POST", fields: [("Origin", "https://localhost:4000")], body: "k3y")
         #expect(verdict == .session(cookie: "mesh-4000=k3y; Path=/v1; HttpOnly; SameSite=Strict; Secure"))
     }
 
@@ -150,7 +150,7 @@ import Testing
 
     @Test func thePageItselfIsNotRefused() throws {
         let fields = [Self.session, ("Origin", "http://localhost:4000"), ("Sec-Fetch-Site", "same-origin")]
-        #expect(try judge("/v1/nodes", "POST", fields: fields) == .api)
+        #expect(try decide("/v1/nodes", "POST", fields: fields) == .api)
     }
 }
 

@@ -4,13 +4,13 @@ import Testing
 @testable import Daemon
 
 @Suite struct WrongListenerTests {
-    private func judge(_ sockets: [SocketAddress], host: String? = nil) -> WrongListener? {
+    private func examine(_ sockets: [SocketAddress], host: String? = nil) -> WrongListener? {
         WrongListener(sockets, host: host, port: 4001, allowed: [4001, 5001])
     }
 
     @Test(arguments: [SocketAddress.ipv4(0, port: 4001), .loopbackIPv4(port: 4001), .loopbackIPv6(port: 4001)])
     func oneRightListenerIsEnough(address: SocketAddress) {
-        #expect(judge([.ipv4(0x7F00_0101, port: 4001), .ipv4(0, port: 80), address]) == nil)
+        #expect(examine([.ipv4(0x7F00_0101, port: 4001), .ipv4(0, port: 80), address]) == nil)
     }
 
     @Test func aNodeThatDiffersIsAdvisedToNameItsOwnPort() {
@@ -19,17 +19,17 @@ import Testing
     }
 
     @Test func namedPortsAreNoMistake() {
-        #expect(judge([.loopbackIPv4(port: 5001)]) == nil)
+        #expect(examine([.loopbackIPv4(port: 5001)]) == nil)
     }
 
     @Test func aPortOnBothLoopbacksIsNamedOnce() {
-        #expect(judge([.loopbackIPv4(port: 80), .loopbackIPv6(port: 80)]) == .ports([80], insteadOf: 4001))
+        #expect(examine([.loopbackIPv4(port: 80), .loopbackIPv6(port: 80)]) == .ports([80], insteadOf: 4001))
     }
 
     @Test func aSeparateHostIsAdvisedToNameItsPort() {
         let own = SocketAddress.ipv4(0x7F4D_0001, port: 4001)
-        #expect(judge([own], host: "127.77.0.1") == nil)
-        #expect(judge([own], host: "127.77.0.2")?.advice == "Listen on 127.77.0.2")
-        #expect(judge([.ipv4(0, port: 7000)], host: "127.77.0.1")?.advice.hasSuffix("worker: {port: 7000}") == true)
+        #expect(examine([own], host: "127.77.0.1") == nil)
+        #expect(examine([own], host: "127.77.0.2")?.advice == "Listen on 127.77.0.2")
+        #expect(examine([.ipv4(0, port: 7000)], host: "127.77.0.1")?.advice.hasSuffix("worker: {port: 7000}") == true)
     }
 }

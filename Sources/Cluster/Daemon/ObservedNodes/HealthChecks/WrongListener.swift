@@ -14,7 +14,7 @@ enum WrongListener: Equatable {
     /// The right port at another address, such as 127.0.1.1, which Debian gives to the host's name.
     case address(SocketAddress, insteadOf: String = "127.0.0.1")
 
-    /// Judges the sockets of a program; nil if one is right, or if there is none yet.
+    /// Examines the sockets of a program; nil if one is right, or if there is none yet.
     ///
     /// - Parameters:
     ///   - allowed: all ports that belong to the node.

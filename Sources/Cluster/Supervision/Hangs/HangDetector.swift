@@ -4,13 +4,13 @@ import Basics
 // look. So the daemon examines a silent program before the lifecycle may kill it.
 //
 //     HangWatch (in the daemon)   takes the program's Vitals once a second while it is silent
-//     HangJudge                   compares them, and adds up the time for which they show a hang
+//     HangDetector                compares them, and adds up the time for which they show a hang
 //     NodeLifecycle               kills the program once that time reaches `health.timeout`
 
 /// Decides for how long a silent program has been hanging.
 ///
 /// A program hangs if it shows no sign of life, and either leaves the health check waiting or has no thread that could go on.
-package struct HangJudge: Sendable {
+package struct HangDetector: Sendable {
     /// What the latest two samples show.
     package enum Finding: Equatable, Sendable {
         case exchangesMessages
@@ -52,7 +52,7 @@ package struct HangJudge: Sendable {
 
 extension Vitals {
     /// Returns why the time since an earlier sample is no evidence of a hang; nil if it is.
-    fileprivate func excuse(since before: Vitals) -> HangJudge.Finding? {
+    fileprivate func excuse(since before: Vitals) -> HangDetector.Finding? {
         if hasExchangedMessages(since: before) { return .exchangesMessages }
         if logEnd != before.logEnd { return .logs }
         if writtenBytes > before.writtenBytes { return .writes }
@@ -117,7 +117,7 @@ extension Vitals {
     }
 }
 
-extension HangJudge.Finding {
+extension HangDetector.Finding {
     /// What `status` says of a program that is overdue, and not killed.
     package var remark: String {
         switch self {

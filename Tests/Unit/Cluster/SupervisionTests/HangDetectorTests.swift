@@ -3,89 +3,89 @@ import Testing
 
 @testable import Supervision
 
-struct HangJudgeTests {
-    /// Judges ten intervals of a program that keeps a connection waiting.
-    private func judge(
+struct HangDetectorTests {
+    /// Examines ten intervals of a program that keeps a connection waiting.
+    private func examine(
         _ states: ThreadUse.State...,
         every interval: Duration = .seconds(1),
         change: (inout Vitals, _ step: Int) -> Void = { _, _ in }
-    ) -> HangJudge {
+    ) -> HangDetector {
         var vitals = Vitals()
         for (id, state) in states.enumerated() { vitals.threads[Int32(id)] = ThreadUse(state) }
         vitals.sockets = [1: SocketUse(.listener(port: 1), waiting: 1)]
         vitals.traffic = Vitals.Traffic()
         vitals.closedConnections = []
         vitals.isAwaited = true
-        var judge = HangJudge()
+        var detector = HangDetector()
         for step in 0...10 {
             change(&vitals, step)
-            judge.sampled(vitals, at: Situation.now + interval * step)
+            detector.sampled(vitals, at: Situation.now + interval * step)
         }
-        return judge
+        return detector
     }
 
     @Test(arguments: [0, 30, 1_000])
     func aLoopCountsOnlyWhileItHasAProcessor(milliseconds: Int) {
-        let judge = judge(.asleep, .runnable) { $0.processorTime = .milliseconds(milliseconds * $1) }
-        #expect(judge.hungTime == .milliseconds(milliseconds * 10))
-        #expect(judge.finding == (milliseconds == 1_000 ? .hangs : .waitsForProcessor))
+        let detector = examine(.asleep, .runnable) { $0.processorTime = .milliseconds(milliseconds * $1) }
+        #expect(detector.hungTime == .milliseconds(milliseconds * 10))
+        #expect(detector.finding == (milliseconds == 1_000 ? .hangs : .waitsForProcessor))
     }
 
     @Test func aWaitForAProcessorBetweenSamplesDoesNotCount() {
-        #expect(judge(.asleep) { $0.threads[0]?.queueTime = .milliseconds(900 * $1) }.hungTime == .seconds(1))
+        #expect(examine(.asleep) { $0.threads[0]?.queueTime = .milliseconds(900 * $1) }.hungTime == .seconds(1))
     }
 
     @Test func aLateSupervisorCountsNothing() {
-        #expect(judge(.stopped).hungTime == .seconds(10))
-        #expect(judge(.stopped, every: .seconds(3)).hungTime == .zero)
+        #expect(examine(.stopped).hungTime == .seconds(10))
+        #expect(examine(.stopped, every: .seconds(3)).hungTime == .zero)
     }
 
     @Test func aThreadThatIsHeldExcusesTheOthers() {
-        #expect(judge(.awaitsLock, .held).finding == .isHeld)
+        #expect(examine(.awaitsLock, .held).finding == .isHeld)
     }
 
     @Test(arguments: [ThreadUse.State.stopped, .awaitsLock, .asleep, .runnable, .awaitsNetwork, .awaitsChild])
     func withoutAWaitingCheckOnlyAStuckProgramHangs(state: ThreadUse.State) {
-        let judge = judge(.awaitsChild, state) { vitals, _ in vitals.isAwaited = false }
-        #expect(judge.finding == (state == .stopped || state == .awaitsLock ? .hangs : .unknown))
+        let detector = examine(.awaitsChild, state) { vitals, _ in vitals.isAwaited = false }
+        #expect(detector.finding == (state == .stopped || state == .awaitsLock ? .hangs : .unknown))
     }
 
     @Test(arguments: [true, false])
     func datagramsCountOnceTheyAreRead(areRead: Bool) {
-        let judge = judge(.asleep) {
+        let detector = examine(.asleep) {
             $0.traffic?.deliveredDatagrams = $1
             $0.sockets?[2] = SocketUse(.datagrams(port: 1), waiting: areRead ? 0 : $1)
         }
-        #expect(judge.finding == (areRead ? .exchangesMessages : .hangs))
+        #expect(detector.finding == (areRead ? .exchangesMessages : .hangs))
     }
 
     @Test func oneMessageStartsTheCountAgain() {
-        #expect(judge(.asleep) { $0.traffic?.sentMessages = $1 / 8 }.hungTime == .seconds(2))
+        #expect(examine(.asleep) { $0.traffic?.sentMessages = $1 / 8 }.hungTime == .seconds(2))
     }
 
     @Test(arguments: [1, 2, 3] as [UInt16])
     func aThreadThatWakesUpMayServeAnotherPortThatHasClients(dialled: UInt16) {
-        let judge = judge(.awaitsLock, .awaitsNetwork) {
+        let detector = examine(.awaitsLock, .awaitsNetwork) {
             $0.sockets?[2] = SocketUse(.listener(port: 2))
             $0.closedConnections?.insert([UInt16(40_000 + $1), dialled])
             $0.threads[1]?.runTime = .milliseconds($1)
         }
-        #expect(judge.finding == (dialled == 2 ? .unknown : .hangs))
+        #expect(detector.finding == (dialled == 2 ? .unknown : .hangs))
     }
 
     @Test(arguments: [true, false])
     func withoutTheWireAnyShortConnectionMayBeTheProgramsOwn(hasNewOnes: Bool) {
-        let judge = judge(.asleep) {
+        let detector = examine(.asleep) {
             $0.traffic = nil
             $0.closedConnections?.insert([hasNewOnes ? UInt16(40_000 + $1) : 40_000, 9])
             $0.threads[0]?.runTime = .milliseconds($1)
         }
-        #expect(judge.finding == (hasNewOnes ? .unknown : .hangs))
+        #expect(detector.finding == (hasNewOnes ? .unknown : .hangs))
     }
 
     @Test func whatTheKernelHidesIsNoEvidence() {
-        #expect(judge().finding == .unknown)
-        #expect(judge(.asleep) { vitals, _ in vitals.sockets = nil }.finding == .unknown)
+        #expect(examine().finding == .unknown)
+        #expect(examine(.asleep) { vitals, _ in vitals.sockets = nil }.finding == .unknown)
     }
 
     @Test func anAdoptedProcessIsNotExcusedAsLoading() {

@@ -5,7 +5,7 @@ import Supervision
 extension OpenAPI {
     static var schemas: JSONObject {
         [
-            "Status": status, "Supervisor": supervisor, "Mesh": object(mesh.adding(["faults": reference("Faults")])),
+            "Status": status, "Supervisor": supervisor, "Mesh": mesh(with: ["faults": reference("Faults")]),
             "Faults": faults,
             "FaultyLink": faultyLink,
             "FaultContact": object([
@@ -51,7 +51,7 @@ extension OpenAPI {
             "LogLine": object(["node": text, "time": time, "line": text]),
             "Message": message, "SkippedMessages": object(["cursor": count, "skipped": count]),
             "UnwatchedTime": object(["cursor": count, "unwatched_since": time, "until": time]),
-            "Event": event, "MeshProgress": object(mesh.adding(["ready": count, "nodes": count])), "Error": error,
+            "Event": event, "MeshProgress": mesh(with: ["ready": count, "nodes": count]), "Error": error,
         ]
     }
 
@@ -73,8 +73,12 @@ extension OpenAPI {
         object(["pid": count, "version": text, "uptime_seconds": seconds])
     }
 
-    private static var mesh: JSONObject {
-        ["formed": flag, "converged": optional("boolean"), "links": count, "links_expected": count, "links_cut": count]
+    private static func mesh(with more: JSONObject) -> JSONValue {
+        let common: JSONObject = [
+            "formed": flag, "converged": optional("boolean"), "links": count, "links_expected": count,
+            "links_cut": count, "degree": count, "sparse": flag, "hook": text,
+        ]
+        return object(common.adding(more), optional: ["degree", "sparse", "hook"])
     }
 
     private static var faults: JSONValue {

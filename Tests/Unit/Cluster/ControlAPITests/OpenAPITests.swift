@@ -36,8 +36,10 @@ import Testing
     }
 
     @Test func documentsHaveTheMembersThatAreDescribed() throws {
-        let mesh = MeshStatus(isFormed: true, isConverged: true, links: 1, linksExpected: 1)
+        var mesh = MeshStatus(isFormed: true, isConverged: true, links: 1, linksExpected: 1, degree: 3, isSparse: true)
+        mesh.hook = "ready"
         var node = NodeStatus(name: "node-1", number: 1, state: .ready, port: 4001, isPublic: true, directory: "/x")
+        node.isSlowToStart = true
         let daemon = ClusterStatus.Supervisor(pid: 1, version: "1", uptimeSeconds: 1)
         var status = ClusterStatus(name: "mesh", directory: "/x", supervisor: daemon, mesh: mesh, nodes: [node])
         (node.protocolID, status.sample, status.pipeTraffic) = ("n0", ["type": "read"], PipeTraffic())

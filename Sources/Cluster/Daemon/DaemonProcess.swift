@@ -35,9 +35,7 @@ package enum DaemonProcess {
             if let predecessor = options.predecessor { try Takeover(layout: layout).end(predecessor) }
             let lock = try DaemonLock.acquire(layout)
             let handover = RootHandover(layout)
-            defer {
-                DaemonLog.noting { () throws(SystemCallError) in try handover?.perform { DaemonLog.write("\($0)") } }
-            }
+            defer { DaemonLog.noting { try handover?.perform { DaemonLog.write("\($0)") } } }
             let daemon = try start(layout, isForStopping: options.isForStopping)
             report.ready()
             daemon.run()
@@ -129,13 +127,13 @@ private struct RunningDaemon {
     func run() {
         cluster.began()
         var isOrphaned = false
-        DaemonLog.noting { () throws(SystemCallError) in
+        DaemonLog.noting {
             try whenOwnerExits {
                 isOrphaned = true
                 server.goDown(keepingData: false) { _ in }
             }
         }
-        DaemonLog.noting { () throws(SystemCallError) in
+        DaemonLog.noting {
             try withExtendedLifetime(hosts) { () throws(SystemCallError) in try loop.run() }
             try server.transport.writeRest(until: MonotonicClock.now() + Self.readerTimeout)
         }

@@ -101,7 +101,7 @@ extension Cluster {
             try commit(new, prepared: new.filter { outcome.files[$0.number] != nil })
             return new
         } catch {
-            DaemonLog.noting { () throws(SystemCallError) in _ = try folders.clearLeftovers() }
+            DaemonLog.noting { _ = try folders.clearLeftovers() }
             let advice = error.isDiskFull ? "; make room on the disk, then try again" : ""
             throw APIError(.internalError, "cannot create the nodes' folders: \(error)\(advice)")
         }
@@ -118,7 +118,7 @@ extension Cluster {
         } catch {
             for node in new { forget(node) }
             for node in prepared {
-                DaemonLog.noting { () throws(SystemCallError) in _ = try folders.delete(node.name, node.folder) }
+                DaemonLog.noting { _ = try folders.delete(node.name, node.folder) }
             }
             throw error
         }

@@ -28,7 +28,7 @@ extension Cluster {
         pageCache?.forget(node.name)
         logRotator.forget(layout.logPath(of: node.name), isToBeDeleted: !node.keepsFolder)
         if node.keepsFolder {
-            DaemonLog.noting { () throws(SystemCallError) in try folders.markAsKept(node.name, node.folder) }
+            DaemonLog.noting { try folders.markAsKept(node.name, node.folder) }
         } else {
             node.leftBehind = deleteFolder(of: node).problem
         }
@@ -109,7 +109,7 @@ extension Cluster {
         // Faults do not outlive the mesh: users would not expect them in the next one.
         faults = Faults()
         if keepsState {
-            DaemonLog.noting { () throws(SystemCallError) in try stateSaver.saveNow() }
+            DaemonLog.noting { try stateSaver.saveNow() }
         } else {
             stateSaver.cancel()
         }

@@ -23,7 +23,7 @@ struct InitHook {
     /// Gives a node the id in its folder, if it is initialised.
     func loadID(of node: Node) {
         guard node.settings.awaitsID else { return }
-        DaemonLog.noting { () throws(SystemCallError) in
+        DaemonLog.noting {
             if let found = try record(of: node).read(), found.stage == .complete { node.settings.id = .known(found.id) }
         }
     }

@@ -123,7 +123,7 @@ final class NodeCalls: EventSource {
 
     /// Gives the wire process a duplicate of the descriptor, so that it can answer the calls while no daemon runs.
     func shareWithWire() {
-        DaemonLog.noting { () throws(SystemCallError) in
+        DaemonLog.noting {
             let copy = try sockets.calls.descriptor.duplicate()
             let ports = cluster.node(node)?.settings.listeningPorts ?? []
             let order = WireOrder.keepCalls(node: node, pid: Int(pid), ports: ports, isComplete: isComplete)

@@ -54,7 +54,7 @@ final class TransactionLoop {
 
     private var savedNodes: Set<String> {
         var nodes: [String] = []
-        DaemonLog.noting { () throws(SystemCallError) in nodes = try pools.nodes() }
+        DaemonLog.noting { nodes = try pools.nodes() }
         return Set(nodes)
     }
 
@@ -65,7 +65,7 @@ final class TransactionLoop {
             guard let pool = cluster.observer?[node.name]?.pool?.history.earlier(now: cluster.loop.now) else {
                 continue
             }
-            DaemonLog.noting { () throws(SystemCallError) in try pools.save(pool, of: node.name) }
+            DaemonLog.noting { try pools.save(pool, of: node.name) }
         }
     }
 }

@@ -60,9 +60,7 @@ final class WireHandle {
 
     /// Reads reports outside the loop, until a condition holds. A process that does not answer is read later.
     func readReports(until isDone: () -> Bool) {
-        DaemonLog.noting { () throws(SystemCallError) in
-            try channel?.read(until: isDone, deadline: MonotonicClock.now() + Self.timeout)
-        }
+        DaemonLog.noting { try channel?.read(until: isDone, deadline: MonotonicClock.now() + Self.timeout) }
     }
 
     private func connect() throws(SystemCallError) {
@@ -91,7 +89,7 @@ final class WireHandle {
     /// Watches the process of an earlier daemon, which is not a child of this one.
     private func watchAdopted(_ pid: Int32) {
         guard exit == nil else { return }
-        DaemonLog.noting { () throws(SystemCallError) in
+        DaemonLog.noting {
             guard let identity = try ProcessIdentity.of(pid: pid), let handle = try ProcessHandle.adopt(identity) else {
                 return
             }
@@ -155,7 +153,7 @@ final class WireHandle {
         send(.end)
         channel?.cancel()
         channel = nil
-        DaemonLog.noting { () throws(SystemCallError) in
+        DaemonLog.noting {
             try endProcess()
             try File.remove(socketPath)
         }

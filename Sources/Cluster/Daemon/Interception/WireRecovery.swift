@@ -42,7 +42,7 @@ struct WireRecovery {
     func enterUnknownListeners() {
         let (book, intercepted) = (interception.book, interception.nodes.all)
         guard book.loopback.isPlain, !intercepted.isEmpty else { return }
-        DaemonLog.noting { () throws(SystemCallError) in
+        DaemonLog.noting {
             let unknown = try TCPSocket.serving(.tcp).filter { book.socket(.tcp, at: $0.local) == nil }
             for calls in intercepted {
                 guard let node = NodeName.number(ofName: calls.node) else { continue }
@@ -65,7 +65,7 @@ struct WireRecovery {
         let intercepted = interception.nodes.all
         if intercepted.isEmpty { return }
         let book = interception.book
-        DaemonLog.noting { () throws(SystemCallError) in
+        DaemonLog.noting {
             let connected = try TCPSocket.connected()
             // Relayed connections stay open. One that comes from a node's listening port would look like a direct dial.
             let ofNodes = Set(intercepted.flatMap { ProcessTree.members(under: $0.pid) }.flatMap(TCPSocket.inodes))

@@ -83,7 +83,7 @@ final class LogRotator: EventSource {
         if isToBeDeleted { rescues[path] = nil }
         switch logs.removeValue(forKey: path) {
         case .waitingForCheck(let timer): loop.cancel(timer)
-        case .rotating(let rotation) where isToBeDeleted: end(rotation)
+        case .rotating(let rotation) where isToBeDeleted: DaemonLog.noting { try rotation.process.send(.kill) }
         case .rotating: finishing.insert(path)
         case .quiet, nil: break
         }
@@ -97,7 +97,7 @@ final class LogRotator: EventSource {
     var isFinishing: Bool { !finishing.isEmpty }
 
     override func ready(_ readiness: Readiness) {
-        DaemonLog.noting { () throws(SystemCallError) in
+        DaemonLog.noting {
             for changed in try watch.changes() {
                 let path = logs[changed] == nil ? rescues.first { $1.strayPath == changed }?.key ?? changed : changed
                 guard case .quiet = logs[path] else { continue }
@@ -207,7 +207,4 @@ final class LogRotator: EventSource {
         check(path, after: status == .code(0) ? Self.pause : Self.pauseAfterFailure)
     }
 
-    private func end(_ rotation: ChildExitSource) {
-        DaemonLog.noting { () throws(SystemCallError) in try rotation.process.send(.kill) }
-    }
 }

@@ -60,7 +60,7 @@ package final class FolderSync {
         if !areToBeDeleted { begin() }
         for source in running {
             source.cancel()
-            DaemonLog.noting { () throws(SystemCallError) in
+            DaemonLog.noting {
                 if areToBeDeleted { try source.process.send(.kill) }
                 _ = try source.process.waitForEnd()
             }

@@ -53,7 +53,7 @@ final class NodeProcess: EventSource {
         // Signal 0 only checks that the process exists, running or not.
         let isThere = !isReaped && ((try? handle.send(Signal(rawValue: 0))) ?? false)
         guard isThere else { return }
-        DaemonLog.noting { () throws(SystemCallError) in try ProcessGroup(id: pid).send(signal) }
+        DaemonLog.noting { try ProcessGroup(id: pid).send(signal) }
     }
 
     /// The process has exited. Until it is reaped, its id, which is also the group's, cannot be reused: this is the

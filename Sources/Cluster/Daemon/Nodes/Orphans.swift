@@ -50,7 +50,7 @@ final class Orphans {
     /// Kills all watched processes.
     func kill() {
         for member in members.values {
-            DaemonLog.noting { () throws(SystemCallError) in try member.process.send(.kill) }
+            DaemonLog.noting { try member.process.send(.kill) }
         }
     }
 

@@ -65,7 +65,7 @@ final class PipedNode: NodeDriver {
         node.watchLog(notingGrowth: true)
         (pid, complaint, cannotGetReady) = (process.pid, nil, false)
         if let streams = streams.take() {
-            DaemonLog.noting { () throws(SystemCallError) in try handOver(streams, of: process.pid) }
+            DaemonLog.noting { try handOver(streams, of: process.pid) }
         }
         timer.set(after: .zero)
     }

@@ -238,20 +238,20 @@ final class ProgramPools: EventSource {
         let pool = ProgramPool(folder, self, sync: sync, changed: changed)
         pools[folder] = pool
         pools[pool.path] = pool
-        DaemonLog.noting { () throws(SystemCallError) in try watch.addFolder(folder) }
+        DaemonLog.noting { try watch.addFolder(folder) }
         pool.begin()
         return pool
     }
 
     override func ready(_ readiness: Readiness) {
-        DaemonLog.noting { () throws(SystemCallError) in
+        DaemonLog.noting {
             for path in try watch.changes() { pools[path]?.fileChanged() }
         }
     }
 
     /// Watches a pool's file for its next change.
     fileprivate func watch(_ pool: ProgramPool) {
-        DaemonLog.noting { () throws(SystemCallError) in try watch.addFileOnce(pool.path) }
+        DaemonLog.noting { try watch.addFileOnce(pool.path) }
     }
 
     fileprivate func forget(_ pool: ProgramPool) {

@@ -82,7 +82,7 @@ final class PageListener {
     }
 
     private func borrow(_ port: UInt16, _ plan: ClusterPlan, _ transport: Transport) {
-        DaemonLog.noting { () throws(SystemCallError) in
+        DaemonLog.noting {
             borrowed = try BorrowedPort(port, loop: transport.loop) { [unowned self, unowned transport] in
                 transport.stopListening(at: listener)
                 let reason = "a node of another cluster needs port \(port)"
@@ -146,7 +146,7 @@ final class PageListener {
         pass = nil
         // A page that other machines can reach gets no pass. Only its key protects it, so access must end with `down`.
         guard access.isLocal else { return }
-        DaemonLog.noting { () throws(SystemCallError) in
+        DaemonLog.noting {
             guard let address, let secret = try PageSecret.read() else { return }
             pass = PagePass(secret: secret, directory: directory, address: address)
         }
@@ -187,7 +187,7 @@ final class PageListener {
         case .api:
             return true
         case .pass:
-            DaemonLog.noting { () throws(SystemCallError) in try PageSecret.createIfMissing() }
+            DaemonLog.noting { try PageSecret.createIfMissing() }
             readPass()
             reply.respond(200, Self.plainText, Array((pass?.grant ?? "").utf8))
         case .proof:

@@ -9,12 +9,12 @@ struct DaemonFiles {
 
     /// Deletes the socket and the lock; without `keepingState` also the state, the logs and the folder.
     func remove(keepingState: Bool) {
-        DaemonLog.noting { () throws(SystemCallError) in try SocketPlace(layout).remove() }
+        DaemonLog.noting { try SocketPlace(layout).remove() }
         if !keepingState {
             // Interrupted writes leave temporary files.
             removeAll { $0.hasPrefix(".") && $0.hasSuffix(".tmp") }
-            DaemonLog.noting { () throws(SystemCallError) in try SavedPools(layout).removeUseless() }
-            DaemonLog.noting { () throws(SystemCallError) in
+            DaemonLog.noting { try SavedPools(layout).removeUseless() }
+            DaemonLog.noting {
                 for path in try OwnLogFiles(of: layout.daemonLogPath).paths { try File.remove(path) }
             }
             // The state file last: as long as it exists, an interrupted `down` can be repeated.
@@ -27,11 +27,11 @@ struct DaemonFiles {
     }
 
     private func remove(_ path: String) {
-        DaemonLog.noting { () throws(SystemCallError) in try File.remove(path) }
+        DaemonLog.noting { try File.remove(path) }
     }
 
     private func removeAll(named matches: (String) -> Bool) {
-        DaemonLog.noting { () throws(SystemCallError) in
+        DaemonLog.noting {
             for name in try Directory.list(layout.stateFolder) where matches(name) {
                 try File.remove("\(layout.stateFolder)/\(name)")
             }

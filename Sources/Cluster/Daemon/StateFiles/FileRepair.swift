@@ -37,7 +37,7 @@ final class FileRepair {
             report(layout.statePath)
         }
         if let path = socketPaths.map(layout.path).first(where: isMissing) {
-            DaemonLog.noting { () throws(SystemCallError) in
+            DaemonLog.noting {
                 try listenAgain()
                 report(path)
             }

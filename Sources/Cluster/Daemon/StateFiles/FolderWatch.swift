@@ -40,7 +40,7 @@ final class FolderWatch: EventSource {
     }
 
     override func ready(_ readiness: Readiness) {
-        DaemonLog.noting { () throws(SystemCallError) in
+        DaemonLog.noting {
             guard try watch?.changes().isEmpty == false, cluster.shutdown == nil else { return }
             try exitIfDisplaced()
             repairTimer.set(after: Self.repairDelay)

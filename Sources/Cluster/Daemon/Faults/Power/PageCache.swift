@@ -204,7 +204,7 @@ final class PageCache {
     }
 
     private func writeBackOldChanges() {
-        DaemonLog.noting { () throws(SystemCallError) in
+        DaemonLog.noting {
             try catchUp()
             try closeDeletedFiles()
         }

@@ -66,3 +66,16 @@ package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
 
     package var description: String { message }
 }
+
+/// Returns the result of `work`, or throws its error as an ``APIError`` with the message "`problem`: error".
+package func withAPIError<Value>(
+    _ code: APIError.Code,
+    _ problem: @autoclosure () -> String,
+    _ work: () throws -> Value
+) throws(APIError) -> Value {
+    do {
+        return try work()
+    } catch {
+        throw APIError(code, "\(problem()): \(error)")
+    }
+}

@@ -30,12 +30,10 @@ extension ClusterPlan {
     /// Returns the configuration file, or nil if there is none and the user named none.
     private static func read(_ layout: Layout) throws(APIError) -> [UInt8]? {
         let path = layout.configFile
-        do {
+        return try withAPIError(.configuration, "cannot read the configuration") { () throws -> [UInt8]? in
             // A dangling symbolic link counts as a file, so that reading it reports the error.
             let isThere = try FileInfo.ifExists(at: path) != nil
             return isThere || layout.file != nil ? try File.read(path, limitInBytes: limitInBytes) : nil
-        } catch {
-            throw APIError(.configuration, "cannot read the configuration: \(error)")
         }
     }
 

@@ -88,10 +88,8 @@ package struct TemplateFolder: Sendable {
         let files = walk.files.map {
             NodeFile(path: $0.path, contents: $0.contents, mode: walk.modes[$0.outputPath] ?? NodeFile.ordinaryMode)
         }
-        do {
+        try withAPIError(.internalError, "cannot copy \(plan.template)") {
             for file in walk.structure + files where !isLeftOut(file.path) { try file.create(in: folder) }
-        } catch {
-            throw APIError(.internalError, "cannot copy \(plan.template): \(error)")
         }
     }
 

@@ -49,20 +49,20 @@ struct ControlRequest {
     /// An empty body asks for one node.
     func addNodes() throws(APIError) -> AddNodes {
         if body.isEmpty { return AddNodes(.more(1)) }
-        return try document { () throws(DocumentError) in try AddNodes(FieldReader(parsing: body, isStrict: isStrict)) }
+        return try document { try AddNodes(FieldReader(parsing: body, isStrict: isStrict)) }
     }
 
     /// Whether the query or the body asks to keep the folders. If the values disagree, true wins.
     func keeps() throws(APIError) -> Bool {
         var answers = try (head.queryItems ?? []).filter { $0.name == "keep" }.map(Self.flag)
         if !body.isEmpty {
-            answers.append(try document { () throws(DocumentError) in try DownRequest(parsing: body) }.keep)
+            answers.append(try document { try DownRequest(parsing: body) }.keep)
         }
         return answers.contains(true)
     }
 
     func faults() throws(APIError) -> Faults {
-        try document { () throws(DocumentError) in try Faults(FieldReader(parsing: body, isStrict: isStrict)) }
+        try document { try Faults(FieldReader(parsing: body, isStrict: isStrict)) }
     }
 
     /// Returns a boolean query parameter.
@@ -120,11 +120,7 @@ struct ControlRequest {
         return .seconds(seconds)
     }
 
-    private func document<Document>(_ parse: () throws(DocumentError) -> Document) throws(APIError) -> Document {
-        do {
-            return try parse()
-        } catch {
-            throw APIError(.badRequest, "invalid request body: \(error)")
-        }
+    private func document<Document>(_ parse: () throws -> Document) throws(APIError) -> Document {
+        try withAPIError(.badRequest, "invalid request body", parse)
     }
 }

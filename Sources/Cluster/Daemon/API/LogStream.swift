@@ -147,11 +147,8 @@ final class LogStreams {
                 "\(Self.maxStreams) clients are reading logs already; try again, or read the files"
             )
         }
-        let stream: LogStream
-        do {
-            stream = try LogStream(layout, of: node, follows: follows, on: connection, loop: loop)
-        } catch {
-            throw APIError(.internalError, "cannot read the logs: \(error)")
+        let stream = try withAPIError(.internalError, "cannot read the logs") {
+            try LogStream(layout, of: node, follows: follows, on: connection, loop: loop)
         }
         streams[connection.id] = stream
         connection.beginStream(Reply.fieldsOfStream(type: "application/x-ndjson"))

@@ -119,10 +119,6 @@ struct InitHook {
     private func record(of node: Node) -> InitRecord { InitRecord(in: cluster.layout.nodePath(node.name)) }
 
     private func onDisk<Value>(_ node: Node, _ work: @autoclosure () throws -> Value) throws(APIError) -> Value {
-        do {
-            return try work()
-        } catch {
-            throw APIError(.internalError, "cannot initialise \(node.name): \(error)")
-        }
+        try withAPIError(.internalError, "cannot initialise \(node.name)", work)
     }
 }

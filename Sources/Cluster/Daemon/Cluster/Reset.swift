@@ -203,10 +203,6 @@ struct Reset {
     }
 
     private func onDisk<Value>(_ work: @autoclosure () throws -> Value) throws(APIError) -> Value {
-        do {
-            return try work()
-        } catch {
-            throw APIError(.internalError, "cannot reset the cluster: \(error)")
-        }
+        try withAPIError(.internalError, "cannot reset the cluster", work)
     }
 }

@@ -22,10 +22,8 @@ extension ControlServer {
 
     private func replaceFaults(with faults: Faults, replyingWhenApplied reply: Reply) throws(APIError) {
         if cluster.shutdown != nil { throw .goingDown }
-        do {
+        try withAPIError(.internalError, "the faults were not set, because they cannot be saved") {
             try cluster.setFaults(faults)
-        } catch {
-            throw APIError(.internalError, "the faults were not set, because they cannot be saved: \(error)")
         }
         let (present, sync) = (cluster.faults, cluster.syncNodes())
         let revision = present.revision ?? 0

@@ -31,15 +31,8 @@ struct PortCheck {
         let running = try runningNodes(among: nodes)
         taken.removeAll { running.contains($0.node.name) }
         guard let first = taken.first else { return }
-        let holders: [PortHolder.Answer]
-        do {
-            holders = try self.holders(of: taken)
-        } catch {
-            throw APIError(
-                .portInUse,
-                "port \(first.port) of \(first.node.name) is taken; cannot find out by which process: \(error)"
-            )
-        }
+        let problem = "port \(first.port) of \(first.node.name) is taken; cannot find out by which process"
+        let holders = try withAPIError(.portInUse, problem) { try self.holders(of: taken) }
         for ((node, port), holder) in zip(taken, holders) {
             if case .process(let process) = holder, nodes.contains(node),
                 ProcessMarker.isPresent(layout.marker(of: node.name), in: process.pid)
@@ -66,15 +59,11 @@ struct PortCheck {
 
     /// Returns the nodes that have a running process, recorded or not.
     private func runningNodes(among nodes: [NodeSettings]) throws(APIError) -> Set<String> {
-        do {
-            let marked = try ProcessMarker.processes(of: layout)
-            return Set(
-                nodes.map(\.name).filter { name in
-                    !ProcessMarker.leaders(among: marked[layout.marker(of: name)] ?? []).isEmpty
-                }
-            )
-        } catch {
-            throw APIError(.internalError, "cannot find out which nodes are running: \(error)")
+        let marked = try withAPIError(.internalError, "cannot find out which nodes are running") {
+            try ProcessMarker.processes(of: layout)
+        }
+        return Set(nodes.map(\.name)).filter { name in
+            !ProcessMarker.leaders(among: marked[layout.marker(of: name)] ?? []).isEmpty
         }
     }
 

@@ -158,13 +158,11 @@ struct Preflight {
 
     /// Returns the numbers of foreign files and folders with a node's name, except for the original.
     private func foreignNumbers(known: Set<Int>) throws(APIError) -> Set<Int> {
-        do {
-            let names = try Directory.list(layout.directory)
-            let numbers = Set(names.compactMap(NodeName.number(ofName:))).subtracting(known)
-            return numbers.filter { $0 != setup.plan.original }
-        } catch {
-            throw APIError(.internalError, "cannot read the cluster's directory: \(error)")
+        let names = try withAPIError(.internalError, "cannot read the cluster's directory") {
+            try Directory.list(layout.directory)
         }
+        let numbers = Set(names.compactMap(NodeName.number(ofName:))).subtracting(known)
+        return numbers.filter { $0 != setup.plan.original }
     }
 
     /// Returns the settings with their placeholders replaced.

@@ -80,13 +80,8 @@ struct PowerCut {
     private func loseChanges() throws(APIError) -> PowerCutResult {
         var result = PowerCutResult(nodes: nodes.map(\.name))
         for node in nodes {
-            do {
+            try withAPIError(.internalError, "the nodes are killed, but not all files of \(node.name) were put back") {
                 try cache.lose(changesOf: node.name, keeping: tornShare, into: &result)
-            } catch {
-                throw APIError(
-                    .internalError,
-                    "the nodes are killed, but not all files of \(node.name) were put back: \(error)"
-                )
             }
             let lost = result.losses.filter { $0.node == node.name }.map(\.sentence)
             let message = "\(node.name): power cut; " + (lost.isEmpty ? "nothing is lost" : ReadableText.few(lost))

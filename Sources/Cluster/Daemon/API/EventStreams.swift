@@ -57,13 +57,12 @@ final class EventStreams {
         }
     }
 
-    private let loop: EventLoop
     /// The readers of each connection.
     private var readers: [UInt64: [Reader]] = [:]
-    private var nextTurn: TimerID?
+    private let nextTurn: DeadlineTimer
 
     init(_ loop: EventLoop) {
-        self.loop = loop
+        nextTurn = DeadlineTimer(loop) {}
     }
 
     /// Sends the entries after the client's cursor, then new ones until the client disconnects.
@@ -121,8 +120,7 @@ final class EventStreams {
 
     /// Causes another turn, after the events that wait now.
     private func wake() {
-        guard nextTurn == nil else { return }
-        nextTurn = loop.schedule(at: loop.now) { [unowned self] in nextTurn = nil }
+        if !nextTurn.isSet { nextTurn.set(after: .zero) }
     }
 
     func drained(_ connection: Connection) {
@@ -136,11 +134,7 @@ final class EventStreams {
     /// Sends all clients the rest and ends their streams.
     func endAll() {
         for reader in readers.values.joined() {
-            while reader.hasBegun, reader.cursor < reader.log.lastCursor {
-                let (text, last) = reader.log.portion(after: reader.cursor)
-                reader.connection.stream(text)
-                reader.cursor = last
-            }
+            while reader.hasBegun, reader.cursor < reader.log.lastCursor { sendPortion(to: reader) }
         }
         for stream in readers.values { stream.first?.connection.endStream() }
     }

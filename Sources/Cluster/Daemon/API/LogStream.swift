@@ -14,7 +14,7 @@ final class LogStream: EventSource {
     private weak var connection: Connection?
     /// The lines that existed when the request arrived; nil once they are sent.
     private var history: LogMerge?
-    private var timer: TimerID?
+    private lazy var timer = DeadlineTimer(loop) { [weak self] in self?.resume() }
 
     init(
         _ layout: Layout,
@@ -39,8 +39,7 @@ final class LogStream: EventSource {
 
     /// Resumes after the client has caught up.
     func resume() {
-        if let timer { loop.cancel(timer) }
-        timer = nil
+        timer.cancel()
         guard let connection, !connection.isCongested else { return pause() }
         if history != nil { sendHistory(on: connection) } else { sendNew(on: connection) }
     }
@@ -70,8 +69,7 @@ final class LogStream: EventSource {
     func cancel() {
         pause()
         connection = nil
-        if let timer { loop.cancel(timer) }
-        timer = nil
+        timer.cancel()
     }
 
     override func ready(_ readiness: Readiness) {
@@ -81,7 +79,7 @@ final class LogStream: EventSource {
     private func sendHistory(on connection: Connection) {
         if let lines = history?.next() {
             send(lines, on: connection)
-            return resume(after: history?.isUnsettled == true ? LogFollower.rotationPause : .zero)
+            return timer.set(after: history?.isUnsettled == true ? LogFollower.rotationPause : .zero)
         }
         history = nil
         guard !follows else { return sendNew(on: connection) }
@@ -99,11 +97,7 @@ final class LogStream: EventSource {
             DaemonLog.write("cannot follow the logs for a client: \(error)")
             return end()
         }
-        if logs.hasMore { resume(after: LogFollower.rotationPause) }
-    }
-
-    private func resume(after delay: Duration) {
-        timer = loop.schedule(after: delay) { [weak self] in self?.resume() }
+        if logs.hasMore { timer.set(after: LogFollower.rotationPause) }
     }
 
     /// Ignores changes to the logs while the client is congested.

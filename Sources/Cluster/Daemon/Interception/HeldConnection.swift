@@ -29,8 +29,8 @@ final class HeldConnection: EventSource {
     /// The socket on its way to the target.
     private var attempt: FileDescriptor?
     private var pause = HeldConnection.firstPause
-    private var timer: TimerID?
-    private var deadline: TimerID?
+    private lazy var retry = DeadlineTimer(loop) { [weak self] in self?.dial() }
+    private lazy var expiry = DeadlineTimer(loop) { [weak self] in self?.cancel() }
     private var isOver = false
 
     /// The two sockets of a connection that this process stands in the middle of.
@@ -54,7 +54,7 @@ final class HeldConnection: EventSource {
         self.loop = loop
         self.done = done
         super.init()
-        deadline = loop.schedule(after: Self.timeout) { [weak self] in self?.finish(nil) }
+        expiry.set(after: Self.timeout)
     }
 
     /// Dials the target now, and again in growing pauses. Call this when the target has called `listen`, which the kernel
@@ -65,8 +65,7 @@ final class HeldConnection: EventSource {
     }
 
     private func tryAgain() {
-        if let timer { loop.cancel(timer) }
-        timer = loop.schedule(after: pause) { [weak self] in self?.dial() }
+        retry.set(after: pause)
         pause = min(pause * 2, Self.maxPause)
     }
 
@@ -103,7 +102,8 @@ final class HeldConnection: EventSource {
     private func finish(_ socket: consuming FileDescriptor?) {
         guard !isOver else { return }
         isOver = true
-        for timer in [timer, deadline].compactMap(\.self) { loop.cancel(timer) }
+        retry.cancel()
+        expiry.cancel()
         loop.deregister(self)
         attempt = nil
         guard let program = program.take(), let socket else { return done(self, nil) }

@@ -17,7 +17,7 @@ final class StateSaver {
     private let loop: EventLoop
     private let record: () -> ClusterRecord
     private let report: (String) -> Void
-    private var timer: TimerID?
+    private lazy var timer = DeadlineTimer(loop) { [weak self] in self?.saveOrRetry() }
     /// The state on the disk; nil if unknown.
     private var saved: ClusterRecord?
     /// Whether the last write failed; a series of failures is reported only once.
@@ -41,28 +41,26 @@ final class StateSaver {
     /// Saves the state again, because its file was deleted.
     func restore() {
         saved = nil
-        scheduleSave()
-        saveChanges()
+        saveOrRetry()
     }
 
     func scheduleSave() {
-        if timer == nil { saveSoon(after: Self.delay) }
-    }
-
-    private func saveSoon(after delay: Duration) {
-        timer = loop.schedule(after: delay) { [weak self] in self?.saveChanges() }
+        if !timer.isSet { timer.set(after: Self.delay) }
     }
 
     /// Saves pending changes now. If that fails, it retries later.
     func saveChanges() {
-        guard timer != nil else { return }
+        if timer.isSet { saveOrRetry() }
+    }
+
+    private func saveOrRetry() {
         cancel()
         do throws(SystemCallError) {
             try save()
         } catch {
             if !hasFailed { report("cannot write the cluster's state, retrying every second: \(error)") }
             hasFailed = true
-            saveSoon(after: Self.pause)
+            timer.set(after: Self.pause)
         }
     }
 
@@ -78,10 +76,7 @@ final class StateSaver {
     }
 
     /// Cancels the scheduled save.
-    func cancel() {
-        if let timer { loop.cancel(timer) }
-        timer = nil
-    }
+    func cancel() { timer.cancel() }
 
     private func save() throws(SystemCallError) {
         let present = record()

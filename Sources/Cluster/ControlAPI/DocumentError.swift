@@ -119,25 +119,11 @@ package struct FieldReader {
     }
 
     package func strings(_ name: String) throws(DocumentError) -> [String] {
-        guard let elements = value[name]?.array else { throw bad(name, "an array of strings") }
-        var strings: [String] = []
-        for element in elements {
-            guard let string = element.string else { throw bad(name, "an array of strings") }
-            strings.append(string)
-        }
-        return strings
+        try array(name, of: "strings") { $0.string }
     }
 
     package func integers(_ name: String) throws(DocumentError) -> [Int] {
-        guard let elements = value[name]?.array else { throw bad(name, "an array of whole numbers") }
-        var integers: [Int] = []
-        for element in elements {
-            guard let integer = element.number?.integer.flatMap({ Int(exactly: $0) }) else {
-                throw bad(name, "an array of whole numbers")
-            }
-            integers.append(integer)
-        }
-        return integers
+        try array(name, of: "whole numbers") { element in element.number?.integer.flatMap { Int(exactly: $0) } }
     }
 
     package func objects(_ name: String) throws(DocumentError) -> [FieldReader] {
@@ -150,16 +136,23 @@ package struct FieldReader {
     }
 
     package func lists(_ name: String) throws(DocumentError) -> [[String]] {
-        guard let elements = value[name]?.array else { throw bad(name, "an array of arrays of strings") }
-        var lists: [[String]] = []
-        for element in elements {
-            let strings = element.array?.compactMap(\.string) ?? []
-            guard let count = element.array?.count, count == strings.count else {
-                throw bad(name, "an array of arrays of strings")
-            }
-            lists.append(strings)
+        try array(name, of: "arrays of strings") { element -> [String]? in
+            let strings = element.array?.compactMap(\.string)
+            return strings?.count == element.array?.count ? strings : nil
         }
-        return lists
+    }
+
+    /// - Parameter read: returns nil for an element that is not of this kind.
+    private func array<Item>(
+        _ name: String,
+        of kind: String,
+        _ read: (JSONValue) -> Item?
+    ) throws(DocumentError) -> [Item] {
+        let elements = value[name]?.array
+        guard let items = elements?.compactMap(read), items.count == elements?.count else {
+            throw bad(name, "an array of \(kind)")
+        }
+        return items
     }
 
     // MARK: Fields that may be absent or null
@@ -169,6 +162,13 @@ package struct FieldReader {
         _ read: (String) throws(DocumentError) -> Result
     ) throws(DocumentError) -> Result? {
         has(name) ? try read(name) : nil
+    }
+
+    package func optionalInteger(
+        _ name: String,
+        in range: ClosedRange<Int> = 0...Int(Int32.max)
+    ) throws(DocumentError) -> Int? {
+        has(name) ? try integer(name, in: range) : nil
     }
 
     package func json(_ name: String) -> JSONValue? { value[name] }

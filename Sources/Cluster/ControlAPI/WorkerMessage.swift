@@ -180,9 +180,7 @@ package enum SupervisorMessage: Equatable, Sendable {
     }
 
     private static func messagesPerSecond(_ fields: FieldReader) throws(DocumentError) -> Int? {
-        try fields.optional("messages_per_second") { name throws(DocumentError) in
-            try fields.integer(name, in: 1...Int(Int32.max))
-        }
+        try fields.optionalInteger("messages_per_second", in: 1...Int(Int32.max))
     }
 
     package var json: JSONValue {

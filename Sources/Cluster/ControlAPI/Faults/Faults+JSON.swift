@@ -13,16 +13,12 @@ extension Faults {
         self.init()
         // A client may send an answer back as its next request, so `met` is allowed, and ignored.
         try fields.expect(["partition", "partition_silent", "down", "down_silent", "links", "seed", "revision", "met"])
-        revision = try fields.optional("revision") { name throws(DocumentError) in
-            try fields.integer(name, in: 0...Int.max)
-        }
-        seed = UInt64(
-            try fields.optional("seed") { name throws(DocumentError) in try fields.integer(name, in: 0...Int.max) } ?? 0
-        )
+        revision = try fields.optionalInteger("revision", in: 0...Int.max)
+        seed = UInt64(try fields.optionalInteger("seed", in: 0...Int.max) ?? 0)
         let groups = try fields.optional("partition", fields.lists) ?? []
         let isSilent = try fields.optional("partition_silent", fields.bool) ?? false
         try Self.checking("partition") { () throws(FaultError) in try divide(into: groups, silently: isSilent) }
-        for link in try fields.optional("links", fields.objects) ?? [] { try readLink(link, fields) }
+        for link in try fields.optional("links", fields.objects) ?? [] { try readLink(link) }
         for (name, isSilent) in [("down", false), ("down_silent", true)] {
             for pair in try fields.optional(name, fields.lists) ?? [] {
                 guard pair.count == 2 else { throw fields.bad(name, "pairs of nodes") }
@@ -34,7 +30,7 @@ extension Faults {
         guard impaired.count <= Self.maxLinks else { throw fields.bad("links", "\(Self.maxLinks) links at most") }
     }
 
-    private mutating func readLink(_ link: FieldReader, _ fields: FieldReader) throws(DocumentError) {
+    private mutating func readLink(_ link: FieldReader) throws(DocumentError) {
         try link.expect([
             "from", "to", "delay_seconds", "loss", "retransmits", "duplicate", "reorder", "bytes_per_second", "drop",
         ])
@@ -93,9 +89,7 @@ extension LinkImpairment {
         self.init(
             delayMilliseconds: Int((delay * 1_000).rounded()),
             loss: loss,
-            bytesPerSecond: try fields.optional("bytes_per_second") { name throws(DocumentError) in
-                try fields.integer(name, in: Self.rates)
-            },
+            bytesPerSecond: try fields.optionalInteger("bytes_per_second", in: Self.rates),
             drops: try Self.drops(fields)
         )
         retransmits = try fields.optional("retransmits", fields.bool) == true && loss > 0
@@ -116,9 +110,7 @@ extension LinkImpairment {
             let type = try drop.string("type")
             guard (1...MessageDrop.maxTypeLength).contains(type.utf8.count), !drops.contains(where: { $0.type == type })
             else { throw drop.bad("type", "1 to \(MessageDrop.maxTypeLength) bytes, each type once") }
-            let limit = try drop.optional("first") { name throws(DocumentError) in
-                try drop.integer(name, in: MessageDrop.counts)
-            }
+            let limit = try drop.optionalInteger("first", in: MessageDrop.counts)
             drops.append(MessageDrop(type: type, limit: limit))
         }
         return drops

@@ -40,7 +40,7 @@ package struct WorkerFaults: Equatable, Sendable {
 
     init(_ fields: FieldReader) throws(DocumentError) {
         seed = UInt64(try fields.integer("seed", in: 0...Int.max))
-        revision = fields.has("revision") ? try fields.integer("revision", in: 0...Int.max) : nil
+        revision = try fields.optionalInteger("revision", in: 0...Int.max)
         peers = []
         for peer in try fields.objects("peers") { peers.append(try Peer(peer)) }
     }

@@ -75,9 +75,7 @@ package struct NodeMessage: Equatable, Sendable {
         isLost = try fields.optional("lost", fields.bool) ?? false
         delaySeconds = try fields.optional("delay_seconds", fields.double) ?? 0
         latencySeconds = try fields.optional("latency_seconds", fields.double)
-        count =
-            try fields.optional("count") { name throws(DocumentError) in try fields.integer(name, in: 1...Int.max) }
-            ?? 1
+        count = try fields.optionalInteger("count", in: 1...Int.max) ?? 1
     }
 
     /// Appends the message as JSON on one line.

@@ -35,7 +35,7 @@ package struct AddNodes: Equatable, Sendable {
             let isConfigured = fields.json("up_to") == .string(Self.configured)
             amount = isConfigured ? .configured : .upTo(try fields.integer("up_to", in: 1...Self.maxCount))
         } else {
-            amount = .more(fields.has("count") ? try fields.integer("count", in: 1...Self.maxCount) : 1)
+            amount = .more(try fields.optionalInteger("count", in: 1...Self.maxCount) ?? 1)
         }
         isPublic = try fields.optional("public", fields.bool) ?? true
     }

@@ -18,7 +18,7 @@ package struct ResetResult: Equatable, Sendable {
         let fields = try FieldReader(parsing: bytes)
         isFormed = try fields.bool("formed")
         messageCursor = try fields.integer("message_cursor")
-        eventCursor = fields.has("event_cursor") ? try fields.integer("event_cursor", in: 0...Int.max) : 0
+        eventCursor = try fields.optionalInteger("event_cursor", in: 0...Int.max) ?? 0
     }
 
     package var json: JSONValue {

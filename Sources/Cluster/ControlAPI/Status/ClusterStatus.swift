@@ -62,7 +62,7 @@ package struct ClusterStatus: Equatable, Sendable {
         mesh = try MeshStatus(try fields.object("mesh"))
         nodes = []
         for node in try fields.objects("nodes") { nodes.append(try NodeStatus(node)) }
-        notes = try fields.optional("notes") { name throws(DocumentError) in try fields.strings(name) } ?? []
+        notes = try fields.optional("notes", fields.strings) ?? []
         unreached = try fields.optional("unreached", fields.strings) ?? []
         caveats = try fields.optional("caveats", fields.strings) ?? []
         unappliedConfiguration = try fields.optional("unapplied_configuration", fields.string)
@@ -148,8 +148,8 @@ package struct MeshStatus: Equatable, Sendable {
         isConverged = try fields.optional("converged", fields.bool)
         links = try fields.integer("links")
         linksExpected = try fields.integer("links_expected")
-        degree = try fields.optional("degree") { name throws(DocumentError) in try fields.integer(name) }
-        linksCut = try fields.optional("links_cut") { name throws(DocumentError) in try fields.integer(name) } ?? 0
+        degree = try fields.optionalInteger("degree")
+        linksCut = try fields.optionalInteger("links_cut") ?? 0
         faults = fields.has("faults") ? try Faults(try fields.object("faults")) : Faults()
         isSparse = try fields.optional("sparse", fields.bool) ?? false
         hook = try fields.optional("hook", fields.string)

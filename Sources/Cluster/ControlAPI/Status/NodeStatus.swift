@@ -70,7 +70,7 @@ package struct NodeStatus: Equatable, Sendable {
             throw fields.bad("state", "one of \(NodeState.allCases.map(\.rawValue).joined(separator: ", "))")
         }
         self.state = state
-        pid = try fields.optional("pid") { name throws(DocumentError) in try fields.integer(name) }
+        pid = try fields.optionalInteger("pid")
         port = try fields.integer("port", in: 0...65535)
         host = try fields.optional("host", fields.string) ?? host
         if fields.has("listens") { listens = try fields.objects("listens").map(ListeningSocket.init) }
@@ -81,7 +81,7 @@ package struct NodeStatus: Equatable, Sendable {
         address = try fields.optional("address", fields.string)
         isPublic = try fields.bool("public")
         peers = try fields.optional("peers", fields.strings)
-        transactions = try fields.optional("transactions") { name throws(DocumentError) in try fields.integer(name) }
+        transactions = try fields.optionalInteger("transactions")
         isSlowToStart = try fields.optional("slow_start", fields.bool) ?? false
         hasStoredNothing = try fields.optional("stored_nothing", fields.bool) ?? false
         restarts = try fields.integer("restarts")
@@ -92,9 +92,7 @@ package struct NodeStatus: Equatable, Sendable {
         nextRestartSeconds = try fields.optional("next_restart_seconds", fields.double)
         uptimeSeconds = try fields.optional("uptime_seconds", fields.double)
         cpuSeconds = try fields.optional("cpu_seconds", fields.double)
-        memoryBytes = try fields.optional("memory_bytes") { name throws(DocumentError) in
-            try fields.integer(name, in: 0...Int.max)
-        }
+        memoryBytes = try fields.optionalInteger("memory_bytes", in: 0...Int.max)
         if fields.has("traffic") { traffic = try PeerTraffic(in: fields) }
         directory = try fields.string("directory")
     }

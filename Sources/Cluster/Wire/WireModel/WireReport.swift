@@ -68,7 +68,7 @@ package enum WireReport: Equatable, Sendable {
         let fields = try FieldReader(parsing: bytes)
         switch try fields.string("type") {
         case "hello":
-            let revision = fields.has("revision") ? try fields.integer("revision") : 0
+            let revision = try fields.optionalInteger("revision") ?? 0
             self = .hello(version: try fields.string("version"), pid: try fields.integer("pid"), revision: revision)
         case "calls":
             let (node, pid) = (try fields.string("node"), try fields.integer("pid"))

@@ -170,8 +170,7 @@ extension ClusterPlan {
 
     /// Reports known peers that are private and so cannot be dialled. Those of the default list are skipped silently.
     private func checkKnownPeers(_ file: ConfigSection) {
-        let list = file.node("mesh")?.entries?.first { $0.key == "known_peers" }?.value
-        guard let list, list.items != nil else { return }
+        guard let list = file.node("mesh")?["known_peers"], list.items != nil else { return }
         for number in mesh.knownPeers where overrides[number]?.isPublic == false {
             let override = "overrides.\(NodeName.name(of: number))"
             file.problems.report(
@@ -287,7 +286,7 @@ extension WorkerPlan {
         command = section.command() ?? command
         environment = section.environment(default: environment)
         let number = ConfigValueKind.integer(1...ConfigLimits.port)
-        port = section.node("port").flatMap { number.read($0, path: "worker.port", file.problems) } ?? port
+        port = section.value("port", as: number) ?? port
         if case .mapping(let entries) = section.node("ports")?.content {
             ports = entries.map(\.key)
             for entry in entries {
@@ -319,12 +318,7 @@ extension WorkerPlan {
 
 extension NodeList {
     fileprivate static func all(in file: ConfigSection) -> [String: NodeList] {
-        guard let node = file.node("lists") else { return [:] }
-        guard let entries = node.entries else {
-            let expected = #"expected a mapping such as members: {each: "{{address}}"}"#
-            file.problems.report("lists is \(node.kind); \(expected)", at: node.position)
-            return [:]
-        }
+        guard let entries = file.mapping("lists", example: #"members: {each: "{{address}}"}"#) else { return [:] }
         var lists: [String: NodeList] = [:]
         for entry in entries {
             if !PlaceholderName.isValid(entry.key) {
@@ -342,7 +336,7 @@ extension NodeList {
         let section = ConfigSection(entry.value, path: path, keys: ["of", "each", "join"], problems: problems)
         members = section.value("of", as: .oneOf, default: members)
         each = section.value("each", as: .verbatim, default: each)
-        separator = section.node("join").flatMap { ConfigValueKind.text.read($0, path: "\(path).join", problems) }
+        separator = section.value("join", as: .text)
         if section.node("each") == nil, entry.value.entries != nil {
             problems.report(
                 "\(path) lacks the key 'each'; add the text for one node, such as each: \"{{address}}\"",
@@ -398,12 +392,7 @@ extension MeshPolicy {
 extension NodeOverride {
     /// Returns the overrides by node number.
     fileprivate static func all(in file: ConfigSection, basePort: Int) -> [Int: NodeOverride] {
-        guard let node = file.node("overrides") else { return [:] }
-        guard let entries = node.entries else {
-            let expected = "expected a mapping such as node-4: {public: false}"
-            file.problems.report("overrides is \(node.kind); \(expected)", at: node.position)
-            return [:]
-        }
+        guard let entries = file.mapping("overrides", example: "node-4: {public: false}") else { return [:] }
         let numbers = NodeName.numbers(basePort: basePort)
         var overrides: [Int: NodeOverride] = [:]
         for entry in entries {
@@ -426,9 +415,7 @@ extension NodeOverride {
         let section = ConfigSection(entry.value, path: path, keys: Self.keys, problems: problems)
         isPublic = section.value("public", as: .boolean, default: isPublic)
         usesWebSocket = section.value("websocket", as: .boolean, default: usesWebSocket)
-        port = section.node("port").flatMap {
-            ConfigValueKind.integer(1...ConfigLimits.port).read($0, path: "\(path).port", problems)
-        }
+        port = section.value("port", as: .integer(1...ConfigLimits.port))
         command = section.command()
         environment = section.environment(default: environment)
         if !isPublic, !usesWebSocket {
@@ -460,13 +447,8 @@ extension ConfigSection {
 
     /// Returns the environment variables under the key `env`.
     fileprivate func environment(default fallback: [String: String]) -> [String: String] {
-        guard let node = node("env") else { return fallback }
+        guard let entries = mapping("env", example: "{LOG_LEVEL: info}") else { return fallback }
         let path = path(of: "env")
-        guard let entries = node.entries else {
-            let expected = "expected a mapping such as {LOG_LEVEL: info}"
-            problems.report("\(path) is \(node.kind); \(expected)", at: node.position)
-            return fallback
-        }
         var environment: [String: String] = [:]
         for entry in entries {
             let name = entry.key.abridged

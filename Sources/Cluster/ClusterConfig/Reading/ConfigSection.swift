@@ -78,7 +78,20 @@ package struct ConfigSection {
     package func path(of key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }
 
     package func value<Value>(_ key: String, as kind: ConfigValueKind<Value>, default fallback: Value) -> Value {
-        values[key].flatMap { kind.read($0, path: path(of: key), problems) } ?? fallback
+        value(key, as: kind) ?? fallback
+    }
+
+    /// Returns nil if the key is absent or its value is wrong.
+    func value<Value>(_ key: String, as kind: ConfigValueKind<Value>) -> Value? {
+        values[key].flatMap { kind.read($0, path: path(of: key), problems) }
+    }
+
+    /// Returns the entries of a mapping whose keys the user chooses; nil if it is absent or no mapping.
+    func mapping(_ key: String, example: String) -> [YAMLEntry]? {
+        guard let node = values[key] else { return nil }
+        if let entries = node.entries { return entries }
+        problems.report("\(path(of: key)) is \(node.kind); expected a mapping such as \(example)", at: node.position)
+        return nil
     }
 
     /// - Parameter example: a valid list, for the error message.

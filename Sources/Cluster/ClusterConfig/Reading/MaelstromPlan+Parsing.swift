@@ -8,9 +8,7 @@ extension MaelstromPlan {
     init?(in file: ConfigSection) {
         guard let node = file.node("maelstrom") else { return nil }
         guard case .mapping = node.content else {
-            guard let workload = ConfigValueKind<Workload>.oneOf.read(node, path: "maelstrom", file.problems) else {
-                return nil
-            }
+            guard let workload = file.value("maelstrom", as: ConfigValueKind<Workload>.oneOf) else { return nil }
             self.init(workload)
             return
         }

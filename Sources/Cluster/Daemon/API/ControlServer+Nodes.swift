@@ -64,17 +64,16 @@ extension ControlServer {
             }
         }
         if let refusal { throw refusal.error(node.name, operation) }
-        answer(reply) { [cluster] in Self.outcome(of: operation, on: node, before, cluster) }
+        answer(reply) { Self.outcome(of: operation, on: node, before) }
     }
 
     /// Returns the result of a request, or nil while it is in progress.
     private static func outcome(
         of operation: Route.Operation,
         on node: Node,
-        _ before: SpawnID?,
-        _ cluster: Cluster
+        _ before: SpawnID?
     ) -> Result<JSONValue, APIError>? {
-        let done = { Result<JSONValue, APIError>.success(node.status(now: cluster.loop.now).json) }
+        let done = { Result<JSONValue, APIError>.success(node.status(now: node.loop.now).json) }
         let lifecycle = node.lifecycle
         if lifecycle.isRemoved { return .failure(APIError(.conflict, "\(node.name) is being removed")) }
         switch operation {

@@ -26,11 +26,11 @@ extension Cluster {
     /// Deletes the folder of a removed node, whose process has exited, then forgets the node.
     func finishRemoval(of node: Node) {
         pageCache?.forget(node.name)
-        logRotator.forget(layout.logPath(of: node.name), isToBeDeleted: !node.keepsFolder)
+        logRotator.forget(node.logPath, isToBeDeleted: !node.keepsFolder)
         if node.keepsFolder {
             DaemonLog.noting { try folders.markAsKept(node.name, node.folder) }
         } else {
-            node.leftBehind = deleteFolder(of: node).problem
+            node.leftBehind = deleteFolder(of: node)?.problem
         }
         forget(node)
         events.record(.nodeRemoved, node: node.name, message: "\(node.name): removed")
@@ -130,11 +130,11 @@ extension Cluster {
     private func deleteFolders(_ result: inout DownResult) {
         for node in nodes {
             switch deleteFolder(of: node) {
-            case .deleted: forget(node)
-            case .foreign(let problem):
-                result.left.append(problem)
+            case nil: forget(node)
+            case let left? where left.isForeign:
+                result.left.append(left.problem)
                 forget(node)
-            case .failed(let problem): result.failed.append(problem)
+            case let left?: result.failed.append(left.problem)
             }
         }
         result.left += foreignFolders(besides: result.left + result.failed)
@@ -150,37 +150,17 @@ extension Cluster {
             .map { $0 == original ? "\($0): your own node" : "\($0): \(FolderOrigin(of: $0).text)" }
     }
 
-    /// The result of deleting a node's folder; `problem` is the path and the reason why it remains.
-    private enum FolderEnd {
-        case deleted
-        case foreign(problem: String)
-        case failed(problem: String)
-
-        var problem: String? {
-            switch self {
-            case .deleted: nil
-            case .foreign(let problem), .failed(let problem): problem
-            }
-        }
-    }
-
-    private func deleteFolder(of node: Node) -> FolderEnd {
-        let path = layout.nodePath(node.name)
-        let end: FolderEnd
-        let problem: String
+    /// Deletes a node's folder. If it remains, warns and returns its path with the reason.
+    private func deleteFolder(of node: Node) -> (problem: String, isForeign: Bool)? {
+        let left: (problem: String, isForeign: Bool)
         do throws(SystemCallError) {
-            switch try folders.delete(node.name, node.folder) {
-            case .deleted: return .deleted
-            case .foreign:
-                let reason = "its \(FolderIdentity.fileName) is missing or belongs to another node"
-                problem = "\(path): \(reason); delete it yourself if you do not need it"
-                end = .foreign(problem: problem)
-            }
+            if try folders.delete(node.name, node.folder) == .deleted { return nil }
+            let reason = "its \(FolderIdentity.fileName) is missing or belongs to another node"
+            left = ("\(node.folderPath): \(reason); delete it yourself if you do not need it", isForeign: true)
         } catch {
-            problem = "\(path): \(error)"
-            end = .failed(problem: problem)
+            left = ("\(node.folderPath): \(error)", isForeign: false)
         }
-        events.record(.warning, node: node.name, message: "not deleted: \(problem)")
-        return end
+        events.record(.warning, node: node.name, message: "not deleted: \(left.problem)")
+        return left
     }
 }

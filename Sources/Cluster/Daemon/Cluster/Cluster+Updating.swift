@@ -61,7 +61,7 @@ extension Cluster {
     func recordInstalledFiles() {
         let all = nodes.map(\.settings)
         for node in nodes where node.number != setup.plan.original {
-            if InstalledFiles.exist(in: layout.nodePath(node.name)) { continue }
+            if InstalledFiles.exist(in: node.folderPath) { continue }
             DaemonLog.noting {
                 let files = try setup.template.render(setup.plan.values(of: node.settings, among: all))
                 try folders.record(files, in: node.name)

@@ -116,7 +116,7 @@ struct InitHook {
         node.settings.id = .awaited
     }
 
-    private func record(of node: Node) -> InitRecord { InitRecord(in: cluster.layout.nodePath(node.name)) }
+    private func record(of node: Node) -> InitRecord { InitRecord(in: node.folderPath) }
 
     private func onDisk<Value>(_ node: Node, _ work: @autoclosure () throws -> Value) throws(APIError) -> Value {
         try withAPIError(.internalError, "cannot initialise \(node.name)", work)

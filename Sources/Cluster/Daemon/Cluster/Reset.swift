@@ -64,8 +64,7 @@ struct Reset {
     private func checkFolders() throws(APIError) {
         for node in cluster.nodes {
             if node.folder != .original, try onDisk(cluster.folders.isOurs(node.name, node.folder)) { continue }
-            let path = cluster.layout.nodePath(node.name)
-            throw APIError(.conflict, "a reset would empty \(path), which the supervisor did not make")
+            throw APIError(.conflict, "a reset would empty \(node.folderPath), which the supervisor did not make")
         }
     }
 
@@ -91,7 +90,7 @@ struct Reset {
         let all = cluster.nodes.map(\.settings)
         for node in cluster.nodes {
             let files = try template.render(cluster.setup.plan.values(of: node.settings, among: all))
-            cluster.logRotator.forget(cluster.layout.logPath(of: node.name), isToBeDeleted: true)
+            cluster.logRotator.forget(node.logPath, isToBeDeleted: true)
             if cluster.setup.plan.hooks.givesIDs {
                 try onDisk(cluster.hooks.initHook.reset(node, to: files))
             } else {
@@ -167,7 +166,7 @@ struct Reset {
 
     /// Returns what the supervisor knows and what the program has said, each after a colon.
     private func reason(of node: Node) -> String {
-        let log = LogFile(of: node.name, at: cluster.layout.logPath(of: node.name), timeout: .zero)
+        let log = LogFile(of: node.name, at: node.logPath, timeout: .zero)
         let said =
             node.explanation?.summary ?? log.tail(lines: 1).first.map { String($0.text.prefix(Self.maxQuoteLength)) }
         let known = node.status(now: cluster.loop.now).reason ?? node.lifecycle.lastExit.map { "\($0.status)" }

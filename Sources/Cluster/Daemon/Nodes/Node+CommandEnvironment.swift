@@ -5,7 +5,6 @@ import ControlAPI
 extension Node {
     /// Returns the folder and the variables for a command that the user runs beside the node's program.
     func commandEnvironment() throws(APIError) -> NodeSurroundings {
-        let folder = cluster.layout.nodePath(name)
         var variables: [String: String]
         do {
             // The built-in node reads `.env` itself, so its driver does not pass these variables on.
@@ -16,6 +15,6 @@ extension Node {
         }
         // With the marker, `down` would kill the user's shell or editor.
         variables[ProcessMarker.variable] = nil
-        return NodeSurroundings(directory: folder, variables: variables)
+        return NodeSurroundings(directory: folderPath, variables: variables)
     }
 }

@@ -59,15 +59,15 @@ extension Node {
     ///
     /// - Throws: if a placeholder cannot be replaced.
     private func spawnRequest() throws(TemplateError) -> SpawnRequest {
-        let (settings, layout) = (try cluster.settings(of: self), cluster.layout)
-        let marker = layout.marker(of: name)
+        let settings = try cluster.settings(of: self)
+        let marker = cluster.layout.marker(of: name)
         var request = SpawnRequest(
             command: program.command,
             arguments: program.arguments + settings.program.command.dropFirst(),
             environment: cluster.environment.variables(of: settings, with: driver.environment, marker: marker),
-            workingDirectory: layout.nodePath(name),
+            workingDirectory: folderPath,
             takesInput: cluster.setup.plan.worker.takesInput,
-            output: .append(toFile: layout.logPath(of: name)),
+            output: .append(toFile: logPath),
             // A paused node has to survive the daemon: when the last process of a session that looks after a stopped
             // group ends, the kernel sends that group SIGHUP (POSIX.1-2017, _Exit).
             standing: .sessionLeader
@@ -122,7 +122,7 @@ extension Node {
         } catch {
             throw .system(error)
         }
-        return "\(cluster.layout.nodePath(name)) is not the folder that the supervisor made: its "
+        return "\(folderPath) is not the folder that the supervisor made: its "
             + "\(FolderIdentity.fileName) is missing or belongs to another node. Put the node's folder back, or forget the node with: supervisor remove \(number)"
     }
 
@@ -142,7 +142,7 @@ extension Node {
     /// - Parameter notingGrowth: whether to note when lines are written, for a program that does not date them.
     func watchLog(notingGrowth: Bool) {
         guard cluster.shutdown == nil, let writer = terminalCopier ?? process?.pid else { return }
-        let path = cluster.layout.logPath(of: name)
+        let path = logPath
         let rescue = LogRescue(
             path,
             writer: writer,
@@ -154,7 +154,7 @@ extension Node {
     }
 
     func processEnded(_ id: SpawnID, _ status: ExitStatus) {
-        cluster.logRotator.writerExited(of: cluster.layout.logPath(of: name))
+        cluster.logRotator.writerExited(of: logPath)
         driver.exited(status)
         cluster.interception.exited(self)
         memory = nil

@@ -18,7 +18,7 @@ extension Node {
             state: lifecycle.state,
             port: settings.port,
             isPublic: settings.isPublic,
-            directory: cluster.layout.nodePath(name)
+            directory: folderPath
         )
         status.host = settings.host
         if case .known(let id) = settings.id { status.id = id }

@@ -85,6 +85,8 @@ final class Node {
     var name: String { settings.name }
     var number: Int { settings.number }
     var loop: EventLoop { cluster.loop }
+    var folderPath: String { cluster.layout.nodePath(name) }
+    var logPath: String { cluster.layout.logPath(of: name) }
 
     /// Returns where the daemon finds one of the node's ports, in the order in which it should try.
     func addresses(of port: Int) -> [SocketAddress] {
@@ -186,7 +188,7 @@ final class Node {
 
     private var placeText: String? {
         guard let place else { return nil }
-        let said = LogFile(of: name, at: cluster.layout.logPath(of: name)).tail(lines: 1).first
+        let said = LogFile(of: name, at: logPath).tail(lines: 1).first
         return place + (said.map { "; its last log line: \($0.text.prefix(Self.maxQuoteLength))" } ?? "")
     }
 

@@ -72,7 +72,7 @@ final class ObservedNode: NodeDriver {
 
     func attach(to process: NodeProcess) {
         node.watchLog(notingGrowth: true)
-        pool = pools.follow(node.cluster.layout.nodePath(node.name), sync: node.cluster.lastSync) {
+        pool = pools.follow(node.folderPath, sync: node.cluster.lastSync) {
             [unowned node] in node.poolChanged($0)
         }
         harm = ProbeHarm()

@@ -52,7 +52,7 @@ final class PipedNode: NodeDriver {
     func willSpawn(_ request: inout SpawnRequest) throws(SpawnError) {
         program.forgetLastProcess()
         do {
-            let made = try Streams(logPath: cluster.layout.logPath(of: node.name))
+            let made = try Streams(logPath: node.logPath)
             request.input = made.input.reader.rawValue
             request.output = .descriptors(output: made.output.writer.rawValue, error: made.log.rawValue)
             streams = made

@@ -43,7 +43,7 @@ final class OwnProgram {
     var environment: NodeEnvironment.Additions {
         var additions = NodeEnvironment.Additions(defaults: ["PORT": String(node.settings.port)])
         do {
-            additions.dotEnv = try DotEnv.load(from: cluster.layout.nodePath(node.name)).environment
+            additions.dotEnv = try DotEnv.load(from: node.folderPath).environment
         } catch {
             DaemonLog.write("\(node.name) gets no variables from its .env: \(error)")
         }
@@ -148,7 +148,7 @@ final class OwnProgram {
     }
 
     /// The node's log, without a timeout: the daemon must not wait for a rotation.
-    private var log: LogFile { LogFile(of: node.name, at: cluster.layout.logPath(of: node.name), timeout: .zero) }
+    private var log: LogFile { LogFile(of: node.name, at: node.logPath, timeout: .zero) }
 
     // MARK: Old connections
 

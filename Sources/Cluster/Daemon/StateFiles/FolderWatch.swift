@@ -76,7 +76,7 @@ final class FolderWatch: EventSource {
     }
 
     private func hasLostFolder(_ node: Node) throws(SystemCallError) -> Bool {
-        let path = cluster.layout.nodePath(node.name)
+        let path = node.folderPath
         let isMissing = try FileInfo.ifExists(at: path) == nil
         // A folder that was only moved may come back, and a script may have put a new clone in a deleted one's place.
         if let pid = node.process?.pid, let place = try? Directory.linkTarget("/proc/\(pid)/cwd") {

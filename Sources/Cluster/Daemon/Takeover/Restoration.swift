@@ -25,7 +25,7 @@ final class Restoration {
             guard try restoreFolder(recorded) else { continue }
             let node = make(recorded)
             if node.settings.port != recorded.port, node.folder != .original {
-                try DotEnv.movePort(from: recorded.port, to: node.settings.port, in: cluster.layout.nodePath(node.name))
+                try DotEnv.movePort(from: recorded.port, to: node.settings.port, in: node.folderPath)
             }
             cluster.insert(node)
             found.append((node, recorded))

@@ -52,12 +52,7 @@ extension ControlServer {
             case .start: lifecycle.startRequested(at: now)
             case .stop: lifecycle.stopRequested(at: now)
             case .restart: lifecycle.restartRequested(at: now)
-            case .kill:
-                if let downtime {
-                    lifecycle.killRequested(at: now, restUntil: now + downtime)
-                } else {
-                    lifecycle.killRequested(at: now)
-                }
+            case .kill: lifecycle.killRequested(at: now, restUntil: downtime.map { now + $0 })
             case .pause: lifecycle.pauseRequested(at: now)
             case .resume: lifecycle.resumeRequested(at: now)
             default: []

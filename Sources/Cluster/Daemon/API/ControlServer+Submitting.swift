@@ -34,7 +34,7 @@ extension ControlServer {
     /// Returns the named node, or a ready one: preferably one that tells what it has stored.
     private func recipient(_ name: String?) throws(APIError) -> Node {
         if let name {
-            guard let node = cluster.node(name) else { throw APIError.noNode(name) }
+            let node = try findNode(name)
             guard node.driver.intake != .never else {
                 throw APIError(
                     .conflict,

@@ -115,12 +115,7 @@ final class ControlServer: ConnectionDelegate {
         case .unknown:
             throw RequestRefusal(.notFound, "unknown path \(path); GET /v1/openapi.json lists all")
         case .wrongMethod(let allowed):
-            let methods = allowed.joined(separator: ", ")
-            throw RequestRefusal(
-                .methodNotAllowed,
-                "\(path) takes \(methods), not \(request.head.method)",
-                fields: [("Allow", methods)]
-            )
+            throw RequestRefusal(method: request.head.method, at: path, allowed: allowed)
         case .operation(let operation, _) where client == nil && !operation.isForPage:
             throw RequestRefusal(.forbidden, "\(path) is for the control socket only")
         case .operation(let operation, let name):
@@ -189,9 +184,10 @@ final class ControlServer: ConnectionDelegate {
 
     /// Returns the logs that a request for events or messages reads. A page reads both in one stream, because all windows
     /// of a browser share six connections.
-    private func logs(for operation: Route.Operation, _ request: ControlRequest) throws(APIError) -> [EventStreams
-        .Start]
-    {
+    private func logs(
+        for operation: Route.Operation,
+        _ request: ControlRequest
+    ) throws(APIError) -> [EventStreams.Start] {
         let cursor = try request.cursor()
         if operation == .messages { return [(try messageLog(), cursor)] }
         guard let messageCursor = try request.messageCursor() else { return [(cluster.events, cursor)] }
@@ -237,5 +233,10 @@ struct RequestRefusal: Error {
 
     init(_ code: APIError.Code, _ message: String, fields: [(String, String)] = []) {
         self.init(APIError(code, message), fields: fields)
+    }
+
+    init(method: String, at path: String, allowed: [String]) {
+        let methods = allowed.joined(separator: ", ")
+        self.init(.methodNotAllowed, "\(path) takes \(methods), not \(method)", fields: [("Allow", methods)])
     }
 }

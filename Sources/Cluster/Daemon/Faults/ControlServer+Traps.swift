@@ -12,8 +12,8 @@ extension ControlServer {
         let trap = Trap(
             id: cluster.interception.traps.makeID(),
             type: request.head.query("type"),
-            from: try nodeName(request.head.query("from")),
-            to: try nodeName(request.head.query("to")),
+            from: try request.head.query("from").map(findNode)?.name,
+            to: try request.head.query("to").map(findNode)?.name,
             nth: try ordinal(request.head.query("nth") ?? "1"),
             deliversHalf: try request.flag("half"),
             holdsAll: try request.flag("all")
@@ -26,12 +26,6 @@ extension ControlServer {
 
     func releaseTrap(_ name: String, _ reply: Reply) {
         reply(.success(["released": .bool(cluster.interception.traps.release(name))]))
-    }
-
-    private func nodeName(_ text: String?) throws(APIError) -> String? {
-        guard let text else { return nil }
-        guard let node = cluster.node(text) else { throw .noNode(text) }
-        return node.name
     }
 
     private func ordinal(_ text: String) throws(APIError) -> Int {

@@ -69,6 +69,11 @@ extension NodeDriver {
     var owesAnswer: Bool { false }
     var traffic: TrafficPoll<PeerTraffic>? { nil }
     func requestTraffic() {}
+
+    // Unless a program reports itself, the wire applies the faults and reports the messages, for all nodes at once.
+    var isOutdated: Bool { false }
+    func applyFaults() {}
+    func reportRateChanged() {}
 }
 
 /// A JSON object that a client has submitted to a node.

@@ -134,11 +134,6 @@ final class ObservedNode: NodeDriver {
         }
     }
 
-    // The wire applies the faults and reports the messages, for all nodes at once.
-    var isOutdated: Bool { false }
-    func applyFaults() {}
-    func reportRateChanged() {}
-
     // MARK: The port
 
     /// Returns nil for a program that is ready as soon as it runs.

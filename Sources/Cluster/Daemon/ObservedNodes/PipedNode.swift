@@ -174,7 +174,4 @@ final class PipedNode: NodeDriver {
         }
     }
 
-    var isOutdated: Bool { false }
-    func applyFaults() {}
-    func reportRateChanged() {}
 }

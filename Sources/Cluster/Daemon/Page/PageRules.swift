@@ -114,12 +114,7 @@ struct PageRules {
         _ path: String
     ) throws(RequestRefusal) {
         guard !methods.contains(request.method) else { return }
-        let allowed = methods.joined(separator: ", ")
-        throw RequestRefusal(
-            .methodNotAllowed,
-            "\(path) takes \(allowed), not \(request.method)",
-            fields: [("Allow", allowed)]
-        )
+        throw RequestRefusal(method: request.method, at: path, allowed: methods)
     }
 
     /// Returns the values of the cookies with this name (RFC 6265, section 5.4).

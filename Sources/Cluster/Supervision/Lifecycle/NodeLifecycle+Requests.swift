@@ -67,8 +67,9 @@ extension NodeLifecycle {
     }
 
     /// Kills the node and restarts it at `end`, whatever the restart policy says. A node that was to be restarted earlier
-    /// waits until then.
-    package mutating func killRequested(at now: Instant, restUntil end: Instant) -> [LifecycleAction] {
+    /// waits until then. Without an `end`, the policy applies.
+    package mutating func killRequested(at now: Instant, restUntil end: Instant?) -> [LifecycleAction] {
+        guard let end else { return killRequested(at: now) }
         switch phase {
         case .running(let incarnation), .paused(let incarnation):
             resetBackoffAndLimit()

@@ -31,15 +31,12 @@ struct PowerCut {
 
     func begin(done: @escaping (Result<PowerCutResult, APIError>) -> Void) {
         let (others, now) = (watchProcesses(), waiters.loop.now)
+        let restartAt = downtime.map { now + $0 }
         let spawns = nodes.map(\.process?.spawn)
         for node in nodes {
             node.powerCuts += 1
             // The lifecycle refuses if the node has no process. Its files still have something to lose.
-            if let downtime {
-                node.handle { $0.killRequested(at: now, restUntil: now + downtime) }
-            } else {
-                node.handle { $0.killRequested(at: now) }
-            }
+            node.handle { $0.killRequested(at: now, restUntil: restartAt) }
         }
         let areGone = {
             others.isEmpty() && zip(nodes, spawns).allSatisfy { $0.process == nil || $0.process?.spawn != $1 }

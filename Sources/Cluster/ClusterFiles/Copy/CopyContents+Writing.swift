@@ -1,6 +1,5 @@
 import Posix
 
-/// Writes the contents.
 extension CopyContents {
     /// The most entries to link in a parent folder of the cluster. A larger folder is no part of a project, and gets no
     /// links.

@@ -27,7 +27,7 @@ package struct ClusterSearch {
     private var above: Layout? {
         guard let slash = here.directory.lastIndex(of: "/"), slash != here.directory.startIndex else { return nil }
         let (name, parent) = (here.directory[slash...].dropFirst(), Layout(directory: String(here.directory[..<slash])))
-        guard name.hasPrefix("node-"), NodeName.number(in: String(name)) != nil else { return nil }
+        guard NodeName.number(ofName: String(name)) != nil else { return nil }
         let isMeant = parent.hasState || Self.exists(parent.configFile) || OriginalNode(parent)?.command != nil
         return isMeant ? parent : nil
     }
@@ -42,7 +42,7 @@ package struct ClusterSearch {
     private var folders: [Layout] {
         let owners = [CurrentProcess.uid, try? FileInfo(at: here.directory).uid]
         return names.filter { !$0.hasPrefix(".") }.compactMap { name in
-            let path = here.directory == "/" ? "/\(name)" : here.path(of: name)
+            let path = Directory.path(of: name, in: here.directory)
             guard let info = try? FileInfo(at: path), info.kind == .folder, owners.contains(info.uid),
                 info.mode & 0o1000 == 0
             else { return nil }

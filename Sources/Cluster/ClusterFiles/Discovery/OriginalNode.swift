@@ -51,7 +51,7 @@ package struct OriginalNode {
     /// cluster.yaml.
     package static func isNodeFolder(_ layout: Layout) -> Bool {
         let name = layout.directory.split(separator: "/").last.map(String.init) ?? ""
-        return name.hasPrefix("node-") && NodeName.number(in: name) != nil && kind(of: layout.configFile) == nil
+        return NodeName.number(ofName: name) != nil && kind(of: layout.configFile) == nil
             && command(in: layout.directory) != nil
     }
 

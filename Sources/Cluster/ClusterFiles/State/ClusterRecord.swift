@@ -89,7 +89,6 @@ package enum Membership: String, Sendable {
     case member
 }
 
-/// The record of one node.
 package struct NodeRecord: Equatable, Sendable {
     /// The latest process of the node, running or not.
     package struct Process: Equatable, Sendable {

@@ -45,11 +45,7 @@ package struct RecentEvents {
 
     /// Returns the events after a cursor. If some of them are gone, the first returned event says so.
     package func events(after cursor: Int) -> [ClusterEvent] {
-        var newer: [ClusterEvent] = []
-        for event in newestFirst {
-            if event.cursor <= cursor { break }
-            newer.append(event)
-        }
+        let newer: [ClusterEvent] = newestFirst.prefix { $0.cursor > cursor }
         return gap(after: cursor, before: newer.last?.cursor) + newer.reversed()
     }
 

@@ -62,7 +62,6 @@ package struct Faults: Equatable, Sendable {
         return down.contains(pair) ? silentlyDown.contains(pair) ? .silent : .refused : nil
     }
 
-    /// Whether the link between two nodes is cut.
     package func isCut(_ one: String, _ other: String) -> Bool { cut(one, other) != nil }
 
     /// Returns what happens to messages from one node to another.

@@ -14,7 +14,6 @@ package struct WorkerFaults: Equatable, Sendable {
         /// What happens to messages to the peer.
         package var impairment: LinkImpairment
 
-        /// Whether the link is cut.
         package var isCut: Bool { cut != nil }
 
         package init(name: String, address: String?, cut: LinkCut? = nil, impairment: LinkImpairment = .none) {

@@ -1,7 +1,6 @@
 import ControlAPI
 import JSON
 
-/// Submitting transactions.
 extension ControlServer {
     /// Passes a transaction to a node, and answers as the node's ``Intake`` says.
     func submit(_ body: [UInt8], to name: String?, answer: @escaping (Result<Receipt, APIError>) -> Void) {

@@ -157,7 +157,6 @@ final class LogStreams {
         streams.removeValue(forKey: connection.id)?.cancel()
     }
 
-    /// Ends all streams.
     func endAll() {
         for stream in streams.values { stream.finish() }
     }

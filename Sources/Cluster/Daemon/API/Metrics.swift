@@ -8,7 +8,7 @@ enum Metrics {
     static let contentType = "text/plain; version=0.0.4; charset=utf-8"
 
     static func text(of status: ClusterStatus, events: Int, logReaders: Int) -> String {
-        let own = ((try? ProcessMemory.bytes(of: CurrentProcess.pid)) ?? nil) ?? 0
+        let own = (try? ProcessMemory.bytes(of: CurrentProcess.pid)) ?? 0
         var page = MetricsPage()
         page.gauge("supervisor_uptime_seconds", "How long the daemon has run.", status.supervisor?.uptimeSeconds ?? 0)
         page.gauge("supervisor_memory_bytes", "Proportional set size of the daemon.", Double(own))

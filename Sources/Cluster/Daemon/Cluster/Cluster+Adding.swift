@@ -5,7 +5,6 @@ import ControlAPI
 import Posix
 import Supervision
 
-/// Adds nodes.
 extension Cluster {
     /// Starts existing nodes that are not running, and creates new ones.
     ///

@@ -144,7 +144,7 @@ extension Cluster {
     private func foreignFolders(besides named: [String]) -> [String] {
         let original = setup.plan.original.map { layout.nodePath(NodeName.name(of: $0)) }
         let names = (try? Directory.list(layout.directory)) ?? []
-        return names.filter { NodeName.number(in: $0) != nil && $0.hasPrefix("node-") }.sorted()
+        return names.filter { NodeName.number(ofName: $0) != nil }.sorted()
             .map { layout.nodePath($0) }
             .filter { path in !named.contains { $0.hasPrefix("\(path):") } }
             .map { $0 == original ? "\($0): your own node" : "\($0): \(FolderOrigin(of: $0).text)" }

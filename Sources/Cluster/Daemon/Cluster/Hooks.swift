@@ -130,9 +130,7 @@ final class Hooks {
     func cancel(because reason: String = "the cluster is going down") {
         command?.cancel()
         command = nil
-        let jobs = jobs
-        self.jobs = []
-        for job in jobs { job.done(reason) }
+        for job in exchange(&jobs, with: []) { job.done(reason) }
     }
 
     // MARK: Running

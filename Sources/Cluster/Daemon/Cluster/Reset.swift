@@ -30,7 +30,7 @@ struct Reset {
         try checkFolders()
         let template = try cluster.currentTemplate()
         cluster.isResetting = true
-        cluster.options = .afterReset(isTemporaryCopy: cluster.copy != nil)
+        cluster.options = cluster.copy == nil ? .standard : .hunt
         cluster.interception.nodes.allowsSlowDisks = allowsSlowDisks
         guard cluster.hooks.initHook.isAwaited else { return stop(beforeRenewingFrom: template) }
         // A hunt resets its copy right after it has made it. The hook `init` is to run once, so it is not interrupted.

@@ -25,6 +25,4 @@ struct SupervisionOptions {
         probeWaitsForIdle: false,
         restartsInTurn: false
     )
-
-    static func afterReset(isTemporaryCopy: Bool) -> SupervisionOptions { isTemporaryCopy ? .hunt : .standard }
 }

@@ -49,14 +49,7 @@ final class WireHandle {
     }
 
     /// Connects to the process that an earlier daemon has started; false if there is none.
-    func takeOver() -> Bool {
-        do throws(SystemCallError) {
-            try connect()
-            return true
-        } catch {
-            return false
-        }
-    }
+    func takeOver() -> Bool { (try? connect()) != nil }
 
     /// Reads reports outside the loop, until a condition holds. A process that does not answer is read later.
     func readReports(until isDone: () -> Bool) {

@@ -206,5 +206,4 @@ final class LogRotator: EventSource {
         guard case .rotating = logs[path] else { return }
         check(path, after: status == .code(0) ? Self.pause : Self.pauseAfterFailure)
     }
-
 }

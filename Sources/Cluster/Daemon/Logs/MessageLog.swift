@@ -45,7 +45,6 @@ final class MessageLog: FollowedLog {
     private lazy var endOfWatch = DeadlineTimer(loop) { [unowned self] in endWatch() }
     /// When the last watch ended, in microseconds since 1970; nil if no message is missing since.
     private var unwatchedSince: Int64?
-    /// Whether somebody watches.
     private(set) var isWatched = false
     /// Whether messages are reported only while somebody watches, as workers do; the wire process always reports.
     var isFedOnDemand = true

@@ -32,8 +32,7 @@ package final class FolderSync {
     /// Starts synchronising the added folders. Errors are only logged: the nodes run all the same.
     func begin() {
         if waiting.isEmpty { return }
-        let folders = waiting
-        waiting = []
+        let folders = exchange(&waiting, with: [])
         let request = SpawnRequest(
             command: program,
             arguments: [Self.verb] + folders,

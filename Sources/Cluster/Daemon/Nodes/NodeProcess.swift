@@ -44,7 +44,7 @@ final class NodeProcess: EventSource {
 
     /// The identity of the process, read on first use to keep restarts fast.
     var identity: ProcessIdentity? {
-        if knownIdentity == nil, !isReaped { knownIdentity = (try? handle.identity()) ?? nil }
+        if knownIdentity == nil, !isReaped { knownIdentity = try? handle.identity() }
         return knownIdentity
     }
 

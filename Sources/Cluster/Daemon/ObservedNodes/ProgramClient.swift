@@ -41,7 +41,7 @@ final class ProgramClient: ConnectionOwner {
 
     private let name: String
     private let url: WebSocketURL
-    private let addresses: [SocketAddress]?
+    private let addresses: [SocketAddress]
     private let transport: Transport
     private var connection: Connection?
     private var answerStyle = AnswerStyle.unknown
@@ -52,8 +52,8 @@ final class ProgramClient: ConnectionOwner {
     /// When a program that has not answered yet counts as silent; nil until it has received a transaction.
     private var silenceAt: Instant?
 
-    /// - Parameter addresses: where the program actually listens; nil if its address tells.
-    init(_ name: String, at address: String, via addresses: [SocketAddress]? = nil, _ transport: Transport) {
+    /// - Parameter addresses: where the program actually listens.
+    init(_ name: String, at address: String, via addresses: [SocketAddress], _ transport: Transport) {
         guard let url = try? WebSocketURL(address) else {
             preconditionFailure("the plan has made the address \(address)")
         }
@@ -176,16 +176,12 @@ final class ProgramClient: ConnectionOwner {
         timer.cancel()
         connection = nil
         isOpen = false
-        let unsettled = sent
-        sent = []
-        for submission in unsettled {
+        for submission in exchange(&sent, with: []) {
             let isConfirmed = submission.isReceived && end.isOrderly
             submission.answer(isConfirmed ? .success(Receipt(id: submission.id, node: name)) : .failure(lost(end)))
         }
         if case .dialFailed(let reason) = end {
-            let refused = waiting
-            waiting = []
-            for submission in refused { submission.answer(.failure(unreachable(reason))) }
+            for submission in exchange(&waiting, with: []) { submission.answer(.failure(unreachable(reason))) }
         }
         sendWaiting()
     }

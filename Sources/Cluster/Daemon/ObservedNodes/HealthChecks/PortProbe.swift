@@ -180,7 +180,7 @@ final class PortProbe: EventSource, Probe {
     /// port, or if the kernel cannot tell.
     private func inspectListener() -> Bool? {
         for address in addresses {
-            if let waiting = (try? AcceptQueue.count(at: address)) ?? nil {
+            if let waiting = try? AcceptQueue.count(at: address) {
                 return waiting == 0 && (!mayConnect || isIdle())
             }
         }

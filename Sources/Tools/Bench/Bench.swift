@@ -44,13 +44,8 @@ enum Bench {
         let status = try ControlClient(invocation).status()
         var line = LiveLine(invocation.console)
         defer { line.clear() }
-        let report: BroadcastReport
-        do {
-            let bench = try BroadcastBench(load, status) { line.draw($0) }
-            report = BroadcastReport(bench, copies: try bench.run())
-        } catch {
-            throw Failure(error)
-        }
+        let bench = try BroadcastBench(load, status) { line.draw($0) }
+        let report = BroadcastReport(bench, copies: try bench.run())
         line.clear()
         try report.show(invocation)
     }
@@ -73,23 +68,6 @@ extension BroadcastLoad {
             size: try arguments.number(Bench.size, in: BenchTransactions.smallest...65_536, of: verb) ?? 200,
             sources: sources.typedNames
         )
-    }
-}
-
-extension Failure {
-    fileprivate init(_ error: BroadcastError) {
-        let advice = "Check the nodes with: supervisor status"
-        switch error {
-        case .system(let error): self.init(error)
-        case .interrupted: self = .interrupted
-        case .noNodes(let names): self = .noNodes(names)
-        case .notReady(nil): self.init(.failed, "no ready node accepts WebSocket connections", advice: advice)
-        case .notReady(let names?):
-            let nodes = ReadableText.list(names)
-            self.init(.failed, "\(nodes) must be ready and accept WebSocket connections", advice: advice)
-        case .nothingWatched:
-            self.init(.failed, "nothing to measure: no node has connected to the bench and sent it a transaction")
-        }
     }
 }
 

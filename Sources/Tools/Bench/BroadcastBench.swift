@@ -1,4 +1,5 @@
 import Basics
+import CommandKit
 import ControlAPI
 import EventLoop
 import JSON
@@ -66,9 +67,7 @@ package final class BroadcastBench {
     private var isInterrupted = false
 
     /// - Parameter report: called regularly with the progress.
-    package init(_ load: BroadcastLoad, _ status: ClusterStatus, report: @escaping (String) -> Void)
-        throws(BroadcastError)
-    {
+    package init(_ load: BroadcastLoad, _ status: ClusterStatus, report: @escaping (String) -> Void) throws(Failure) {
         self.load = load
         targets = status.nodes.filter { $0.state == .ready }.map { node in
             let address = node.address.flatMap { try? WebSocketURL($0) }
@@ -86,7 +85,7 @@ package final class BroadcastBench {
         var random = SystemRandomNumberGenerator()
         transactions = BenchTransactions(run: random.next(), size: load.size, at: .now())
         self.report = report
-        loop = try measuring(EventLoop())
+        loop = try reporting(EventLoop())
         transport = Transport(loop: loop)
         transport.delegate = self
         transport.turnEnds = { [unowned self] in pump() }
@@ -96,39 +95,38 @@ package final class BroadcastBench {
         _ names: [String]?,
         _ targets: [Target],
         outOf all: [NodeStatus]
-    ) throws(BroadcastError) -> [Int] {
+    ) throws(Failure) -> [Int] {
         let able = targets.indices.filter { targets[$0].address != nil }
+        let advice = "Check the nodes with: supervisor status"
         guard let names else {
-            guard !able.isEmpty else { throw .notReady(nil) }
+            if able.isEmpty { throw Failure(.failed, "no ready node accepts WebSocket connections", advice: advice) }
             return able
         }
         let missing = names.filter { name in !all.contains { $0.name == name } }
         guard missing.isEmpty else { throw .noNodes(missing) }
         let chosen = able.filter { names.contains(targets[$0].name) }
-        guard !chosen.isEmpty else { throw .notReady(names) }
+        guard !chosen.isEmpty else {
+            let nodes = ReadableText.list(names)
+            throw Failure(.failed, "\(nodes) must be ready and accept WebSocket connections", advice: advice)
+        }
         return chosen
     }
 
     // MARK: The whole run
 
     /// - Returns: how many TRANSACTION messages each target has sent during the run; nil if it does not say.
-    package func run() throws(BroadcastError) -> [Int?] {
-        let signals = try measuring(
+    package func run() throws(Failure) -> [Int?] {
+        let signals = try reporting(
             SignalSource([.interrupt, .terminate], loop: loop) { [unowned self] _ in interrupted() }
         )
         defer { signals.cancel() }
-        let outcome: Result<[Int?], BroadcastError>
-        do throws(BroadcastError) {
-            outcome = .success(try measure())
-        } catch {
-            outcome = .failure(error)
-        }
+        let outcome = Result(catching: measure)
         try leave()
         return try outcome.get()
     }
 
-    private func measure() throws(BroadcastError) -> [Int?] {
-        let address = try measuring(transport.listen(on: SocketAddress.loopbacks(port: 0)[0]))
+    private func measure() throws(Failure) -> [Int?] {
+        let address = try reporting(transport.listen(on: SocketAddress.loopbacks(port: 0)[0]))
         ownAddress = "ws://\(address)"
         try join()
         let before = copiesSent()
@@ -142,7 +140,7 @@ package final class BroadcastBench {
     }
 
     /// Closes all connections with the closing handshake, so that no program takes the end of the bench for an error.
-    private func leave() throws(BroadcastError) {
+    private func leave() throws(Failure) {
         phase = .done
         transport.stopListening()
         for id in purposes.keys {
@@ -159,7 +157,7 @@ package final class BroadcastBench {
     }
 
     /// Connects to every node and waits until they have dialled back.
-    private func join() throws(BroadcastError) {
+    private func join() throws(Failure) {
         for index in targets.indices { dial(.joining(index)) }
         for index in sources { dial(.client(index)) }
         let deadline = MonotonicClock.now() + Self.timeout
@@ -168,12 +166,14 @@ package final class BroadcastBench {
             if phase == .done { throw .interrupted }
             if loop.now >= deadline { break }
         }
-        guard !watched.isEmpty else { throw .nothingWatched }
+        guard !watched.isEmpty else {
+            throw Failure(.failed, "nothing to measure: no node has connected to the bench and sent it a transaction")
+        }
         for (place, index) in watched.keys.sorted().enumerated() { places[index] = place }
         ledger = BroadcastLedger(nodeCount: places.count, sourceCount: targets.count)
     }
 
-    private func send() throws(BroadcastError) {
+    private func send() throws(Failure) {
         start = MonotonicClock.now()
         lastProgress = start
         phase = .sending
@@ -188,8 +188,8 @@ package final class BroadcastBench {
         }
     }
 
-    private func turn(until deadline: Instant) throws(BroadcastError) {
-        try measuring(loop.turn(until: deadline))
+    private func turn(until deadline: Instant) throws(Failure) {
+        try reporting(loop.turn(until: deadline))
     }
 
     private var deadline: Instant {

@@ -1,6 +1,6 @@
 import Basics
+import CommandKit
 import JSON
-import Posix
 
 /// The load of a benchmark run.
 package struct BroadcastLoad: Equatable, Sendable {
@@ -14,35 +14,6 @@ package struct BroadcastLoad: Equatable, Sendable {
     package let size: Int
     /// The nodes that receive the transactions in turn; nil for all.
     package let sources: [String]?
-
-    package init(rate: Int?, seconds: Int, size: Int, sources: [String]?) {
-        self.rate = rate
-        self.seconds = seconds
-        self.size = size
-        self.sources = sources
-    }
-}
-
-package enum BroadcastError: Error, Equatable, Sendable {
-    case system(SystemCallError)
-    case interrupted
-    /// The cluster does not have these nodes.
-    case noNodes([String])
-    /// None of these nodes is ready and accepts WebSocket connections; nil if that holds for all nodes.
-    case notReady([String]?)
-    /// No node has dialled the bench.
-    case nothingWatched
-}
-
-/// Converts system errors to ``BroadcastError``.
-func measuring<Result: ~Copyable>(
-    _ call: @autoclosure () throws(SystemCallError) -> Result
-) throws(BroadcastError) -> Result {
-    do {
-        return try call()
-    } catch {
-        throw .system(error)
-    }
 }
 
 /// Quantiles of latencies.
@@ -76,6 +47,6 @@ package struct LatencyQuantiles: Equatable {
     }
 
     private static func milliseconds(_ duration: Duration) -> JSONValue {
-        JSONNumber((duration.seconds * 1_000_000).rounded() / 1_000).map(JSONValue.number) ?? .null
+        .decimal((duration.seconds * 1_000_000).rounded() / 1_000)
     }
 }

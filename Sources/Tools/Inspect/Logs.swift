@@ -40,7 +40,7 @@ enum Logs {
         let arguments = invocation.arguments
         let since = try arguments.duration(since, of: invocation.verb)
         let isSelective = since != nil || arguments.has(grep)
-        let count = try lineCount(invocation) ?? (isSelective ? .max : 100)
+        let count = try arguments.numberOrAll(Self.lines, of: invocation.verb) ?? (isSelective ? .max : 100)
         let earliest = since.map { Timestamp.now().milliseconds - $0.nanoseconds / 1_000_000 } ?? .min
         // Following a log takes several descriptors.
         CurrentProcess.raiseDescriptorLimit()
@@ -111,11 +111,6 @@ enum Logs {
             try printer.print(lines)
             if MonotonicClock.now() >= end { return invocation.noteEndOfFollowing() }
         }
-    }
-
-    private static func lineCount(_ invocation: Invocation) throws(Failure) -> Int? {
-        if invocation.arguments[lines] == "all" { return .max }
-        return try invocation.arguments.number(lines, in: 0...(.max), of: invocation.verb)
     }
 
     /// Throws if there are no logs at all, or none of a named node. Logs outlive the daemon and `down --keep`.

@@ -45,7 +45,7 @@ enum Messages {
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let arguments = invocation.arguments
         let filter = try MessageFilter(arguments, of: invocation.verb)
-        let count = try lineCount(invocation)
+        let count = try arguments.numberOrAll(Self.count, of: invocation.verb)
         let layout = try invocation.layout()
         if !filter.nodes.isEmpty {
             let known = try ControlClient(invocation).status().nodes.map(\.name)
@@ -71,11 +71,6 @@ enum Messages {
         invocation.console.note("the cluster was taken down")
     }
 
-    private static func lineCount(_ invocation: Invocation) throws(Failure) -> Int? {
-        if invocation.arguments[count] == "all" { return .max }
-        return try invocation.arguments.number(count, in: 0...(.max), of: invocation.verb)
-    }
-
     /// Shows the newest of the recorded messages that pass the filter.
     ///
     /// - Returns: the cursor of the last recorded one.
@@ -89,7 +84,7 @@ enum Messages {
         let stream = try EventStream<MessageEvent>(layout, DaemonWaiter(invocation, layout), after: 0, follows: false)
         var events: [MessageEvent] = []
         var cursor = 0
-        while case .event(let event) = try stream.next(until: .distantFuture) {
+        try stream.readAll { event in
             cursor = event.cursor
             if output.filter.passes(event) { events.append(event) }
         }
@@ -119,25 +114,19 @@ enum Messages {
     ) throws(Failure) -> Bool {
         var events: [MessageEvent] = []
         var deadline = end
-        var goesOn = Result<Bool, Failure>.success(true)
-        gathering: while events.count < maxGathered {
-            do throws(Failure) {
+        let goesOn = Result<Bool, Failure> { () throws(Failure) in
+            while events.count < maxGathered {
                 switch try stream.next(until: deadline) {
                 case .event(let event):
                     if events.isEmpty { deadline = min(end, MonotonicClock.now() + reorderWindow) }
                     events.append(event)
-                case .timeUp:
-                    break gathering
-                case .end:
-                    goesOn = .success(false)
-                    break gathering
+                case .timeUp: return true
+                case .end: return false
                 }
-            } catch {
-                // Show the messages that arrived before the daemon was killed, then report the failure.
-                goesOn = .failure(error)
-                break gathering
             }
+            return true
         }
+        // Show the messages that arrived before the daemon was killed, then report the failure.
         try output.show(events.filter(output.filter.passes))
         return try goesOn.get()
     }

@@ -162,6 +162,11 @@ package struct ParsedArguments: Equatable, Sendable {
         return try Self.number(text, in: range, what: "--\(option.name)", of: verb)
     }
 
+    /// Returns `Int.max` for the word `all`.
+    package func numberOrAll(_ option: CommandOption, of verb: Verb) throws(Failure) -> Int? {
+        self[option] == "all" ? Int.max : try number(option, in: 0...Int.max, of: verb)
+    }
+
     /// Returns a value such as `10%` as a fraction; 0 without the option.
     package func share(_ option: CommandOption, mayBeAll: Bool = false, of verb: Verb) throws(Failure) -> Double {
         guard let text = self[option] else { return 0 }

@@ -115,6 +115,11 @@ package final class EventStream<Event: StreamedEvent> {
         }
     }
 
+    /// Reads to the end of a stream that does not follow.
+    package func readAll(_ take: (Event) -> Void) throws(Failure) {
+        while case .event(let event) = try next(until: .distantFuture) { take(event) }
+    }
+
     private func readHead() throws(Failure) {
         guard case .head(let head) = try connection.next() else {
             throw Failure(.failed, "the daemon's response has no head")

@@ -5,7 +5,6 @@ import CommandKit
 import ControlAPI
 import EventLoop
 import HuntModel
-import Inspect
 import Posix
 import Transport
 import Workload
@@ -141,8 +140,8 @@ final class HuntedCluster {
 
     func messages(after cursor: Int) throws(Failure) -> [NodeMessage] {
         var messages: [NodeMessage] = []
-        var tap = Tap(try EventStream<MessageEvent>(mesh.layout, waiter, after: cursor, follows: false))
-        try tap.readAll { if case .message(let message) = $0 { messages.append(message) } }
+        let stream = try EventStream<MessageEvent>(mesh.layout, waiter, after: cursor, follows: false)
+        try stream.readAll { if case .message(let message) = $0 { messages.append(message) } }
         return messages
     }
 
@@ -158,8 +157,8 @@ final class HuntedCluster {
     /// - Parameter origin: the time from which theirs count, in microseconds since 1970.
     func crashes(origin: Int64) throws(Failure) -> [History.Crash] {
         var crashes: [History.Crash] = []
-        var tap = Tap(try EventStream<ClusterEvent>(mesh.layout, waiter, after: eventCursor, follows: false))
-        try tap.readAll { event in
+        let stream = try EventStream<ClusterEvent>(mesh.layout, waiter, after: eventCursor, follows: false)
+        try stream.readAll { event in
             guard let reason = event.crash, let node = event.node, let time = Timestamp(event.time) else { return }
             let at = Duration.microseconds(time.milliseconds * 1_000 - origin)
             crashes.append(History.Crash(of: node, at: at, reason: relative(reason)))

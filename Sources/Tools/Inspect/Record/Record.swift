@@ -62,7 +62,7 @@ package enum Record {
             // From now on a signal ends the recording, not the program.
             let signals = try reporting(SignalWatch([.interrupt, .terminate]))
             invocation.console.note("recording to \(file.path); press Ctrl-C to stop")
-            try watch.follow(until: invocation.deadline ?? .distantFuture, or: signals)
+            try watch.follow(until: invocation.endOfFollowing, or: signals)
             (run, status) = (watch.run, watch.status)
         } else {
             (run, status) = try recorded(since: start, layout, invocation)
@@ -81,10 +81,9 @@ package enum Record {
         let status: ClusterStatus
         do throws(Failure) {
             let waiter = DaemonWaiter(invocation, layout)
-            var messages = try run.listen(layout, waiter, after: 0, follows: false)
-            try messages?.readAll { run.add($0) }
-            var events = Tap(try EventStream<ClusterEvent>(layout, waiter, after: 0, follows: false))
-            try events.readAll { run.add($0) }
+            let messages = try run.listen(layout, waiter, after: 0, follows: false)
+            try messages?.stream.readAll { run.add($0) }
+            try EventStream<ClusterEvent>(layout, waiter, after: 0, follows: false).readAll { run.add($0) }
             status = try ControlClient(layout, waiter).status(measuring: true)
             // The wire records messages whether anybody watches or not.
             let isWired = status.nodes.contains { $0.listens != nil }

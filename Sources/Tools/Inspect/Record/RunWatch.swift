@@ -104,7 +104,7 @@ final class RunWatch {
 }
 
 /// Reads a stream as far as events are there.
-package struct Tap<Event: StreamedEvent> {
+struct Tap<Event: StreamedEvent> {
     /// The most events to read at a time, so that Ctrl-C works during a flood.
     private static var maxEventsPerRead: Int { 10_000 }
 
@@ -113,7 +113,7 @@ package struct Tap<Event: StreamedEvent> {
     /// Whether more events may be there although the descriptor is not readable.
     private(set) var isBehind = false
 
-    package init(_ stream: EventStream<Event>) {
+    init(_ stream: EventStream<Event>) {
         self.stream = stream
     }
 
@@ -128,11 +128,6 @@ package struct Tap<Event: StreamedEvent> {
             }
         }
         isBehind = !hasEnded
-    }
-
-    /// Reads to the end of a stream that does not follow.
-    package mutating func readAll(_ take: (Event) -> Void) throws(Failure) {
-        while !hasEnded { try read(until: .distantFuture, take) }
     }
 }
 

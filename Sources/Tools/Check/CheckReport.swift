@@ -54,8 +54,7 @@ struct CheckReport {
     }
 
     private static func line(_ verdict: Verdict, _ style: Style) -> String {
-        let number = String(verdict.rule.number)
-        let start = String(repeating: " ", count: 3 - number.count) + number + "  "
+        let start = String(verdict.rule.number).rightAligned(in: 3) + "  "
         switch verdict.outcome {
         case .kept: return style(.good, "  ✓") + start + verdict.rule.title
         case .broken: return style(.bad, "  ✗" + start + verdict.rule.title)
@@ -78,7 +77,7 @@ struct CheckReport {
         let lines = parts.flatMap { label, lines in
             lines.enumerated().map { index, line in
                 let start = index == 0 ? label : ""
-                let space = String(repeating: " ", count: indentation + 1 - start.count)
+                let space = start.padding(to: indentation + 1)
                 return "  " + style(.faint, start) + space + ReadableText.onOneLine(line)
             }
         }

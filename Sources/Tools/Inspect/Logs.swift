@@ -162,9 +162,8 @@ package struct LogPrinter {
     }
 
     private func text(_ line: LogLine) -> String {
-        let padding = String(repeating: " ", count: width - line.node.count)
         let text = console.isScreen ? shown(ColouredText(line.text)) : line.text
-        let name = console.style(.of(node: line.node), "\(line.node)\(padding) |")
+        let name = console.style(.of(node: line.node), line.node.leftAligned(in: width) + " |")
         guard showsTime else { return "\(name) \(text)" }
         // Without the date and the zone.
         let time = "\(Timestamp(milliseconds: line.milliseconds))".dropFirst(11).dropLast()

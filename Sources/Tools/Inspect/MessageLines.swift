@@ -45,20 +45,20 @@ struct MessageLines {
     }
 
     private func line(_ message: NodeMessage, showsTime: Bool, showsSize: Bool, room: Int) -> String {
-        let type = Self.cut(ReadableText.onOneLine(message.type ?? message.kind), to: Self.maxTypeLength)
+        let type = ReadableText.onOneLine(message.type ?? message.kind).truncated(to: Self.maxTypeLength)
         let size = ReadableText.byteCount(message.bytes)
         let columns = [
             showsTime ? style(.faint, String(message.time.dropFirst("2026-11-21T".count).dropLast())) : nil,
             node(message.from) + " → " + node(message.to),
-            style(.strong, type) + Self.spaces(typeWidth - type.count),
-            showsSize ? style(.faint, Self.spaces(Self.sizeWidth - size.count) + size) : nil,
+            style(.strong, type) + type.padding(to: typeWidth),
+            showsSize ? style(.faint, size.rightAligned(in: Self.sizeWidth)) : nil,
             text(message, room: room),
         ]
         return columns.compactMap(\.self).filter { !$0.isEmpty }.joined(separator: Self.gap)
     }
 
     private func node(_ name: String) -> String {
-        style(.of(node: name), name) + Self.spaces(nodeWidth - name.count)
+        style(.of(node: name), name) + name.padding(to: nodeWidth)
     }
 
     /// Returns what a fault did to the message, then its data.
@@ -70,13 +70,13 @@ struct MessageLines {
             remark += remark.isEmpty ? word : ", \(word)"
         }
         if message.isLost { remark = remark.isEmpty ? "lost" : "lost: " + remark }
-        remark = Self.cut(remark, to: room)
+        remark = remark.truncated(to: room)
         // Only what is shown is worth escaping; one character more shows that the text is cut.
         let limit = min(room, MessageBatch.maxTextBytes) + 1
         let data = ReadableText.onOneLine(Self.data(of: message, limit: limit))
         let isCut = message.coveredBytes < message.bytes
         let left = remark.isEmpty ? room : room - remark.count - Self.gap.count
-        let shown = left > 0 ? Self.cut(isCut ? data + "…" : data, to: left) : ""
+        let shown = (isCut ? data + "…" : data).truncated(to: left)
         return [style(message.isLost ? .bad : .caution, remark), shown].filter { !$0.isEmpty }.joined(
             separator: Self.gap
         )
@@ -95,13 +95,6 @@ struct MessageLines {
         }
         // The text may be cut off within the data.
         return String((data ?? String(rest.dropFirst("\"data\":".count))).prefix(limit))
-    }
-
-    private static func spaces(_ count: Int) -> String { String(repeating: " ", count: max(0, count)) }
-
-    private static func cut(_ text: String, to width: Int) -> String {
-        if width <= 0 { return "" }
-        return text.count > width ? text.prefix(width - 1) + "…" : text
     }
 }
 

@@ -126,8 +126,8 @@ package enum ProgressBar {
     package static func text(_ share: Double, _ label: String) -> String {
         let share = min(max(share, 0), 1)
         let filled = Int(Double(width) * share)
-        let bar = String(repeating: "#", count: filled) + String(repeating: " ", count: width - filled)
-        let percent = String(Int(100 * share))
-        return "[\(bar)] " + String(repeating: " ", count: 3 - percent.count) + "\(percent) %  \(label)"
+        let bar = String(repeating: "#", count: filled).leftAligned(in: width)
+        let percent = String(Int(100 * share)).rightAligned(in: 3)
+        return "[\(bar)] \(percent) %  \(label)"
     }
 }

@@ -65,7 +65,7 @@ package struct Table: Equatable, Sendable {
         var gap = 0
         for (column, width) in columns {
             let cell = row[column]
-            let text = Self.cut(cell.text, to: width)
+            let text = cell.text.truncated(to: width)
             let space = width - text.count
             let (before, after) = alignments[column] == .left ? (0, space) : (space, 0)
             if text.isEmpty {
@@ -77,8 +77,17 @@ package struct Table: Equatable, Sendable {
         }
         return line
     }
+}
 
-    private static func cut(_ text: String, to width: Int) -> String {
-        text.count > width ? text.prefix(max(0, width - 1)) + "…" : text
+extension String {
+    package func leftAligned(in width: Int) -> String { self + padding(to: width) }
+    package func rightAligned(in width: Int) -> String { padding(to: width) + self }
+
+    /// Returns the spaces that the text lacks to fill a column.
+    package func padding(to width: Int) -> String { String(repeating: " ", count: Swift.max(0, width - count)) }
+
+    package func truncated(to width: Int) -> String {
+        if width <= 0 { return "" }
+        return count > width ? prefix(width - 1) + "…" : self
     }
 }

@@ -138,6 +138,8 @@ final class HuntedCluster {
 
     // MARK: Questions that the daemon answers at once
 
+    func status() throws(Failure) -> ClusterStatus { try ControlClient(mesh.layout, waiter).status() }
+
     func messages(after cursor: Int) throws(Failure) -> [NodeMessage] {
         var messages: [NodeMessage] = []
         let stream = try EventStream<MessageEvent>(mesh.layout, waiter, after: cursor, follows: false)
@@ -193,6 +195,8 @@ final class HuntedCluster {
         return line.map { "the last error in its log: \($0)" }
     }
 
+    func logPath(of node: Int) -> String { mesh.layout.logPath(of: NodeName.name(of: node)) }
+
     private func lastLines(of node: String) -> [String] {
         LogFile(of: node, at: mesh.layout.logPath(of: node), timeout: .zero).tail(lines: Self.searchedLogLines)
             .map { relative(String($0.text.prefix(NodeAnswer.maxTextLength))) }
@@ -204,7 +208,7 @@ final class HuntedCluster {
 
     /// Returns the traffic that faults have not reached, and what the programs have used outside the copy.
     func remarks() throws(Failure) -> [String] {
-        let status = try ControlClient(mesh.layout, waiter).status()
+        let status = try self.status()
         return status.unreached + status.caveats + client.remarks + notesOnPower.sorted()
     }
 

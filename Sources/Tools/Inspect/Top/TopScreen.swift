@@ -114,7 +114,7 @@ struct TopScreen {
         let lines = shown.map { row in
             if row != index { return "  " + coloured[row + 1] }
             let plain = "▸ " + tableLines(Style(hasColours: false))[row + 1]
-            return style(.inverse, plain + String(repeating: " ", count: max(0, size.columns - plain.count)))
+            return style(.inverse, plain.leftAligned(in: size.columns))
         }
         return (["  " + coloured[0]] + lines, shown)
     }
@@ -159,36 +159,30 @@ struct TopScreen {
         return [
             Table.Cell(node.name, .strong),
             // Wide enough for most states, so that a change moves no column.
-            Table.Cell(Self.padded(node.state.rawValue, -8), node.state.tone),
+            Table.Cell(node.state.rawValue.leftAligned(in: 8), node.state.tone),
             Table.Cell(node.peers.map { String($0.count) } ?? "-"),
             Table.Cell(state.status.transactionsText(of: node)),
             Self.rate(messages?.received),
             Self.rate(messages?.sent),
             bytes(node.traffic?.total.received),
             bytes(node.traffic?.total.sent),
-            Table.Cell(Self.padded(share.map { ReadableText.decimal($0 * 100, places: 1) + " %" } ?? "-", 7)),
-            Table.Cell(Self.padded(node.memoryBytes.map(ReadableText.byteCount) ?? "-", 8)),
+            Table.Cell((share.map { ReadableText.decimal($0 * 100, places: 1) + " %" } ?? "-").rightAligned(in: 7)),
+            Table.Cell((node.memoryBytes.map(ReadableText.byteCount) ?? "-").rightAligned(in: 8)),
             Table.Cell(String(node.restarts), node.restarts > 0 ? .caution : nil),
-            Table.Cell(Self.padded(node.uptimeSeconds.map(ReadableText.duration) ?? "-", 7)),
+            Table.Cell((node.uptimeSeconds.map(ReadableText.duration) ?? "-").rightAligned(in: 7)),
             Table.Cell(Self.bars(messages?.history ?? [], peak: peak), .cyan),
         ]
     }
 
     /// Returns an empty cell if no node has counts, so that the table leaves the column out.
     private func bytes(_ count: Int?) -> Table.Cell {
-        Table.Cell(hasCounts ? Self.padded(count.map(ReadableText.byteCount) ?? "-", 8) : "")
+        Table.Cell(hasCounts ? (count.map(ReadableText.byteCount) ?? "-").rightAligned(in: 8) : "")
     }
 
     /// Returns messages a second; quiet nodes are faint, so that busy ones are seen.
     private static func rate(_ value: Double?) -> Table.Cell {
         let number = value.map { Int($0.rounded()) }
-        return Table.Cell(padded(number.map(String.init) ?? "-", 5), (number ?? 0) == 0 ? .faint : nil)
-    }
-
-    /// Returns the text with spaces before it, or behind it if the width is negative.
-    private static func padded(_ text: String, _ width: Int) -> String {
-        let spaces = String(repeating: " ", count: max(0, abs(width) - text.count))
-        return width < 0 ? text + spaces : spaces + text
+        return Table.Cell((number.map(String.init) ?? "-").rightAligned(in: 5), (number ?? 0) == 0 ? .faint : nil)
     }
 
     /// Returns a bar for each figure, such as `▁▂▅█`. Only zero has none. Heights grow with the square root, so that quiet
@@ -199,7 +193,7 @@ struct TopScreen {
             guard figure > 0, peak > 0 else { return " " }
             return heights[min(Int((figure / peak).squareRoot() * Double(heights.count)), heights.count - 1)]
         }
-        return padded(String(bars), Activity.historyLength)
+        return String(bars).rightAligned(in: Activity.historyLength)
     }
 
     // MARK: Messages and logs
@@ -362,7 +356,7 @@ enum TopHelp {
         ]
         let left = (rows + columns).map(\.0.count).max() ?? 0
         let text = { (row: (String, String)) in
-            "  " + style(.strong, row.0) + String(repeating: " ", count: left + 2 - row.0.count) + row.1
+            "  " + style(.strong, row.0) + row.0.padding(to: left + 2) + row.1
         }
         return [""] + rows.map(text) + [""] + columns.map(text) + ["", style(.faint, "  any key: back")]
     }

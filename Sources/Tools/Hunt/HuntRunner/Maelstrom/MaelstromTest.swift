@@ -46,7 +46,9 @@ final class MaelstromTest {
     private init(_ setup: TestSetup, _ cluster: HuntedCluster, _ loop: HuntLoop) throws(Failure) {
         (self.setup, self.cluster, self.loop, line) = (setup, cluster, loop, LiveLine(setup.invocation.console))
         watch = try NodeWatch(cluster, setup)
-        result = TestResult(TestRecord(setup.plan.makeWorkload(.plain, setup.workloadOptions), seed: setup.seed))
+        result = TestResult(
+            record: TestRecord(setup.plan.makeWorkload(.plain, setup.workloadOptions), seed: setup.seed)
+        )
         watch.say = { [unowned self] in note($0) }
     }
 
@@ -57,17 +59,17 @@ final class MaelstromTest {
         line.clear()
         watch.finish()
         if let clients { result.record = clients.record }
-        let (folder, logs) = (TestFolder(setup, cluster), TestLogs(cluster, setup))
+        let (folder, logs) = (TestFolder(setup: setup, cluster: cluster), TestLogs(cluster, setup))
         if case .failure(let failure) = played {
             if let path = folder.save(nil, logs).logs { note("the logs so far are in \(path)") }
             throw failure
         }
-        try TestReport(result, setup, logs: logs).print(savingTo: folder)
+        try TestReport(result: result, setup: setup, logs: logs).print(savingTo: folder)
     }
 
     /// Fills in the result, until the verdict stands or a node has made a mistake.
     private func play() throws(Failure) {
-        guard try turn(until: { [watch, cluster] in watch.readyCount == cluster.nodes.count }) else { return }
+        guard try turn(until: { watch.areAllReady }) else { return }
         (origin, result.start) = (MonotonicClock.now(), Timestamp.microsecondsNow())
         let clients = makeClients()
         clients.begin(rate: setup.rate, for: setup.duration)
@@ -89,7 +91,7 @@ final class MaelstromTest {
     private func makeClients() -> TestClients {
         let mesh = cluster.mesh
         let nodes = cluster.nodes.map { number -> TestClients.Target in
-            let log = OpenLog(mesh.layout.logPath(of: NodeName.name(of: number)))
+            let log = OpenLog(cluster.logPath(of: number))
             return (setup.plan.id(of: number), .loopbackIPv4(port: UInt16(mesh.node(number).port)), log)
         }
         let made = TestClients(
@@ -119,7 +121,7 @@ final class MaelstromTest {
     /// Reads from all nodes again and again, until the ``TestEnding`` has a verdict or a node has made a mistake.
     private func readUntilAgreed(with clients: TestClients) throws(Failure) {
         // A node that the last fault has killed has to start first.
-        guard try turn(until: { [watch, cluster] in watch.readyCount == cluster.nodes.count }) else { return }
+        guard try turn(until: { watch.areAllReady }) else { return }
         let healed = MonotonicClock.now()
         let wasBusy = Machine.current?.watchProcessors()
         var loads: [Load] = []
@@ -147,7 +149,7 @@ final class MaelstromTest {
 
     /// Returns whether some node runs, or waits for a processor, at each of several looks.
     private func nodesKeepWorking() throws(Failure) -> Bool {
-        let pids = try ControlClient(cluster.mesh.layout, cluster.waiter).status().nodes.compactMap(\.pid)
+        let pids = try cluster.status().nodes.compactMap(\.pid)
         let isWorking = { (pid: Int) in ProcessTree.threads(under: Int32(clamping: pid)).contains { $0.state == "R" } }
         for _ in 0..<Self.looksAtWork {
             guard pids.contains(where: isWorking), try wait(until: MonotonicClock.now() + Self.pauseBetweenLooks) else {

@@ -43,7 +43,7 @@ final class NodeWatch: EventSource {
     /// Receives warnings, and the lines of the logs if the user wants them.
     var say: (String) -> Void = { _ in }
 
-    var readyCount: Int { ready.count }
+    var areAllReady: Bool { ready.count == cluster.nodes.count }
 
     init(_ cluster: HuntedCluster, _ setup: TestSetup) throws(Failure) {
         (self.cluster, self.setup) = (cluster, setup)
@@ -53,9 +53,7 @@ final class NodeWatch: EventSource {
         // The stream has read the first events together with its head.
         cluster.loop.schedule(after: .zero) { [weak self] in self?.ready(.readable) }
         guard setup.invocation.arguments.has(TestSetup.logs) else { return }
-        logs = cluster.nodes.map {
-            LogFile(of: setup.plan.id(of: $0), at: cluster.mesh.layout.logPath(of: NodeName.name(of: $0)))
-        }
+        logs = cluster.nodes.map { LogFile(of: setup.plan.id(of: $0), at: cluster.logPath(of: $0)) }
         timer.set(after: .zero)
     }
 
@@ -97,7 +95,7 @@ final class NodeWatch: EventSource {
         if let mistake = event.mistake {
             return Mishap(node: node, text: "\(node) \(mistake.problem)", advice: mistake.advice)
         }
-        let status = try ControlClient(cluster.mesh.layout, cluster.waiter).status().nodes.first { $0.name == name }
+        let status = try cluster.status().nodes.first { $0.name == name }
         guard let reason = event.crash else {
             let advice =
                 "A script needs a first line such as #!/usr/bin/env python3. A compiled program has to be built for this machine"

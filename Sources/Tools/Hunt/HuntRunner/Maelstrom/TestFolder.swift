@@ -22,12 +22,8 @@ struct TestFolder {
         var page: String?
     }
 
-    private let setup: TestSetup
-    private let cluster: HuntedCluster
-
-    init(_ setup: TestSetup, _ cluster: HuntedCluster) {
-        (self.setup, self.cluster) = (setup, cluster)
-    }
+    let setup: TestSetup
+    let cluster: HuntedCluster
 
     /// - Parameter result: nil if the test was interrupted. Then only the logs are saved.
     func save(_ result: TestResult?, _ logs: TestLogs) -> Saved {
@@ -37,16 +33,9 @@ struct TestFolder {
             try reporting(copyLogs(to: "\(folder)/node-logs"))
             saved.logs = "\(shown)/node-logs"
             guard let result else { return saved }
-            try reporting(
-                File.create(
-                    "\(folder)/\(Self.history)",
-                    with: result.history.json(
-                        keep: result.record.workload.checker.name,
-                        breach: result.breach,
-                        renaming: setup.renamed
-                    ).bytes()
-                )
-            )
+            let keep = result.record.workload.checker.name
+            let history = result.history.json(keep: keep, breach: result.breach, renaming: setup.renamed)
+            try reporting(File.create("\(folder)/\(Self.history)", with: history.bytes()))
             saved.history = "\(shown)/\(Self.history)"
             guard let breach = result.breach else { return saved }
             let page = try TestPage(result, breach, setup, logs).document(cluster)
@@ -78,7 +67,7 @@ struct TestFolder {
     private func copyLogs(to folder: String) throws(SystemCallError) {
         var timeout = Self.rotationTimeout
         for node in cluster.nodes {
-            let (log, id) = (cluster.mesh.layout.logPath(of: NodeName.name(of: node)), setup.plan.id(of: node))
+            let (log, id) = (cluster.logPath(of: node), setup.plan.id(of: node))
             if try !LogCopy.make(of: log, at: "\(folder)/\(id).log", deadline: MonotonicClock.now() + timeout) {
                 // A program that locks its own log does so in every node.
                 timeout = .zero

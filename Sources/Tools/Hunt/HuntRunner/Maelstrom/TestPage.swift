@@ -73,7 +73,7 @@ struct TestPage {
             "command": .string(setup.again),
             "history": history.json(keep: checker.name, breach: breach, renaming: setup.renamed),
         ])
-        var status = try ControlClient(cluster.mesh.layout, cluster.waiter).status()
+        var status = try cluster.status()
         for index in status.nodes.indices { status.nodes[index].name = setup.plan.id(of: status.nodes[index].number) }
         return run.document(status, configuration: nil, savedAt: .now())
     }

@@ -16,15 +16,11 @@ struct TestReport {
         ("median", 0.5), ("95 %", 0.95), ("99 %", 0.99), ("maximum", 1),
     ]
 
-    private let result: TestResult
-    private let setup: TestSetup
-    private let logs: TestLogs
+    let result: TestResult
+    let setup: TestSetup
+    let logs: TestLogs
     private var console: Console { setup.invocation.console }
     private var style: Style { console.style }
-
-    init(_ result: TestResult, _ setup: TestSetup, logs: TestLogs) {
-        (self.result, self.setup, self.logs) = (result, setup, logs)
-    }
 
     /// Prints the verdict before it saves the files, which may be large.
     func print(savingTo folder: TestFolder) throws(Failure) {
@@ -38,13 +34,9 @@ struct TestReport {
         if wantsJSON {
             try console.print(json(saved))
         } else {
-            let again = isValid == true ? [] : [("again", setup.again)]
-            try console.print(
-                ((isValid == true ? [] : [""])
-                    + table(
-                        (saved.page.map { [("see it", $0)] } ?? []) + (saved.logs.map { [("logs", $0)] } ?? []) + again
-                    )).joined(separator: "\n")
-            )
+            let again = isValid == true ? nil : setup.again
+            let rows = table([("see it", saved.page), ("logs", saved.logs), ("again", again)])
+            try console.print(((isValid == true ? [] : [""]) + rows).joined(separator: "\n"))
         }
         if isValid != true { throw Failure.silent(isValid == nil ? .unknown : .failed) }
     }
@@ -142,7 +134,7 @@ struct TestReport {
     }
 
     private func row(_ text: String, at time: Duration?) -> String {
-        style(.faint, Self.padded(time.map(Self.label) ?? "", to: 11)) + "  " + text
+        style(.faint, (time.map(Self.label) ?? "").rightAligned(in: 11)) + "  " + text
     }
 
     /// A long set is cut off, so the text says what it has of the value that the breach is about.
@@ -175,11 +167,10 @@ struct TestReport {
     // MARK: The figures
 
     private var figures: [String] {
-        let rows = [
+        table([
             ("requests", requests), ("messages", messages), ("stable latency", latencies), ("faults", faults),
             ("agreement", agreement), ("arguments", programArguments),
-        ]
-        return table(rows.compactMap { name, text in text.map { (name, $0) } })
+        ])
     }
 
     private var requests: String {
@@ -237,23 +228,23 @@ struct TestReport {
         return words.isEmpty ? nil : Self.clipped(words.joined(separator: " ")) + " (passed to your program)"
     }
 
-    private func table(_ rows: [(String, String)]) -> [String] {
-        rows.map { "  " + style(.faint, $0 + String(repeating: " ", count: 16 - $0.count)) + $1 }
+    /// Leaves out the rows without a text.
+    private func table(_ rows: [(String, String?)]) -> [String] {
+        rows.compactMap { name, text in text.map { "  " + style(.faint, name.leftAligned(in: 16)) + $0 } }
     }
 
     // MARK: JSON
 
     private func json(_ saved: TestFolder.Saved) -> JSONValue {
-        let tallies = result.record.tallies.sorted { $0.key < $1.key }.map { type, tally in
-            JSONObject.Member(
-                key: type,
-                value: [
-                    "count": .integer(tally.requests), "succeeded": .integer(tally.successes),
-                    "unanswered": .integer(tally.unanswered),
-                ]
-            )
+        var tallies = JSONObject()
+        for (type, tally) in result.record.tallies.sorted(by: { $0.key < $1.key }) {
+            tallies[type] = [
+                "count": .integer(tally.requests), "succeeded": .integer(tally.successes),
+                "unanswered": .integer(tally.unanswered),
+            ]
         }
         let latencies = isValid == true ? result.record.latencies?.sorted ?? [] : []
+        let perRequest = result.messagesPerRequest.map { ($0 * 100).rounded() / 100 }
         let quantile = { JSONValue.optional(latencies.quantile($0)?.seconds, JSONValue.seconds) }
         let text = { JSONValue.optional($0, JSONValue.string) }
         return [
@@ -264,10 +255,8 @@ struct TestReport {
             "witnesses": .array(result.shownWitnesses.map { $0.json() }),
             "workload": .string(setup.plan.workload.rawValue),
             "seed": .integer(setup.seed), "seconds": .seconds(result.duration.seconds),
-            "requests": .object(JSONObject(uniqueMembers: tallies)), "messages": .integer(result.ending.messages),
-            "messages_per_request": result.messagesPerRequest.flatMap { JSONNumber(($0 * 100).rounded() / 100) }.map(
-                JSONValue.number
-            ) ?? .null,
+            "requests": .object(tallies), "messages": .integer(result.ending.messages),
+            "messages_per_request": .optional(perRequest, JSONValue.decimal),
             "stable_latency_seconds": latencies.isEmpty
                 ? .null : ["median": quantile(0.5), "p95": quantile(0.95), "p99": quantile(0.99), "max": quantile(1)],
             "faults": .strings(result.history.faults.map { setup.renamed($0.active.beginning) }),
@@ -290,8 +279,4 @@ struct TestReport {
     }
 
     private static func label(_ time: Duration) -> String { ReadableText.decimal(time.seconds, places: 3) + " s" }
-
-    private static func padded(_ text: String, to width: Int) -> String {
-        String(repeating: " ", count: max(0, width - text.count)) + text
-    }
 }

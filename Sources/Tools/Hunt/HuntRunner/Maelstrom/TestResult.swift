@@ -15,10 +15,6 @@ struct TestResult {
     /// How long they asked.
     var duration = Duration.zero
 
-    init(_ record: TestRecord) {
-        self.record = record
-    }
-
     var history: History { record.history }
     var breach: Breach? { mishap == nil ? ending.verdict.breach : nil }
 
@@ -44,11 +40,7 @@ struct TestLogs {
     private let paths: [String: String]
 
     init(_ cluster: HuntedCluster, _ setup: TestSetup) {
-        paths = Dictionary(
-            uniqueKeysWithValues: cluster.nodes.map {
-                (setup.plan.id(of: $0), cluster.mesh.layout.logPath(of: NodeName.name(of: $0)))
-            }
-        )
+        paths = Dictionary(uniqueKeysWithValues: cluster.nodes.map { (setup.plan.id(of: $0), cluster.logPath(of: $0)) })
     }
 
     func tail(of node: String, lines count: Int) -> [LogLine] {

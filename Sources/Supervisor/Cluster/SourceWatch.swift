@@ -23,11 +23,7 @@ package struct SourceWatch {
     /// - Throws: if there is nothing to watch.
     package init(_ layout: Layout) throws(Failure) {
         self.layout = layout
-        do {
-            plan = try ClusterPlan.load(layout)
-        } catch {
-            throw Failure(error)
-        }
+        plan = try layout.loadPlan()
         watch = try reporting(FileWatch())
         files = try scan()
         if files.isEmpty {

@@ -1,5 +1,6 @@
 import Basics
 import CommandKit
+import ControlAPI
 import JSON
 import Posix
 
@@ -190,14 +191,14 @@ struct BroadcastReport {
         let rounded = { (value: Double) in JSONValue.decimal((value * 1_000).rounded() / 1_000) }
         return [
             "nodes": .array(nodes.map(JSONValue.string)), "watched": .array(watched.map(JSONValue.string)),
-            "from": .array(sources.map(JSONValue.string)), "rate": load.rate.map(JSONValue.count) ?? .null,
-            "seconds": .count(load.seconds), "size": .count(load.size), "sent": .count(ledger.sentCount),
-            "stored_on_all": .count(ledger.completeCount), "per_second": rounded(perSecond),
+            "from": .array(sources.map(JSONValue.string)), "rate": .optional(load.rate, JSONValue.integer),
+            "seconds": .integer(load.seconds), "size": .integer(load.size), "sent": .integer(ledger.sentCount),
+            "stored_on_all": .integer(ledger.completeCount), "per_second": rounded(perSecond),
             "success_milliseconds": LatencyQuantiles(ledger.successLatencies)?.json ?? .null,
             "all_nodes_milliseconds": LatencyQuantiles(ledger.broadcastLatencies)?.json ?? .null,
             "messages_per_transaction": messagesPerTransaction.map(rounded) ?? .null,
-            "lost": .count(ledger.lostCount), "duplicated": .count(ledger.duplicateCount),
-            "refused": .count(ledger.rejectedCount), "not_answered": .count(ledger.unansweredCount),
+            "lost": .integer(ledger.lostCount), "duplicated": .integer(ledger.duplicateCount),
+            "refused": .integer(ledger.rejectedCount), "not_answered": .integer(ledger.unansweredCount),
         ]
     }
 }

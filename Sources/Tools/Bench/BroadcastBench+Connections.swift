@@ -43,8 +43,6 @@ extension BroadcastBench: ConnectionDelegate {
         }
     }
 
-    package func drained(_ connection: Connection) {}
-
     /// Redials a node, which may have been restarted.
     package func ended(_ connection: Connection, _ end: ConnectionEnd) {
         switch purposes.removeValue(forKey: connection.id) {

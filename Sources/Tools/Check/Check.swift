@@ -139,7 +139,8 @@ enum Check {
         do throws(Failure) {
             _ = try start.start()
             let client = try ControlClient(mesh.layout, DaemonWaiter(invocation, mesh.layout, interruption))
-            result = .success(try MeshCheck(mesh, client, until: invocation.deadline, report: report).run(rules))
+            let check = MeshCheck(mesh: mesh, client: client, deadline: invocation.deadline, report: report)
+            result = .success(try check.run(rules))
             for caveat in try client.status().caveats { invocation.console.note(caveat) }
         } catch {
             result = .failure(error)

@@ -14,25 +14,11 @@ struct MeshCheck {
     /// characters.
     private static let maxLogLineLength = 200
 
-    private let mesh: TemporaryMesh
-    private let client: ControlClient
-    private let deadline: Instant?
-    private let report: (Rule) -> Void
-
-    /// - Parameters:
-    ///   - deadline: nil for none.
-    ///   - report: called before each rule.
-    init(
-        _ mesh: TemporaryMesh,
-        _ client: ControlClient,
-        until deadline: Instant?,
-        report: @escaping (Rule) -> Void
-    ) {
-        self.mesh = mesh
-        self.client = client
-        self.deadline = deadline
-        self.report = report
-    }
+    let mesh: TemporaryMesh
+    let client: ControlClient
+    let deadline: Instant?
+    /// Called before each rule.
+    let report: (Rule) -> Void
 
     /// Returns the verdicts in the order of the rules' numbers.
     func run(_ rules: [Rule]) throws(Failure) -> [Verdict] {

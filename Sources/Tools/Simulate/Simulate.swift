@@ -97,20 +97,11 @@ enum Simulate {
             }
         } catch {
             let failure = Failure(.failed, "seed \(seed): \(error)", advice: "Repeat the run with: \(command)")
-            if let file { try save(run, to: file, command, failure) }
+            _ = try file?.write(SimulatedRun(run, failure: failure.message).document(command: command))
             throw failure
         }
-        if let file, isLast { try save(run, to: file, command) }
+        if isLast { _ = try file?.write(SimulatedRun(run, failure: nil).document(command: command)) }
         return run.report
-    }
-
-    private static func save(
-        _ run: SimulationRun,
-        to file: RunFile,
-        _ command: String,
-        _ failure: Failure? = nil
-    ) throws(Failure) {
-        _ = try file.write(SimulatedRun(run, failure: failure?.message).document(command: command))
     }
 }
 

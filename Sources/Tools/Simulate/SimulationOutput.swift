@@ -1,5 +1,6 @@
 import Basics
 import CommandKit
+import ControlAPI
 import JSON
 import Posix
 import Simulation
@@ -130,13 +131,13 @@ struct SimulationSummary {
     private var json: JSONValue {
         [
             "schema": 1,
-            "runs": .count(runs),
-            "transactions": .count(transactions),
-            "deliveries": .count(deliveries),
-            "copies": .count(copies),
-            "events": .count(steps),
+            "runs": .integer(runs),
+            "transactions": .integer(transactions),
+            "deliveries": .integer(deliveries),
+            "copies": .integer(copies),
+            "events": .integer(steps),
             "settlement_most": [
-                "seconds": .seconds(longestConvergence), "seed": .count(Int(truncatingIfNeeded: slowestSeed)),
+                "seconds": .seconds(longestConvergence), "seed": .integer(Int(truncatingIfNeeded: slowestSeed)),
             ],
         ]
     }
@@ -147,39 +148,39 @@ extension SimulationReport {
     var json: JSONValue {
         [
             "schema": 1,
-            "seed": .count(Int(truncatingIfNeeded: seed)),
+            "seed": .integer(Int(truncatingIfNeeded: seed)),
             "fingerprint": .string("\(fingerprint)"),
-            "nodes": .count(nodes),
-            "links": .count(links),
-            "dials": .count(dials),
+            "nodes": .integer(nodes),
+            "links": .integer(links),
+            "dials": .integer(dials),
             "formation_seconds": formation.map(JSONValue.seconds) ?? .null,
-            "transactions": .count(transactions),
-            "on_all_nodes": .count(everywhere),
-            "forgotten": .count(forgotten),
-            "deliveries": .count(deliveries),
+            "transactions": .integer(transactions),
+            "on_all_nodes": .integer(everywhere),
+            "forgotten": .integer(forgotten),
+            "deliveries": .integer(deliveries),
             "copies_per_delivery": copiesPerDelivery.map(JSONValue.decimal) ?? .null,
             "half_seconds": half.map(\.json) ?? .null,
             "most_seconds": ninetyNinePercent.map(\.json) ?? .null,
             "all_seconds": all.map(\.json) ?? .null,
-            "last_hop": ["mean": .decimal(meanLastHop), "most": .count(longestLastHop)],
-            "bytes_per_node": ["mean": .count(meanBytes), "most": .count(peakBytes)],
+            "last_hop": ["mean": .decimal(meanLastHop), "most": .integer(longestLastHop)],
+            "bytes_per_node": ["mean": .integer(meanBytes), "most": .integer(peakBytes)],
             "messages": messages,
             "settlement_seconds": .seconds(convergenceTime),
             "simulated_seconds": .seconds(length),
-            "events": .count(steps),
+            "events": .integer(steps),
         ]
     }
 
     private var messages: JSONValue {
         [
-            "transactions": .count(traffic.copiesToNatives),
-            "handshakes": .count(traffic.handshakes),
-            "digests": .count(traffic.digests),
-            "reconciliation": .count(traffic.reconciliationMessages),
-            "other": .count(traffic.otherMessages),
-            "lost": .count(traffic.lost),
-            "duplicated": .count(traffic.duplicated),
-            "reordered": .count(traffic.reordered),
+            "transactions": .integer(traffic.copiesToNatives),
+            "handshakes": .integer(traffic.handshakes),
+            "digests": .integer(traffic.digests),
+            "reconciliation": .integer(traffic.reconciliationMessages),
+            "other": .integer(traffic.otherMessages),
+            "lost": .integer(traffic.lost),
+            "duplicated": .integer(traffic.duplicated),
+            "reordered": .integer(traffic.reordered),
         ]
     }
 }

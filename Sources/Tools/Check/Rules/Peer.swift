@@ -247,8 +247,6 @@ extension NodeCheck: ConnectionDelegate {
         }
     }
 
-    package func drained(_ connection: Connection) {}
-
     package func ponged(_ connection: Connection) {
         clients[connection.id]?.pongCount += 1
     }

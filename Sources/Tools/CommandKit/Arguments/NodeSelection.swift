@@ -65,17 +65,13 @@ package enum NodeSelection: Equatable, Sendable {
 
     /// Returns the digits on both sides of a range; nil if the text is none.
     private static func ends(of text: String) -> (first: String, last: String)? {
-        let rest = withoutPrefix(text[...])
+        let rest = text.trimmingPrefix("node-")
         let first = rest.prefix(while: isDigit)
         let separated = rest[first.endIndex...]
         guard let separator = ["..", "-"].first(where: separated.hasPrefix) else { return nil }
-        let last = withoutPrefix(separated.dropFirst(separator.count))
+        let last = separated.dropFirst(separator.count).trimmingPrefix("node-")
         guard !first.isEmpty, !last.isEmpty, last.allSatisfy(isDigit) else { return nil }
         return (String(first), String(last))
-    }
-
-    private static func withoutPrefix(_ text: Substring) -> Substring {
-        text.hasPrefix("node-") ? text.dropFirst(5) : text
     }
 
     private static func isDigit(_ character: Character) -> Bool { ("0"..."9").contains(character) }

@@ -21,10 +21,10 @@ struct SpreadReport {
     /// A node in the tree.
     private struct Row: Equatable {
         /// The lines that lead to the node.
-        let branches: String
+        var branches = ""
         let node: String
         /// Nil if the node has no way that is known.
-        let step: TransactionSpread.Step?
+        var step: TransactionSpread.Step?
         var remark = ""
     }
 
@@ -58,8 +58,6 @@ struct SpreadReport {
 
     // MARK: Text
 
-    func lines(_ console: Console) -> [String] { lines(console.style, width: console.width) }
-
     /// - Parameter width: the most characters in a line; nil for no limit.
     func lines(_ style: Style, width: Int?) -> [String] {
         let rows = rows
@@ -81,30 +79,20 @@ struct SpreadReport {
     }
 
     private var rows: [Row] {
-        var rows = [Row(branches: "", node: spread.origin, step: nil)]
+        var rows = [Row(node: spread.origin)]
         var children = Dictionary(grouping: steps, by: \.from)
         appendRows(below: spread.origin, indent: "", &children, to: &rows)
         // If messages are missing, some nodes got the transaction from a node that nobody saw getting it.
         while let first = steps.first(where: { children[$0.from] != nil }) {
-            rows.append(Row(branches: "", node: first.from, step: nil, remark: "from an unknown node"))
+            rows.append(Row(node: first.from, remark: "from an unknown node"))
             appendRows(below: first.from, indent: "", &children, to: &rows)
         }
         let shown = Set(rows.map(\.node))
-        rows += unseen.filter { !shown.contains($0) }.map {
-            Row(
-                branches: "",
-                node: $0,
-                step: nil,
-                remark: spread.steps.isEmpty ? "had it before" : "has it; no message was seen"
-            )
-        }
-        rows += lacking.filter { !shown.contains($0) }.map {
-            Row(branches: "", node: $0, step: nil, remark: "lacks it")
-        }
-        rows += reach.others.filter { !shown.contains($0.name) }.map {
-            Row(branches: "", node: $0.name, step: nil, remark: $0.reason)
-        }
-        return rows
+        let remark = spread.steps.isEmpty ? "had it before" : "has it; no message was seen"
+        var others = unseen.map { Row(node: $0, remark: remark) }
+        others += lacking.map { Row(node: $0, remark: "lacks it") }
+        others += reach.others.map { Row(node: $0.name, remark: $0.reason) }
+        return rows + others.filter { !shown.contains($0.node) }
     }
 
     private func appendRows(

@@ -37,7 +37,8 @@ enum Trace {
         if invocation.wantsJSON {
             try invocation.console.print(report.json)
         } else {
-            try invocation.console.print(report.lines(invocation.console).joined(separator: "\n"))
+            let console = invocation.console
+            try console.print(report.lines(console.style, width: console.width).joined(separator: "\n"))
         }
         if let failure = report.failure { throw failure }
     }

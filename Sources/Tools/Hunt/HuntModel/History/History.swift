@@ -25,8 +25,8 @@ package struct History: Sendable {
             return PastFault(measured, time: time, hadEffect: hadEffect)
         }
 
-        var kind: Fault.Kind { active.fault.kind }
-        var length: Duration { time.upperBound - time.lowerBound }
+        package var kind: Fault.Kind { active.fault.kind }
+        package var length: Duration { time.upperBound - time.lowerBound }
     }
 
     /// An exit of a node that the story has not asked for.

@@ -101,7 +101,7 @@ struct TestReport {
         let witnesses = result.shownWitnesses.sorted { $0.began < $1.began }
         let faults = result.history.faults.filter { fault in
             witnesses.contains { $0.time.overlaps(fault.time) }
-                || fault.active.fault.kind.kills && witnesses.contains { fault.time.lowerBound < $0.began }
+                || fault.kind.kills && witnesses.contains { fault.time.lowerBound < $0.began }
         }
         let groups =
             faults.suffix(Self.maxFaults).map {
@@ -203,15 +203,14 @@ struct TestReport {
 
     private var faults: String? {
         if setup.nemesis.kinds.isEmpty { return nil }
-        let kinds: [(Fault.Kind, String)] = [(.cut, "partition"), (.kill, "kill"), (.pause, "pause")]
-        let counted = kinds.compactMap { kind, noun -> String? in
-            let all = result.history.faults.filter { $0.active.fault.kind == kind }
+        let counted = Nemesis.Kind.allCases.compactMap { kind -> String? in
+            let all = result.history.faults.filter { $0.kind == kind.fault }
             let idle = all.count { !$0.hadEffect }
-            let length = all.reduce(Duration.zero) { $0 + $1.time.upperBound - $1.time.lowerBound }
+            let length = all.reduce(Duration.zero) { $0 + $1.length }
             let remark =
                 idle == 0 ? "" : idle == all.count ? " (no message tried to cross)" : " (\(idle) had no effect)"
             return all.isEmpty
-                ? nil : "\(ReadableText.count(all.count, noun)) for \(ReadableText.span(length))\(remark)"
+                ? nil : "\(ReadableText.count(all.count, kind.rawValue)) for \(ReadableText.span(length))\(remark)"
         }
         return counted.isEmpty
             ? "none" + (setup.cluster.nodes == 1 ? ": one node has no links" : "") : counted.joined(separator: ", ")

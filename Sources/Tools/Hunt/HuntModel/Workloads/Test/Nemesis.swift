@@ -4,6 +4,8 @@ import Basics
 package struct Nemesis: Sendable {
     package enum Kind: String, CaseIterable, Sendable {
         case partition, kill, pause
+
+        package var fault: Fault.Kind { self == .partition ? .cut : self == .kill ? .kill : .pause }
     }
 
     package var kinds: [Kind] = []
@@ -39,11 +41,6 @@ package struct Nemesis: Sendable {
     ) -> Fault {
         let size = kind == .partition ? max(1, [1, nodes / 3, nodes / 2][Int.random(in: 0...2, using: &random)]) : 1
         let roles = (1...nodes).shuffled(using: &random).prefix(size).sorted().map(Role.node)
-        return Fault(
-            kind: kind == .partition ? .cut : kind == .kill ? .kill : .pause,
-            at: time,
-            length: length,
-            roles: roles
-        )
+        return Fault(kind: kind.fault, at: time, length: length, roles: roles)
     }
 }

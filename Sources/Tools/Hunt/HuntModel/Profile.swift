@@ -143,7 +143,7 @@ package struct Profile: Sendable {
         let areSingledOut = !Set(wantedKinds).isSuperset(of: Fault.Kind.usual)
         var untried = Dictionary(grouping: wantedKinds.filter { areSingledOut || !$0.needsDatagrams }, by: reason)
         if areSingledOut, census.contestedTypes.isEmpty, kinds.contains(.race), Set(kinds).count > 1 {
-            untried["no type of message is sent by several nodes"] = [.race]
+            untried["no type of message has been sent by several nodes so far"] = [.race]
         }
         return untried.compactMap { reason, kinds in
             reason.map { "not tried: \(kinds.map(\.name).joined(separator: ", ")) (\($0))" }

@@ -44,6 +44,8 @@ package enum Strategy: String, CaseIterable, Sendable {
     case patient
     /// One fault lasts three times as long.
     case longer
+    /// A fault that affects a share of the messages affects all.
+    case certain
 
     // MARK: Taking small steps
 

@@ -31,7 +31,6 @@ final class ClusterPool {
     func cluster(besides lives: [Life]) throws(Failure) -> HuntedCluster {
         if let free = clusters.first(where: { cluster in !lives.contains { $0.cluster === cluster } }) { return free }
         let cluster = try HuntedCluster(setup, like: clusters.first, loop)
-        for warning in cluster.mesh.warnings where clusters.isEmpty { setup.invocation.console.note(warning) }
         clusters.append(cluster)
         try cluster.start()
         return cluster

@@ -18,7 +18,7 @@ extension Hunt {
             }
             if let omitted = setup.plan.omission(from: setup.kinds) { report.notes.append("not tried: \(omitted)") }
             if hunter.profile.kinds.isEmpty {
-                let lines = ["none of the faults is possible"] + hunter.profile.notesOnUntriedKinds
+                let lines = ["none of the faults is possible"] + report.notes + hunter.profile.notesOnUntriedKinds
                 throw Failure(.configuration, lines.joined(separator: "\n"))
             }
             while let (life, evidence) = try firstBreach(hunter, until: .seconds(seconds)) {

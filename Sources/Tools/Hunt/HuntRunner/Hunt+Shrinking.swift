@@ -30,7 +30,7 @@ extension Hunt {
         return true
     }
 
-    /// Keeps the best story so far in the file and in the report, so that Ctrl-C loses nothing.
+    /// Keeps the story that was printed, or until then the best one, in the file and in the report. So Ctrl-C loses nothing.
     private func shrink(_ first: Life, _ original: Evidence, in file: StoryFile, _ hunter: Hunter) throws(Failure) {
         let start = MonotonicClock.now()
         let lull = first.settling.longestLull
@@ -60,9 +60,13 @@ extension Hunt {
         } wants: { attempt throws(Failure) in
             shrinker.advance(to: MonotonicClock.now() - start)
             if told == nil, shrinker.isTimeToTell {
+                try keep(shrinker.best)
                 try tell(shrinker.best)
                 let grace = hunter.isSuspectPending ? ", and a minute of grace in case the nodes are only slow" : ""
-                try print("  still running: the repeats\(grace). Ctrl-C keeps the story")
+                let wait =
+                    report.needsWholeWait
+                    ? " with the whole \(ReadableText.trimmed(hunter.profile.settle.seconds)) s to settle" : ""
+                try print("  still running: the repeats\(wait)\(grace)")
             }
             return shrinker.wants(attempt)
         } ended: { life throws(Failure) in
@@ -70,13 +74,18 @@ extension Hunt {
                 evidence[place] = try Evidence(of: breach, in: life, setup)
                 if saved == place { saved = nil }
             }
-            try keep(shrinker.best)
+            try keep(told ?? shrinker.best)
         }
         if hunter.isSuspectCleared { return }
         try keep(shrinker.result)
+        if shrinker.result != shrinker.best {
+            return try print(
+                "  with the whole time to settle the shorter story keeps the promise, so the first one stays"
+            )
+        }
         if told != shrinker.result { try tell(shrinker.result) }
         let result = shrinker.candidates[shrinker.result]
-        let limit = result.trial.lives < Shrinker.repetitions ? "; there was no time for more repeats" : ""
+        let limit = result.repetitions.lives < Shrinker.repetitions ? "; there was no time for more repeats" : ""
         note("shrunk by", result.strategies)
         try print("  breaks it \(result.trial.breaches) of \(result.trial.lives) times\(limit)")
     }

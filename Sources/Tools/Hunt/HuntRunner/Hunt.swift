@@ -142,8 +142,7 @@ final class Hunt {
     }
 
     func tell(_ note: String) {
-        line.clear()
-        invocation.console.note(note)
+        line.note(note)
         report.printedNotes.append(note)
     }
 

@@ -15,29 +15,29 @@ final class Hunter {
     private var suspect: Life?
     /// Lives that were cancelled before their stories began, the oldest first. Their starts serve other stories.
     private var spares: [Life] = []
+    private let line: ProgressLine
     private let loop: HuntLoop
     private let pool: ClusterPool
     private var hasNotedCopy = false
 
     /// Calls `body` with a hunter, whose clusters are gone afterwards in any case.
-    static func with<Value>(_ setup: HuntSetup, _ line: ProgressLine, _ body: (Hunter) throws(Failure) -> Value)
-        throws(Failure) -> Value
+    static func with(_ setup: HuntSetup, _ line: ProgressLine, _ body: (Hunter) throws(Failure) -> Void)
+        throws(Failure)
     {
-        let hunter = try Hunter(setup)
+        let hunter = try Hunter(setup, line)
         hunter.loop.everySecond(line.refresh)
         let result = Result { () throws(Failure) in
-            let notes = try hunter.calibrate()
-            line.clear()
-            notes.forEach(setup.invocation.console.note)
-            return try body(hunter)
+            try hunter.calibrate()
+            try body(hunter)
         }
         hunter.suspect?.end()
         hunter.endSpares()
         try hunter.pool.end()
-        return try result.get()
+        try result.get()
     }
 
-    private init(_ setup: HuntSetup) throws(Failure) {
+    private init(_ setup: HuntSetup, _ line: ProgressLine) throws(Failure) {
+        self.line = line
         self.setup = setup
         profile = setup.profile
         generator = StoryGenerator(seed: setup.seed)
@@ -46,16 +46,17 @@ final class Hunter {
     }
 
     /// Finds out in one cluster, without faults, how the program behaves, how fast it is, and which faults are possible.
-    /// Returns the notes for the user.
-    private func calibrate() throws(Failure) -> [String] {
+    private func calibrate() throws(Failure) {
         let plan = setup.plan
         let cluster = try pool.cluster(besides: [])
+        cluster.mesh.warnings.forEach(line.note)
         let surveyed = Result { () throws(Failure) in try Survey(of: cluster, profile, loop) }
         if case .failure(let failure) = surveyed { try checkForRefusedWrite(in: cluster, after: failure.message) }
         let survey = try surveyed.get()
         profile = survey.findings.profile
         for kind in Set(setup.kinds + [.hold]) { profile.obstacles[kind] = try cluster.obstacle(to: kind) }
-        // This life notices if the survey's writes have survived the reset.
+        // This life notices if the survey's writes have survived the reset. Only the verdict of a command matters here, so
+        // other checkers get the short waits of a probe.
         let story = Story(nodes: profile.nodes, requests: [ClientRequest(at: 0, value: "v1", node: .node(1))])
         var attempt: Attempt? = Attempt(story, for: plan.keep.needs.command == nil ? .probe(candidate: 0) : .search)
         try run { _ in
@@ -75,7 +76,7 @@ final class Hunter {
             profile.requestTime = life.history.shortestRequest
         }
         remarks = survey.findings.notes
-        return try survey.findings.notes + newRemarks()
+        for note in try survey.findings.notes + newRemarks() { line.note(note) }
     }
 
     /// Returns what the copies have noticed since the last call: traffic that faults do not reach, and services of the
@@ -102,6 +103,8 @@ final class Hunter {
         ended: (Life) throws(Failure) -> Void
     ) throws(Failure) {
         var running: [Life] = []
+        // The other callers ask for a life again by themselves if its cluster has failed to start.
+        var postponed: [Attempt] = []
         defer { running.forEach(cancel) }
         while !isSuspectCleared {
             for life in running where try !wants(life.attempt) {
@@ -111,12 +114,15 @@ final class Hunter {
             if let index = running.firstIndex(where: { $0.result != nil }) {
                 let life = running.remove(at: index)
                 life.end()
-                if excuseFailedStart(of: life, beside: running.count) { continue }
+                if excuseFailedStart(of: life, beside: running.count) {
+                    if life.attempt.purpose == .search { postponed.append(life.attempt) }
+                    continue
+                }
                 try learn(from: life)
                 try ended(life)
             } else if !spares.isEmpty
                 || pool.crowd.admits(beside: running.map(\.member), areSlow: profile.isSlow),
-                let attempt = next(running.map(\.attempt))
+                let attempt = postponed.popLast() ?? next(running.map(\.attempt))
             {
                 running.append(try begin(attempt, beside: running))
             } else if running.isEmpty {
@@ -161,7 +167,7 @@ final class Hunter {
         guard pool.crowd.startFailed(beside: others) else { return false }
         let reason = ReadableText.onOneLine(failure.message.replacing("\n", with: "; "))
         let remedy = others > 0 ? ", with \(ReadableText.count(pool.crowd.width, "cluster")) at a time" : ""
-        setup.invocation.console.note("starting a life again\(remedy): \(reason)")
+        line.note("starting a life again\(remedy): \(reason)")
         return true
     }
 
@@ -187,7 +193,7 @@ final class Hunter {
             return
         }
         hasNotedCopy = true
-        setup.invocation.console.note(note)
+        line.note(note)
     }
 
     // MARK: Slow is not broken

@@ -28,6 +28,11 @@ final class ProgressLine {
         lastOutput = MonotonicClock.now()
     }
 
+    func note(_ text: String) {
+        clear()
+        console.note(text)
+    }
+
     /// Makes room for other output.
     func clear() {
         live.clear()

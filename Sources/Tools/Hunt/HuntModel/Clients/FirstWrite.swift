@@ -112,8 +112,10 @@ package struct FirstWrite: Sendable {
         life.earlier.remove(latestValue)
         (life.calls, life.after) = ([write], reads)
         let answered = reads.filter(\.isAcknowledged)
-        if keep.needs.finalReads, let empty = answered.first(where: \.answer.values.isEmpty) {
-            return ("a read does not show the write that \(write.node) has acknowledged", empty)
+        // A register that shows an earlier attempt may be linearizable, but then the story would begin with a lagging node.
+        let earlier = keep.needs.writes == .replace ? life.earlier : []
+        if keep.needs.finalReads, let behind = answered.first(where: { earlier.isSuperset(of: $0.answer.values) }) {
+            return ("a read does not show the write that \(write.node) has acknowledged", behind)
         }
         switch keep.verdict(on: Observation(life)) {
         case .kept: return nil

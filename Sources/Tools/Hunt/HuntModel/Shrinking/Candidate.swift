@@ -1,12 +1,14 @@
 /// A story that may become the short story of a finding, and what its lives have shown.
 package struct Candidate: Sendable {
-    /// The guesses of so many steps or fewer run first.
+    /// A person takes in a story of so many steps at a glance.
     private static let maxShortSteps = 4
 
     package let story: Story
     package let strategies: Set<Strategy>
     /// Orders stories by how hard they are to follow. A fault counts as two steps, and its details break ties.
     let size: (steps: Int, details: Int)
+    /// A story is widened only once, or its variants would take all the time.
+    private let isWidened: Bool
     var probes = Trial()
     package internal(set) var repetitions = Trial()
     /// The first breach, and how long its life took.
@@ -14,7 +16,8 @@ package struct Candidate: Sendable {
     /// Whether the story has broken the promise with the whole time to settle.
     package internal(set) var isConfirmed = false
 
-    init(_ story: Story, by strategies: Set<Strategy>) {
+    init(_ story: Story, by strategies: Set<Strategy>, isWidened: Bool = false) {
+        self.isWidened = isWidened
         self.story = story
         self.strategies = strategies
         size = (story.stepCount + story.faults.count, story.faults.flatMap(\.simpler).count)
@@ -23,18 +26,19 @@ package struct Candidate: Sendable {
     /// Whether the story has broken the promise in each probe, and in all repetitions but one.
     var isReliable: Bool { first != nil && probes.misses == 0 && repetitions.misses <= 1 }
 
-    /// The count that the user sees: the repetitions, and the probes too while no repetition has broken the promise.
-    package var trial: Trial {
-        repetitions.breaches > 0
-            ? repetitions : Trial(lives: probes.lives + repetitions.lives, breaches: probes.breaches)
+    var isShort: Bool { story.faults.count <= 1 && story.stepCount <= Self.maxShortSteps }
+    var allLives: Trial {
+        Trial(lives: probes.lives + repetitions.lives, breaches: probes.breaches + repetitions.breaches)
     }
+
+    /// The count that the user sees: the repetitions, and the probes too while no repetition has broken the promise.
+    package var trial: Trial { repetitions.breaches > 0 ? repetitions : allLives }
 
     /// Weighs how often the story breaks the promise against its length. Two imagined misses discount a lucky first life.
     var merit: Double {
         // Only the shortened waits may have made such a story seem to break the promise.
         if first == nil || !isConfirmed && repetitions.misses > 1 { return -.infinity }
-        let share = Double(probes.breaches + repetitions.breaches) / Double(probes.lives + repetitions.lives + 2)
-        return share - Double(size.steps) / 100
+        return Double(allLives.breaches) / Double(allLives.lives + 2) - Double(size.steps) / 100
     }
 
     // MARK: Further candidates
@@ -69,17 +73,21 @@ package struct Candidate: Sendable {
 
     /// Returns stories that widen the moment which this one hits only by luck.
     func widenings(_ profile: Profile) -> [Candidate] {
+        if isWidened || story.isSeries { return [] }
         // The order of a race does not depend on its times.
         if story.stepCount == 1, story.faults.first?.race != nil { return derive([story.inRounds], by: .rounds) }
         let groups: [[Candidate]] = [
+            derive(
+                story.changingEachFault { if $0.kind.amount?.unit == .percent, !$0.kind.isOfNode { $0.amount = 100 } },
+                by: .certain
+            ),
             derive([story.inTurn(tempo: profile.tempo)], by: .inTurn),
             derive(profile.kinds.contains(.delay) ? [story.withSlowLinks] : [], by: .slowLinks),
             derive([story.retimed { 2 * $0 }], by: .slower),
             derive([story.retimed { $0 > story.faults.first?.at ?? $0 ? $0 + 3 * profile.tempo : $0 }], by: .patient),
-            derive(story.isSeries ? [] : story.changingEachFault { $0.length *= 3 }, by: .longer),
+            derive(story.changingEachFault { $0.length *= 3 }, by: .longer),
         ]
-        // Each strategy is applied once, or the stories would grow without end.
-        return groups.flatMap(\.self).filter { $0.strategies != strategies }
+        return groups.flatMap(\.self).map { Candidate($0.story, by: $0.strategies, isWidened: true) }
     }
 
     /// The stories that are a little smaller than this one.
@@ -89,6 +97,6 @@ package struct Candidate: Sendable {
     }
 
     func derive(_ stories: [Story], by strategy: Strategy) -> [Candidate] {
-        stories.filter(\.isWorthTrying).map { Candidate($0, by: strategies.union([strategy])) }
+        stories.filter(\.isWorthTrying).map { Candidate($0, by: strategies.union([strategy]), isWidened: isWidened) }
     }
 }

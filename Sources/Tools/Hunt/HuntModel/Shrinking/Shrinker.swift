@@ -2,15 +2,15 @@ import Basics
 
 /// Looks for the shortest story that breaks a promise reliably, and counts how often it does.
 ///
-/// The *lead* is the smallest candidate that is reliable so far. Real processes never do quite the same twice, so the lead
-/// runs again while smaller candidates are tried. If it then keeps the promise, it was lucky, and the next smallest leads.
+/// The *favourite* is the smallest candidate that is reliable so far. Real processes never do quite the same twice, so the favourite
+/// runs again while smaller candidates are tried. If it then keeps the promise, it was lucky, and the next smallest takes its place.
 /// There are no rounds: whenever a cluster is free, it gets the first attempt of the agenda that is not running yet.
 ///
 /// Candidates are named by their places in ``candidates``, and times count from the first breach.
 package struct Shrinker: Sendable {
     package static let repetitions = 10
     /// How often a story has to break the promise before its repetitions begin, and before it is reduced step by step.
-    private static let probes = (all: 5, early: 3)
+    private static let probes = (all: 5, early: 4)
     /// Users are promised the short story within 45 s and the end within 90 s. The rest is for stopping the clusters.
     private static let timeToTell: Duration = .seconds(40)
     private static let timeToEnd: Duration = .seconds(83)
@@ -20,7 +20,8 @@ package struct Shrinker: Sendable {
     private static let usualSettle: Duration = .seconds(10)
     /// With a `settle` up to this, the story is told only once it is confirmed, so that it names the whole wait.
     private static let shortSettle: Duration = .seconds(5)
-    private static let freshStories = 16
+    /// So many new stories are drawn at a time, and so many reductions of an unreliable story are tried.
+    private static let batch = 16
 
     /// The first one is the original story.
     package private(set) var candidates: [Candidate]
@@ -64,18 +65,15 @@ package struct Shrinker: Sendable {
     /// Returns whether the result of a running attempt still matters.
     package func wants(_ attempt: Attempt) -> Bool {
         if agenda.contains(where: { $0.purpose == attempt.purpose }) { return true }
-        // An equally short story may have to replace the best one, and a slow program has no time to try it again.
-        guard profile.isSlow, !hasChosen, !agenda.isEmpty, case .probe(let place) = attempt.purpose else {
-            return false
-        }
-        return size(place) <= size(best)
+        // A rival may have to replace the best story, and a slow program has no time to run it again.
+        guard profile.isSlow, !hasChosen, !agenda.isEmpty, let place = places[attempt.story] else { return false }
+        return attempt.isProbe ? size(place) <= size(best) : candidates[place].isReliable && candidates[place].isShort
     }
 
-    /// Whether the user should see the best story now.
+    /// Whether the user should see the best story before the shrinker has finished.
     package var isTimeToTell: Bool {
-        let isShort =
-            profile.isSlow && candidates[best].story.faults.count <= 1 && candidates[best].story.stepCount <= 4
-        if best != 0, isShort || time >= Self.timeToTell { return true }
+        if agenda.isEmpty { return false }
+        if best != 0, time >= Self.timeToTell || profile.isSlow && candidates[best].isShort { return true }
         return isRepeating && (candidates[best].isConfirmed || profile.settle > Self.shortSettle)
     }
 
@@ -86,9 +84,10 @@ package struct Shrinker: Sendable {
         return "shrinking: \(ReadableText.count(candidates[best].story.stepCount, "step")) left, \(tried) tried"
     }
 
-    /// The story of the finding. That is the original if the best one has kept the promise in all its repetitions.
+    /// The story of the finding. That is the original if the best one has broken the promise only with shortened waits, and has
+    /// kept it twice with the whole time.
     package var result: Int {
-        candidates[best].isConfirmed || candidates[best].repetitions.lives == 0 ? best : 0
+        candidates[best].isConfirmed || candidates[best].repetitions.misses <= 1 ? best : 0
     }
 
     package mutating func advance(to time: Duration) {
@@ -138,32 +137,52 @@ package struct Shrinker: Sendable {
     private mutating func choose() {
         hasChosen = true
         // Lives that keep the promise end first, so a count that was cut short is too low.
-        if !candidates[best].isReliable { candidates[best].repetitions = Trial() }
+        if !candidates[best].isReliable, candidates[best].repetitions.lives < Self.repetitions {
+            candidates[best].probes = candidates[best].allLives
+            candidates[best].repetitions = Trial()
+        }
         plan()
     }
 
     private mutating func plan() {
         agenda = []
         if hasChosen { return planRepetitions(of: best) }
-        let lead = candidates.indices.filter { candidates[$0].isReliable }.min {
-            size($0) < size($1)
-        }
         best = candidates.indices.max { candidates[$0].merit < candidates[$1].merit } ?? 0
-        let (guesses, reductions) = propose(from: lead ?? best)
-        let opening = propose(from: 0).guesses
-        planProbes(of: guesses + opening, smallerThan: lead)
-        if let lead { planProbes(ofLead: lead, upTo: Self.probes.early) }
-        planProbes(of: widenings, smallerThan: lead)
-        if lead == nil { planProbes(of: reductions.prefix(Self.freshStories), smallerThan: nil) }
-        if lead == nil ? agenda.count + fresh.count(where: isUntried) < Self.freshStories : fresh.isEmpty {
-            drawFreshStories()
+        let reliable = candidates.indices.filter { candidates[$0].isReliable }
+        if let favourite = reliable.min(by: { size($0) < size($1) }) {
+            plan(around: favourite)
+        } else {
+            planWithoutFavourite()
         }
-        if lead.map({ candidates[$0].story.isSeries }) ?? true { planProbes(of: fresh, smallerThan: lead) }
-        guard let lead else { return agenda.isEmpty ? choose() : () }
-        planProbes(of: reductions, smallerThan: lead)
-        planProbes(ofLead: lead, upTo: Self.probes.all)
-        if agenda.isEmpty || profile.isSlow && size(lead) <= size(best) { best = lead }
-        if agenda.isEmpty || profile.isSlow { planRepetitions(of: lead) }
+    }
+
+    private mutating func plan(around favourite: Int) {
+        let (guesses, reductions) = propose(from: favourite)
+        // The offspring of a lucky story are wasted lives. The original's guesses come first all the same: they are short.
+        if favourite != 0 { planProbes(ofFavourite: favourite, upTo: Self.probes.early) }
+        planProbes(of: guesses + propose(from: 0).guesses, smallerThan: favourite)
+        if favourite == 0 { planProbes(ofFavourite: favourite, upTo: Self.probes.early) }
+        if !candidates[favourite].isShort { planProbes(of: widenings, smallerThan: favourite) }
+        // A series takes long to reduce step by step.
+        if candidates[favourite].story.isSeries {
+            if fresh.isEmpty { drawFreshStories() }
+            planProbes(of: fresh, smallerThan: favourite)
+        }
+        planProbes(of: reductions, smallerThan: favourite)
+        planProbes(ofFavourite: favourite, upTo: Self.probes.all)
+        // A slow program has no time to wait for the probes, so its repetitions run beside them.
+        if agenda.isEmpty || profile.isSlow && size(favourite) <= size(best) { best = favourite }
+        if agenda.isEmpty || profile.isSlow { planRepetitions(of: favourite) }
+    }
+
+    /// Looks for any reliable story. In case there is none, the best of the others gets shorter meanwhile.
+    private mutating func planWithoutFavourite() {
+        let (guesses, reductions) = propose(from: best)
+        if !fresh.contains(where: isUntried) { drawFreshStories() }
+        planProbes(of: propose(from: 0).guesses + widenings + guesses, smallerThan: nil)
+        if !candidates[best].isShort { planProbes(of: reductions.prefix(Self.batch), smallerThan: nil) }
+        planProbes(of: fresh, smallerThan: nil)
+        if agenda.isEmpty { choose() }
     }
 
     /// Returns a candidate's size. In a slow program, neither details nor the last few requests are worth further lives.
@@ -174,14 +193,14 @@ package struct Shrinker: Sendable {
 
     private func isUntried(_ place: Int) -> Bool { candidates[place].probes.lives == 0 }
 
-    private mutating func planProbes(of places: some Sequence<Int>, smallerThan lead: Int?) {
+    private mutating func planProbes(of places: some Sequence<Int>, smallerThan favourite: Int?) {
         for place in places
-        where isUntried(place) && lead.map({ size(place) < size($0) }) != false {
+        where isUntried(place) && favourite.map({ size(place) < size($0) }) != false {
             agenda.append((place, .probe(candidate: place), 1))
         }
     }
 
-    private mutating func planProbes(ofLead place: Int, upTo count: Int) {
+    private mutating func planProbes(ofFavourite place: Int, upTo count: Int) {
         let missing = count - candidates[place].probes.lives
         if missing > 0, !profile.isSlow { agenda.append((place, .probe(candidate: place), missing)) }
     }
@@ -204,7 +223,7 @@ package struct Shrinker: Sendable {
     private mutating func drawFreshStories() {
         var draw = StoryDraw(profile, seed: "fresh \(candidates.count)")
         fresh += enter(
-            candidates[0].derive((0..<Self.freshStories).map { _ in draw.episode(maxFaults: 2) }, by: .fresh)
+            candidates[0].derive((0..<Self.batch).map { _ in draw.episode(maxFaults: 2) }, by: .fresh)
         )
     }
 

@@ -80,7 +80,7 @@ package struct Waits: Equatable, Sendable {
     ///
     /// - Parameters:
     ///   - age: the time since the write was acknowledged.
-    ///   - delay: the time from the start to the write. A slow program also gets more time to spread it.
+    ///   - delay: the time from the first acknowledged write to this one. So each write gets more time than the last.
     package func isFirstWriteLost(age: Duration, delay: Duration) -> Bool {
         age > max(Self.minFirstWriteTime, delay * 2)
     }

@@ -70,7 +70,8 @@ package struct FirstWrite: Sendable {
             if waits.isStartOverdue(after: now - start.firstWriteDelay) {
                 throw Flaw(problem: problem, call: call, advice: advice(on: reads), wait: waits.recovery)
             }
-            return waits.isFirstWriteLost(age: now - write.ended, delay: write.ended) ? .write : .read
+            return waits.isFirstWriteLost(age: now - write.ended, delay: write.ended - start.firstWriteDelay)
+                ? .write : .read
         }
         start.history.initial = keep.needs.writes == .identify ? write.answer.values.first ?? latestValue : latestValue
         start.history.firstLeader = write.node
@@ -112,7 +113,7 @@ package struct FirstWrite: Sendable {
         life.earlier.remove(latestValue)
         (life.calls, life.after) = ([write], reads)
         let answered = reads.filter(\.isAcknowledged)
-        // A register that shows an earlier attempt may be linearizable, but then the story would begin with a lagging node.
+        // An attempt that has timed out may replace the latest value, and the story must know the value that it begins with.
         let earlier = keep.needs.writes == .replace ? life.earlier : []
         if keep.needs.finalReads, let behind = answered.first(where: { earlier.isSuperset(of: $0.answer.values) }) {
             return ("a read does not show the write that \(write.node) has acknowledged", behind)

@@ -31,11 +31,26 @@ private func failure(_ operation: ClientOperation, _ text: String) -> Call {
         #expect(throws: Flaw.self) { try first.wrote(failure(.write("v0"), answer), now: .seconds(limit + 1)) }
     }
 
+    @Test func aRegisterIsWrittenAgainIfAnEarlierAttemptHasArrivedLate() throws {
+        var first = FirstWrite(
+            keep: LinearizabilityChecker(),
+            described,
+            habits: [],
+            Waits(settle: .seconds(10)),
+            isSettleFixed: false
+        )
+        _ = try first.wrote(call(0...1, write: first.nextWrite(among: 1...3).value, .unknown), now: .seconds(1))
+        let write = call(7_000...7_001, write: first.nextWrite(among: 1...3).value)
+        _ = try first.wrote(write, now: write.ended)
+        #expect(try first.read([call(7_900...7_901, found: "v0")], after: write, now: .seconds(8)) == .write)
+    }
+
     @Test func aLateWriteStillGetsTimeToSpread() throws {
         var first = begun()
         let write = call(20_000...20_001, write: "v0", at: 2)
         #expect(try first.wrote(write, now: write.ended) == .read)
-        #expect(try first.read([call(0...1)], after: write, now: .seconds(29)) == .read)
+        #expect(try first.read([call(0...1)], after: write, now: .milliseconds(20_400)) == .read)
+        #expect(try first.read([call(0...1)], after: write, now: .seconds(29)) == .write)
         #expect(throws: Flaw.self) { try first.read([call(0...1)], after: write, now: .seconds(31)) }
         #expect(throws: Flaw.self) { try first.refuseOldData(in: [call(0...1, found: "v0 v7")]) }
         #expect(try first.read([call(21_000...21_001, found: "v0")], after: write, now: .seconds(22)) == .begin)

@@ -9,7 +9,6 @@ package enum Strategy: String, CaseIterable, Sendable {
     case stretches
     /// Many faults in a row, so that a program which starts slowly does not spend the hunt starting.
     case series
-    case sequels
     /// The leader stays away until another takes over. That shows how long faults have to be.
     case absences
     /// Elections in which the requests for votes race.
@@ -23,10 +22,9 @@ package enum Strategy: String, CaseIterable, Sendable {
     case witnesses
     /// The witnesses beside a message, where the story has hit a moment by luck.
     case ordered
+    /// Each of the usual races in an election, if messages show the breach.
     case usualRaces = "usual-races"
     case cautious
-    /// A third or two thirds of a series.
-    case periods
     /// New stories, because another one often hits the same bug more reliably.
     case fresh
 

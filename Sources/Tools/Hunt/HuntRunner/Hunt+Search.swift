@@ -21,7 +21,8 @@ extension Hunt {
                 let lines = ["none of the faults is possible"] + report.notes + hunter.profile.notesOnUntriedKinds
                 throw Failure(.configuration, lines.joined(separator: "\n"))
             }
-            while let (life, evidence) = try firstBreach(hunter, until: .seconds(seconds)) {
+            var generator = StoryGenerator(seed: setup.seed)
+            while let (life, evidence) = try firstBreach(hunter, &generator, until: .seconds(seconds)) {
                 if try follow(life, evidence, hunter) { break }
                 report.coverage.count(life.history)
             }
@@ -29,7 +30,9 @@ extension Hunt {
     }
 
     /// Searches until the report's duration reaches a limit, and the lives that have begun by then have ended.
-    private func firstBreach(_ hunter: Hunter, until limit: Duration) throws(Failure) -> (Life, Evidence)? {
+    private func firstBreach(_ hunter: Hunter, _ generator: inout StoryGenerator, until limit: Duration) throws(Failure)
+        -> (Life, Evidence)?
+    {
         let start = MonotonicClock.now()
         let elapsed = { [before = report.duration] in before + (MonotonicClock.now() - start) }
         defer { report.duration = elapsed() }
@@ -38,7 +41,7 @@ extension Hunt {
         line.show { [unowned self] in report.progress(after: elapsed(), of: limit) }
         try hunter.run { _ in
             found == nil && elapsed() < limit
-                ? hunter.generator.next(for: hunter.profile, within: limit - elapsed()) : nil
+                ? generator.next(for: hunter.profile, within: limit - elapsed()) : nil
         } wants: { _ in
             found == nil
         } ended: { life throws(Failure) in

@@ -8,7 +8,6 @@ import Workload
 final class Hunter {
     let setup: HuntSetup
     private(set) var profile: Profile
-    var generator: StoryGenerator
     /// What the survey has noted, and everything that ``newRemarks()`` has returned.
     private(set) var remarks: [String] = []
     /// The life that has been accused, and whose cluster runs on in case it is only slow.
@@ -40,7 +39,6 @@ final class Hunter {
         self.line = line
         self.setup = setup
         profile = setup.profile
-        generator = StoryGenerator(seed: setup.seed)
         loop = try HuntLoop(until: setup.invocation.deadline)
         pool = ClusterPool(setup, loop)
     }
@@ -179,7 +177,6 @@ final class Hunter {
         if try life.result?.get() == nil { profile.learn(from: life.history, lull: life.settling.longestLull) }
         let messages = profile.wantsMessages || setup.plan.needsMessages ? try life.messages() : []
         profile.countLife(with: messages)
-        generator.saw(life.story, life.history, messages)
     }
 
     /// Looks for a refused write in the first life, and in each that has gone wrong. Otherwise a program that could not

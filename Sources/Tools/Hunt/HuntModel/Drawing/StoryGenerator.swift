@@ -1,5 +1,3 @@
-import ControlAPI
-
 /// Chooses the ``Strategy`` for each story of a search: single faults first, because most bugs need no more.
 ///
 /// The stories are a pure function of the seed and of the profiles that the generator is given.
@@ -21,35 +19,31 @@ package struct StoryGenerator: Sendable {
     private var played: Milliseconds = 0
     /// The absences that are still to be tried.
     private var absences = Self.absences[...]
-    /// The strategies that have changed the profile, and so all later stories.
-    private var lasting: Set<Strategy> = []
-    private var novelty = Novelty()
-    private var promising: [Story] = []
+    private var hasDrawnAbsence = false
 
     package init(seed: UInt64) {
         self.seed = seed
     }
 
-    package mutating func saw(_ story: Story, _ history: History, _ messages: [NodeMessage]) {
-        guard novelty.note(history, messages), drawn > Self.singleFaultLives / 2, (1...3).contains(story.faults.count)
-        else { return }
-        promising = (promising + repeatElement(story, count: 3)).suffix(48)
-    }
-
     /// - Parameter time: how long the search goes on.
     package mutating func next(for profile: Profile, within time: Duration) -> Attempt {
         if let story = nextAbsence(for: profile, within: time) {
-            lasting.insert(.absences)
-            return Attempt(story, for: .search, by: lasting)
+            hasDrawnAbsence = true
+            return Attempt(story, for: .search, by: [.absences])
         }
         drawn += 1
         var draw = StoryDraw(profile, seed: "\(seed) \(drawn)")
         let story = story(from: &draw, mayBeLong: time >= StoryDraw.maxSeriesTime)
         played += story.end
-        return Attempt(story, for: .search, by: draw.used.union(lasting))
+        // What an absence has added to the profile shapes all later stories.
+        return Attempt(
+            story,
+            for: .search,
+            by: draw.used.union(hasDrawnAbsence && profile.hasLeaderChanged ? [.absences] : [])
+        )
     }
 
-    private mutating func story(from draw: inout StoryDraw, mayBeLong: Bool) -> Story {
+    private func story(from draw: inout StoryDraw, mayBeLong: Bool) -> Story {
         if mayBeLong, draw.canRaceElections, drawn.isMultiple(of: Self.electionCycle), draw.use(.elections) {
             return draw.seriesOfElections()
         }
@@ -58,13 +52,6 @@ package struct StoryGenerator: Sendable {
             tempo >= StoryDraw.minSeriesTempo || tempo > Profile.tempos[0] && drawn > Self.livesBeforeSeries
         if mayBeLong, startsSlowly, draw.profile.life == nil, drawn % Self.seriesCycle != 1, draw.use(.series) {
             return draw.series()
-        }
-        if drawn > Self.singleFaultLives, !promising.isEmpty, draw.pick([true, false]), draw.use(.sequels) {
-            var story = promising.removeLast()
-            let fault = draw.pick(story.faults)
-            let start = fault.at + draw.number(in: 0...min(fault.length, 2 * tempo))
-            draw.addEpisode(to: &story, at: start, span: tempo, faults: 1, requests: 0...2)
-            return story
         }
         return draw.episode(maxFaults: drawn <= Self.singleFaultLives ? 1 : min(4, 2 + drawn / 100))
     }

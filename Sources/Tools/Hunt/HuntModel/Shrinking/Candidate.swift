@@ -27,6 +27,7 @@ package struct Candidate: Sendable {
     var isReliable: Bool { first != nil && probes.misses == 0 && repetitions.misses <= 1 }
 
     var isShort: Bool { story.faults.count <= 1 && story.stepCount <= Self.maxShortSteps }
+    var isLong: Bool { story.stepCount > 2 * Self.maxShortSteps }
     var allLives: Trial {
         Trial(lives: probes.lives + repetitions.lives, breaches: probes.breaches + repetitions.breaches)
     }
@@ -66,7 +67,6 @@ package struct Candidate: Sendable {
             witnesses.first?.widenings(profile) ?? [],
             widest?.widenings(profile) ?? [],
             derive(story.cautiousGuesses(from: breach).filter { !$0.isSeries }, by: .cautious),
-            derive(story.periods, by: .periods),
         ]
         return groups.flatMap(\.self)
     }
@@ -92,7 +92,7 @@ package struct Candidate: Sendable {
 
     /// The stories that are a little smaller than this one.
     var reductions: [Candidate] {
-        derive(story.withFewerFaults, by: .fewerFaults) + derive(story.withFewerRequests, by: .fewerRequests)
+        derive(story.withFewer(\.faults), by: .fewerFaults) + derive(story.withFewer(\.requests), by: .fewerRequests)
             + derive(story.withSimplerFaults, by: .simplerFaults)
     }
 

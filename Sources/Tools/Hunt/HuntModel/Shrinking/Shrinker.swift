@@ -31,6 +31,9 @@ package struct Shrinker: Sendable {
     /// Whether the original life has shown that nodes can still catch up after the shortened waits have ended.
     private let areProbesTooShort: Bool
     private var proposals: [Int: (guesses: [Int], reductions: [Int])] = [:]
+    /// The guesses from the original and from other long stories. They stay worth a life if their story was lucky.
+    private var openGuesses: [Int] = []
+    /// Those of the lucky stories, the smallest first.
     private var widenings: [Int] = []
     private var fresh: [Int] = []
     /// The attempts that are wanted now, the most promising first, and how many lives each still needs.
@@ -118,7 +121,10 @@ package struct Shrinker: Sendable {
             if !isShortened { candidate.isConfirmed = true }
         }
         candidates[place] = candidate
-        if before.isReliable, !candidate.isReliable { widenings += enter(candidate.widenings(profile)) }
+        if before.isReliable, !candidate.isReliable {
+            let new = enter(candidate.widenings(profile))
+            widenings = (widenings + new).sorted { size($0).steps < size($1).steps }
+        }
         plan()
         return breach != nil && (before.first == nil || before.isConfirmed != candidate.isConfirmed) ? place : nil
     }
@@ -158,10 +164,10 @@ package struct Shrinker: Sendable {
 
     private mutating func plan(around favourite: Int) {
         let (guesses, reductions) = propose(from: favourite)
-        // The offspring of a lucky story are wasted lives. The original's guesses come first all the same: they are short.
-        if favourite != 0 { planProbes(ofFavourite: favourite, upTo: Self.probes.early) }
-        planProbes(of: guesses + propose(from: 0).guesses, smallerThan: favourite)
-        if favourite == 0 { planProbes(ofFavourite: favourite, upTo: Self.probes.early) }
+        // The offspring of a lucky story waste lives, so it runs again first. But a long story matters only for its guesses.
+        if !candidates[favourite].isLong { planProbes(ofFavourite: favourite, upTo: Self.probes.early) }
+        planProbes(of: guesses + openGuesses, smallerThan: favourite)
+        planProbes(ofFavourite: favourite, upTo: Self.probes.early)
         if !candidates[favourite].isShort { planProbes(of: widenings, smallerThan: favourite) }
         // A series takes long to reduce step by step.
         if candidates[favourite].story.isSeries {
@@ -179,7 +185,7 @@ package struct Shrinker: Sendable {
     private mutating func planWithoutFavourite() {
         let (guesses, reductions) = propose(from: best)
         if !fresh.contains(where: isUntried) { drawFreshStories() }
-        planProbes(of: propose(from: 0).guesses + widenings + guesses, smallerThan: nil)
+        planProbes(of: openGuesses + widenings + guesses, smallerThan: nil)
         if !candidates[best].isShort { planProbes(of: reductions.prefix(Self.batch), smallerThan: nil) }
         planProbes(of: fresh, smallerThan: nil)
         if agenda.isEmpty { choose() }
@@ -215,8 +221,9 @@ package struct Shrinker: Sendable {
         let candidate = candidates[place]
         // Guesses that only vary the details of a guess would keep the repetitions waiting.
         let guesses = candidate.guesses(profile).filter { place == 0 || $0.size.steps < candidate.size.steps }
-        let new = (enter(guesses), enter(candidate.reductions))
+        let new = (guesses: enter(guesses), reductions: enter(candidate.reductions))
         proposals[place] = new
+        if place == 0 || candidate.isLong { openGuesses += new.guesses.filter { place == 0 || !candidates[$0].isLong } }
         return new
     }
 

@@ -25,19 +25,6 @@ extension Story {
         }
     }
 
-    /// Of a story with many faults: each third of its time, and then two thirds.
-    var periods: [Story] {
-        guard isSeries else { return [] }
-        return [(2, 3), (1, 2), (0, 1), (1, 3), (0, 2)].map { from, to in
-            let period = end * from / 3...end * to / 3
-            return Story(
-                nodes: nodes,
-                requests: requests.filter { period.contains($0.at) },
-                faults: faults.filter { period.overlaps($0.at...$0.at + $0.length) }
-            ).hurried
-        }
-    }
-
     /// Without the idle time before the first fault.
     var hurried: Story {
         guard let first = faults.first?.at else { return self }
@@ -56,18 +43,14 @@ extension Story {
         return changed { ($0.requests, $0.faults) = (requests, faults) }
     }
 
-    var withFewerFaults: [Story] {
-        ((3...Self.maxSuspects).contains(faults.count) ? faults.map { fault in changed { $0.faults = [fault] } } : [])
-            + faults.indices.map { index in changed { $0.faults.remove(at: index) } }
-    }
-
-    /// Without each half, then without each quarter, and so on.
-    var withFewerRequests: [Story] {
+    /// Returns the story without each half of its faults or requests, then without each quarter, and so on.
+    func withFewer<Step>(_ steps: WritableKeyPath<Story, [Step]>) -> [Story] {
         func half(_ count: Int) -> Int { (count + 1) / 2 }
-        let sizes = sequence(first: max(1, half(requests.count))) { $0 > 1 ? half($0) : nil }
+        let count = self[keyPath: steps].count
+        let sizes = sequence(first: max(1, half(count))) { $0 > 1 ? half($0) : nil }
         return sizes.flatMap { size -> [Story] in
-            stride(from: 0, to: requests.count, by: size).map { start in
-                changed { $0.requests.removeSubrange(start..<min(start + size, requests.count)) }
+            stride(from: 0, to: count, by: size).map { start in
+                changed { $0[keyPath: steps].removeSubrange(start..<min(start + size, count)) }
             }
         }
     }

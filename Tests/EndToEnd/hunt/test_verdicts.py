@@ -49,7 +49,7 @@ def test_the_summary_says_it_in_words(store):
     store.runs("redirects")
     first, second = store.run(*SEARCH, "--faults", "pause", "--clusters", 2).stdout.splitlines()
     assert re.fullmatch(r"no promise broken in \d+ lives \(.*\), with \d+ acknowledged writes and \d+ pauses?", first)
-    assert re.fullmatch(r"  the leader never changed; 0 restarts; 0 writes refused, 0 left open; the longest fault took .*s", second)
+    assert re.fullmatch(r"  the leader never changed; 0 restarts; 0 writes refused, 0 with an unknown outcome; the longest fault took .*s", second)
 
 
 def test_a_crash_breaks_no_promise_but_is_reported(store):
@@ -94,7 +94,7 @@ def test_faults_that_are_shorter_than_an_election_give_no_verdict(store):
 
 
 def test_a_single_fault_gives_no_verdict(store):
-    store.promises(more="life: 2s\n")
+    store.write("hunt.yaml", re.sub(r"life: \w+", "life: 2s", (store.folder / "hunt.yaml").read_text()))
     assert unknown(store, "--faults", "pause", "--nodes", 1, "--clusters", 1)["reasons"] == ["only 1 fault had an effect"]
 
 

@@ -144,7 +144,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ["--grep", "("], ["--grep", "a{2"], ["--link", "1"], ["--link", "1-1"], ["--link", "1-x"], ["x"],
+        ["--grep", "("], ["--grep", "a{2,1}"], ["--link", "1"], ["--link", "1-1"], ["--link", "1-x"], ["x"],
         ["-n", "-1"], ["-n", "some"],
     ])
     func wrongArgumentsOfMessagesAreAUsageError(_ words: [String]) {

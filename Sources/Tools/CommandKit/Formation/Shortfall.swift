@@ -85,7 +85,10 @@ package struct Shortfall {
                 + (waiting.host == "localhost" ? "A program finds the port of its node in the variable PORT\n" : "")
                 + "After a change of cluster.yaml, type instead: supervisor down && supervisor up"
         }
+        let mayLinkOnDemand = !isStarting && !status.mesh.isFormed && readyNodes.contains { $0.transactions == nil }
         return "Wait longer with: supervisor wait \(includingPools ? "--converged " : "")--timeout 2m"
+            + (mayLinkOnDemand
+                ? "\nIf your nodes connect only on demand, add `mesh: {links: none}` to cluster.yaml" : "")
     }
 
     /// The failure of `wait` for nodes that have failed, and so will not get ready by themselves; nil if none has.

@@ -173,7 +173,7 @@ package struct Coverage: Sendable {
             leaderChanges == 0 ? "the leader never changed" : "the leader changed \(ReadableText.times(leaderChanges))"
         let shaken = [
             profile.hasLeader ? leader : nil, ReadableText.count(restarts, "restart"),
-            "\(ReadableText.count(writes[.refused] ?? 0, "write")) refused, \(writes[.unknown] ?? 0) left open",
+            "\(ReadableText.count(writes[.refused] ?? 0, "write")) refused, \(writes[.unknown] ?? 0) with an unknown outcome",
             faults.isEmpty ? nil : "the longest fault took \(ReadableText.span(longestFault))",
         ]
         let idle = idleFaults.values.reduce(0, +)

@@ -18,8 +18,10 @@ extension Hunt {
         }
         let start = MonotonicClock.now()
         for (file, story) in try files.map({ file throws(Failure) in (file, try file.load()) }) {
-            line.show { "running \(file.path) \(ReadableText.count(lives, "time"))" }
             let earlier = report.stories.count
+            line.show { [unowned self] in
+                "running \(file.path): \(report.stories.dropFirst(earlier).first?.trial.lives ?? 0) of \(ReadableText.lives(lives))"
+            }
             let result = Result { () throws(Failure) in try self.run(story, in: file, lives: lives) }
             report.duration = MonotonicClock.now() - start
             // The lives that have ended are shown even if Ctrl-C has come before the last one.

@@ -57,6 +57,13 @@ import Testing
         #expect(advice?.contains("Wait longer") == isSlow)
     }
 
+    @Test(arguments: [nil, 0]) func aProgramWithoutPoolsMayConnectOnlyOnDemand(transactions: Int?) {
+        var ready = node(1, .ready)
+        ready.transactions = transactions
+        let advice: String? = Shortfall(cluster([ready], isFormed: false)).timeout().advice
+        #expect(advice?.contains("links: none") == (transactions == nil))
+    }
+
     @Test func onlyAFailedNodeMakesAWaitUseless() {
         var nodes = [node(1), node(2, .failed), node(3, .stopped), node(4, .paused)]
         nodes[1].reason = "gave up after 2 restarts in 30 s"

@@ -96,7 +96,7 @@ import Testing
         #expect(coverage.tried == "2 acknowledged writes, 1 kill and 1 late message")
         #expect(
             coverage.lines(profile).dropLast() == [
-                "the leader changed once; 1 restart; 0 writes refused, 2 left open; the longest fault took 250 ms",
+                "the leader changed once; 1 restart; 0 writes refused, 2 with an unknown outcome; the longest fault took 250 ms",
                 "not counted: 1 fault that had no effect",
                 "types of message at which no fault has begun yet: VOTE",
             ]

@@ -24,7 +24,6 @@ package enum Strategy: String, CaseIterable, Sendable {
     case ordered
     /// Each of the usual races in an election, if messages show the breach.
     case usualRaces = "usual-races"
-    case cautious
     /// New stories, because another one often hits the same bug more reliably.
     case fresh
 
@@ -34,16 +33,12 @@ package enum Strategy: String, CaseIterable, Sendable {
     case rounds
     /// Each request waits for the one before.
     case inTurn = "in-turn"
-    /// All messages are delayed.
-    case slowLinks = "slow-links"
     /// All times are doubled.
     case slower
     /// The story waits for an election after its first fault has begun.
     case patient
     /// One fault lasts three times as long.
     case longer
-    /// A fault that affects a share of the messages affects all.
-    case certain
 
     // MARK: Taking small steps
 

@@ -74,7 +74,7 @@ package struct NodeAnswer: Equatable, Sendable {
 
     /// The words of the text, without those that have a digit, such as keys, times and ids of requests. The status of an
     /// HTTP response stays.
-    var steadyWords: [Substring] {
+    private var steadyWords: [Substring] {
         let words = Self.words(of: text)
         let status = words.prefix(words.first == "HTTP" ? 2 : 0)
         return status + words.dropFirst(status.count).filter { !$0.contains(where: \.isNumber) }

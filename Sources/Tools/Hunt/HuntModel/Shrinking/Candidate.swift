@@ -35,11 +35,12 @@ package struct Candidate: Sendable {
     /// The count that the user sees: the repetitions, and the probes too while no repetition has broken the promise.
     package var trial: Trial { repetitions.breaches > 0 ? repetitions : allLives }
 
-    /// Weighs how often the story breaks the promise against its length. Two imagined misses discount a lucky first life.
+    /// Weighs how often the story breaks the promise against its length. A miss counts twice, because users
+    /// rely on the story as a test. One imagined miss discounts a lucky first life.
     var merit: Double {
         // Only the shortened waits may have made such a story seem to break the promise.
         if first == nil || !isConfirmed && repetitions.misses > 1 { return -.infinity }
-        return Double(allLives.breaches) / Double(allLives.lives + 2) - Double(size.steps) / 100
+        return Double(allLives.breaches) / Double(allLives.lives + allLives.misses + 2) - Double(size.steps) / 200
     }
 
     // MARK: Further candidates
@@ -66,7 +67,6 @@ package struct Candidate: Sendable {
             witnesses,
             witnesses.first?.widenings(profile) ?? [],
             widest?.widenings(profile) ?? [],
-            derive(story.cautiousGuesses(from: breach).filter { !$0.isSeries }, by: .cautious),
         ]
         return groups.flatMap(\.self)
     }
@@ -77,14 +77,9 @@ package struct Candidate: Sendable {
         // The order of a race does not depend on its times.
         if story.stepCount == 1, story.faults.first?.race != nil { return derive([story.inRounds], by: .rounds) }
         let groups: [[Candidate]] = [
-            derive(
-                story.changingEachFault { if $0.kind.amount?.unit == .percent, !$0.kind.isOfNode { $0.amount = 100 } },
-                by: .certain
-            ),
             derive([story.inTurn(tempo: profile.tempo)], by: .inTurn),
-            derive(profile.kinds.contains(.delay) ? [story.withSlowLinks] : [], by: .slowLinks),
             derive([story.retimed { 2 * $0 }], by: .slower),
-            derive([story.retimed { $0 > story.faults.first?.at ?? $0 ? $0 + 3 * profile.tempo : $0 }], by: .patient),
+            derive([story.pausingAfterFirstFault(for: 3 * profile.tempo)], by: .patient),
             derive(story.changingEachFault { $0.length *= 3 }, by: .longer),
         ]
         return groups.flatMap(\.self).map { Candidate($0.story, by: $0.strategies, isWidened: true) }

@@ -185,7 +185,14 @@ package struct Shrinker: Sendable {
     private mutating func planWithoutFavourite() {
         let (guesses, reductions) = propose(from: best)
         if !fresh.contains(where: isUntried) { drawFreshStories() }
-        planProbes(of: openGuesses + widenings + guesses, smallerThan: nil)
+        planProbes(of: openGuesses, smallerThan: nil)
+        // Each lucky story brings further widenings, so new stories would never get a turn if they came last.
+        if fresh.count(where: { !isUntried($0) }) + Self.batch / 2 < widenings.count(where: { !isUntried($0) }),
+            candidates[best].isShort
+        {
+            planProbes(of: fresh, smallerThan: nil)
+        }
+        planProbes(of: widenings + guesses, smallerThan: nil)
         if !candidates[best].isShort { planProbes(of: reductions.prefix(Self.batch), smallerThan: nil) }
         planProbes(of: fresh, smallerThan: nil)
         if agenda.isEmpty { choose() }

@@ -27,12 +27,6 @@ extension Story {
         return (bold + [Story(nodes: nodes, requests: witnesses, faults: suspects)] + afterOthers).map(\.hurried)
     }
 
-    /// Returns the whole story with fewer requests: only the witnesses, and only those up to the last witness.
-    func cautiousGuesses(from breach: Breach) -> [Story] {
-        guard case let witnesses = witnesses(of: breach), let last = witnesses.last else { return [] }
-        return [changed { $0.requests = witnesses }, changed { $0.requests.removeAll { $0.at > last.at } }]
-    }
-
     /// Returns guesses that name an order where this story has hit a moment by luck. Either a fault begins at the message
     /// that the first witness causes, or the witness comes while the next message is held.
     func orderedGuesses(from breach: Breach, _ profile: Profile) -> [Story] {

@@ -11,7 +11,11 @@ extension Story {
     var isSeries: Bool { faults.count > Self.maxSuspects }
 
     var inRounds: Story { changed { $0.rounds = Self.steadyRounds } }
-    var withSlowLinks: Story { changed { $0.faults.append(Fault(kind: .delay, at: 0, length: end + 100, amount: 40)) } }
+
+    func pausingAfterFirstFault(for time: Milliseconds) -> Story {
+        guard let first = faults.first else { return self }
+        return retimed { $0 > first.at ? $0 + time : $0 }
+    }
 
     /// Returns a copy that sends its requests one after the other, and retries each write until a node acknowledges it.
     /// The writes then succeed even if a fault hits the leader and causes an election.

@@ -2,16 +2,16 @@ import Basics
 
 /// Looks for the shortest story that breaks a promise reliably, and counts how often it does.
 ///
-/// The *favourite* is the smallest candidate that is reliable so far. Real processes never do quite the same twice, so the favourite
-/// runs again while smaller candidates are tried. If it then keeps the promise, it was lucky, and the next smallest takes its place.
-/// There are no rounds: whenever a cluster is free, it gets the first attempt of the agenda that is not running yet.
+/// The *favourite* is the smallest candidate that is reliable so far. Real processes never do quite the same twice, so the
+/// favourite runs again while smaller candidates are tried. If it then keeps the promise, its breach was luck, and the next
+/// smallest takes its place. Whenever a cluster is free, it gets the first attempt of the agenda that is not running yet.
 ///
 /// Candidates are named by their places in ``candidates``, and times count from the first breach.
 package struct Shrinker: Sendable {
     package static let repetitions = 10
     /// How often a story has to break the promise before its repetitions begin, and before it is reduced step by step.
     private static let probes = (all: 5, early: 4)
-    /// Users are promised the short story within 45 s and the end within 90 s. The rest is for stopping the clusters.
+    /// Users are promised the short story within 45 s and the end within 90 s. Stopping the clusters takes a few seconds.
     private static let timeToTell: Duration = .seconds(40)
     private static let timeToEnd: Duration = .seconds(83)
     /// The repetitions begin no later, however quick the lives are.
@@ -23,7 +23,7 @@ package struct Shrinker: Sendable {
     /// So many new stories are drawn at a time, and so many reductions of an unreliable story are tried.
     private static let batch = 16
 
-    /// The first one is the original story.
+    /// All stories that were proposed. The first is the original.
     package private(set) var candidates: [Candidate]
     private var places: [Story: Int]
     private let profile: Profile
@@ -33,7 +33,7 @@ package struct Shrinker: Sendable {
     private var proposals: [Int: (guesses: [Int], reductions: [Int])] = [:]
     /// The guesses from the original and from other long stories. They stay worth a life if their story was lucky.
     private var openGuesses: [Int] = []
-    /// Those of the lucky stories, the smallest first.
+    /// The widenings of all lucky stories, the smallest first.
     private var widenings: [Int] = []
     private var fresh: [Int] = []
     /// The attempts that are wanted now, the most promising first, and how many lives each still needs.
@@ -96,12 +96,8 @@ package struct Shrinker: Sendable {
     package mutating func advance(to time: Duration) {
         self.time = time
         if time >= end { return agenda.removeAll() }
-        // Ten repetitions take about three lives in a row. A series is too long to be of use, however well it repeats.
-        let life = (candidates[best].first?.time ?? .zero) + (original.property == .safety ? .zero : profile.settle)
-        guard !hasChosen, time >= max(Self.timeToTell, min(end - life * 3, Self.maxTimeToChoose)),
-            !candidates[best].story.isSeries
-        else { return }
-        choose()
+        // A series is too long to be of use, however well it repeats. So its shrinking gets all the time.
+        if !hasChosen, time >= timeToChoose, !candidates[best].story.isSeries { choose() }
     }
 
     /// Counts a life. Returns its candidate if the life is now the best evidence for that story.
@@ -140,6 +136,13 @@ package struct Shrinker: Sendable {
     private var isRepeating: Bool { agenda.allSatisfy { $0.purpose == .repetition(candidate: best) } }
     private var end: Duration { Self.timeToEnd + max(.zero, profile.settle - Self.usualSettle) * 3 }
 
+    /// The time at which shrinking has to give way to the repetitions, which take about three lives in a row.
+    private var timeToChoose: Duration {
+        if candidates[best].isLong { return Self.maxTimeToChoose }
+        let life = (candidates[best].first?.time ?? .zero) + (original.property == .safety ? .zero : profile.settle)
+        return max(Self.timeToTell, min(end - life * 3, Self.maxTimeToChoose))
+    }
+
     private mutating func choose() {
         hasChosen = true
         // Lives that keep the promise end first, so a count that was cut short is too low.
@@ -164,7 +167,7 @@ package struct Shrinker: Sendable {
 
     private mutating func plan(around favourite: Int) {
         let (guesses, reductions) = propose(from: favourite)
-        // The offspring of a lucky story waste lives, so it runs again first. But a long story matters only for its guesses.
+        // A short favourite runs again first, because variants of a lucky story waste lives. A long one will be replaced anyway.
         if !candidates[favourite].isLong { planProbes(ofFavourite: favourite, upTo: Self.probes.early) }
         planProbes(of: guesses + openGuesses, smallerThan: favourite)
         planProbes(ofFavourite: favourite, upTo: Self.probes.early)

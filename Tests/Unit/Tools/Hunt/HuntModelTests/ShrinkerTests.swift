@@ -68,7 +68,7 @@ import Testing
 
     @Test(arguments: [5, 12, 25]) func aSlowProgramGetsItsStoryAndItsEndInTime(seconds: Int) throws {
         let (result, told, ended) = shrink(story, life: .seconds(seconds)) { $0.story.faults.isEmpty ? 0 : 4 }
-        #expect(result.story.faults.count == 1 && result.repetitions.lives >= 4)
+        #expect(result.story.faults.count == 1 && result.story.writeCount < story.writeCount)
         #expect(try #require(told) < .seconds(45) && ended < .seconds(90))
     }
 

@@ -1,5 +1,5 @@
-/// A guess about which stories are worth running. Each one can be switched off, and stays only while a measurement shows
-/// what it buys: see docs/internals/hunt.md.
+/// A guess about which stories are worth running. Each one can be switched off, to measure what it buys:
+/// see docs/internals/hunt.md.
 package enum Strategy: String, CaseIterable, Sendable {
     // MARK: Searching, besides stories with one fault
 

@@ -1,4 +1,4 @@
-# With its default timing, Consul takes five to fifteen seconds to elect a leader.
+# With its default timing, Consul takes about ten seconds to elect a leader.
 name: consul
 hosts: separate
 template: none

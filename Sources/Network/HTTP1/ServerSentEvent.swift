@@ -14,6 +14,26 @@ package struct ServerSentEvent: Equatable, Sendable {
         self.event = event
         self.data = data
     }
+
+    /// Appends the event in the format of a stream.
+    ///
+    /// Traps if the id or the kind contains a line break, or the id a NUL.
+    package func serialize(into output: inout [UInt8]) {
+        precondition(!id.utf8.contains { $0.endsLine || $0 == 0 }, "an event's id has no line break or NUL")
+        precondition(!event.utf8.contains(where: \.endsLine), "an event's kind has no line break")
+        if !id.isEmpty { ServerSentEvent.append("id: ", id.utf8[...], to: &output) }
+        if event != "message" { ServerSentEvent.append("event: ", event.utf8[...], to: &output) }
+        for line in data.utf8.split(omittingEmptySubsequences: false, whereSeparator: \.endsLine) {
+            ServerSentEvent.append("data: ", line, to: &output)
+        }
+        output.append(.lineFeed)
+    }
+
+    private static func append(_ name: String, _ value: Substring.UTF8View, to output: inout [UInt8]) {
+        output.append(contentsOf: name.utf8)
+        output.append(contentsOf: value)
+        output.append(.lineFeed)
+    }
 }
 
 extension UInt8 {

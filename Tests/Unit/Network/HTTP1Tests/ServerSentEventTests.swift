@@ -69,4 +69,25 @@ import Testing
             try read([Array("data:1\ndata:2\ndata:34".utf8)], limit: 10)
         }
     }
+
+    @Test func whatIsWrittenIsReadBack() throws {
+        let events = [
+            ServerSentEvent(id: "1", event: "node", data: "{\"a\":1}"), ServerSentEvent(id: "1", data: "a\n\nb"),
+            ServerSentEvent(id: "2", data: ""),
+        ]
+        var output: [UInt8] = []
+        for event in events { event.serialize(into: &output) }
+        #expect(try read([output]) == events)
+    }
+
+    @Test func forgedEventsTrap() async {
+        await #expect(processExitsWith: .failure) {
+            var output: [UInt8] = []
+            ServerSentEvent(id: "1\ndata: x", data: "").serialize(into: &output)
+        }
+        await #expect(processExitsWith: .failure) {
+            var output: [UInt8] = []
+            ServerSentEvent(event: "a\r", data: "").serialize(into: &output)
+        }
+    }
 }

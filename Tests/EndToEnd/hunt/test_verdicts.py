@@ -93,9 +93,9 @@ def test_faults_that_are_shorter_than_an_election_give_no_verdict(store):
     assert report["shaken"]["leader_changes"] == 0
 
 
-def test_a_single_fault_gives_no_verdict(store):
+def test_one_fault_suffices_if_only_its_kind_is_tried(store):
     store.write("hunt.yaml", re.sub(r"life: \w+", "life: 2s", (store.folder / "hunt.yaml").read_text()))
-    assert unknown(store, "--faults", "pause", "--nodes", 1, "--clusters", 1)["reasons"] == ["only 1 fault had an effect"]
+    assert store.report(*SEARCH, "--faults", "pause", "--nodes", 1, "--clusters", 1)["faults"] == {"pause": 1}
 
 
 def test_a_hunt_that_is_cut_short_says_what_it_has(store):

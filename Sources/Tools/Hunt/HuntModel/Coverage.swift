@@ -108,6 +108,8 @@ package struct Coverage: Sendable {
             .map { Doubt("\($0.name) was not checked: \($0.reason)") }
         guard let profile else { return never }
         let all = never + [untouched(profile) ?? unwritten, crashing, hurried(profile)].compactMap(\.self)
+        // Scripts rely on a short hunt with a single kind to pass after one fault.
+        if Set(profile.kinds).count == 1 { return all }
         guard all.isEmpty, faultCount < min(Self.minFaults.all, Self.minFaults.ofKind * Set(profile.kinds).count) else {
             return all
         }

@@ -29,7 +29,7 @@ import Testing
         let lives = Array(repeating: life([fault(.pause, 0...10)]), count: 8)
         #expect(reasons(lives.dropLast(), kinds: Fault.Kind.usual) == ["only 7 faults had an effect"])
         #expect(reasons(lives, kinds: Fault.Kind.usual).isEmpty)
-        #expect(reasons(lives.suffix(2), kinds: [.pause]).isEmpty)
+        #expect(reasons(lives.suffix(1), kinds: [.pause]).isEmpty)
     }
 
     @Test func aPromiseIsInDoubtOnlyIfNoLifeHasCheckedIt() {

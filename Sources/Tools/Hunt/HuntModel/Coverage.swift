@@ -23,8 +23,9 @@ package struct Coverage: Sendable {
     private static let maxCrashReasons = 10
     /// A message without a type is named by its first bytes, which may never repeat.
     private static let maxTypes = 10_000
-    /// A verdict needs so many faults with an effect, or so many for each kind if that is fewer.
-    private static let minFaults = (all: 8, ofKind: 2)
+    /// How many faults must have an effect, by the number of kinds that are tried. The last entry also serves more kinds.
+    /// Scripts rely on a short hunt with a single kind to pass after one fault.
+    private static let minFaults = [0, 1, 4, 6, 8]
     static let noEffect = "no fault has affected a message or a process"
 
     package private(set) var lives = 0
@@ -108,11 +109,8 @@ package struct Coverage: Sendable {
             .map { Doubt("\($0.name) was not checked: \($0.reason)") }
         guard let profile else { return never }
         let all = never + [untouched(profile) ?? unwritten, crashing, hurried(profile)].compactMap(\.self)
-        // Scripts rely on a short hunt with a single kind to pass after one fault.
-        if Set(profile.kinds).count == 1 { return all }
-        guard all.isEmpty, faultCount < min(Self.minFaults.all, Self.minFaults.ofKind * Set(profile.kinds).count) else {
-            return all
-        }
+        let needed = Self.minFaults[min(Set(profile.kinds).count, Self.minFaults.count - 1)]
+        guard all.isEmpty, faultCount < needed else { return all }
         let reason = "only \(ReadableText.count(faultCount, "fault")) had an effect"
         return [Doubt(reason, advice: "Hunt for longer, with --seconds")]
     }

@@ -93,7 +93,7 @@ struct HuntReport {
         guard coverage.lives > 0 else {
             let start = ReadableText.span(profile.startTime)
             return
-                "\(noVerdict): the program works without faults and starts in \(start), but no life with faults had ended"
+                "\(noVerdict): the program starts and takes a write in \(start), but no life with faults had ended"
         }
         let head = conclusion == .notBroken ? prelude : "\(noVerdict) after \(extent)"
         return ([head] + coverage.lines(profile).map { "  " + ReadableText.onOneLine($0) }).joined(separator: "\n")

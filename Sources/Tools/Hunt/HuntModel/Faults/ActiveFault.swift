@@ -101,6 +101,7 @@ extension ActiveFault {
     }
 
     var way: String { nodes.isEmpty ? "between all nodes" : "from \(node) to \(nodeName(nodes[1]))" }
+    var linksRecover: String { "messages \(way) pass as usual again" }
     var subject: String { message.map { "\(nodeName($0.from))'s \($0.name) to \(nodeName($0.to))" } ?? "a message" }
     var datagrams: String { traffic == .messages ? "messages" : "datagrams" }
 
@@ -110,4 +111,4 @@ extension ActiveFault {
     }
 }
 
-func nodeName(_ node: Int) -> String { "node-\(node)" }
+func nodeName(_ node: Int) -> String { NodeName.name(of: node) }

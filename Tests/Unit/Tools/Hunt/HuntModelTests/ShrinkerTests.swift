@@ -69,6 +69,8 @@ import Testing
     @Test(arguments: [5, 12, 25]) func aSlowProgramGetsItsStoryAndItsEndInTime(seconds: Int) throws {
         let (result, told, ended) = shrink(story, life: .seconds(seconds)) { $0.story.faults.isEmpty ? 0 : 4 }
         #expect(result.story.faults.count == 1 && result.story.writeCount < story.writeCount)
+        // With lives of 25 s the story is still long after a minute, and no repetition fits into the rest.
+        #expect(seconds == 25 || result.repetitions.lives >= 4)
         #expect(try #require(told) < .seconds(45) && ended < .seconds(90))
     }
 

@@ -11,6 +11,6 @@ extension Fault.Kind {
         weight: { _ in 1 },
         effect: .impair(.delay) { link, fault in link.delayMilliseconds = max(link.delayMilliseconds, fault.amount) },
         beginning: { "messages \($0.way) take \($0.amount) ms" },
-        ending: { "messages \($0.way) pass as usual again" }
+        ending: { $0.linksRecover }
     )
 }

@@ -15,6 +15,6 @@ extension Fault.Kind {
             link.loss = max(link.loss, fault.share)
         },
         beginning: { "\($0.amount) % of the messages \($0.way) are lost" },
-        ending: { "messages \($0.way) pass as usual again" }
+        ending: { $0.linksRecover }
     )
 }

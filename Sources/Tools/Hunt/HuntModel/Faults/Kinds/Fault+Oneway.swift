@@ -10,6 +10,6 @@ extension Fault.Kind {
         weight: { $0.reads ? 3 : 1 },
         effect: .block,
         beginning: { "nothing passes \($0.way) for \($0.length)" },
-        ending: { "messages \($0.way) pass as usual again" }
+        ending: { $0.linksRecover }
     )
 }

@@ -21,6 +21,6 @@ extension Fault.Kind {
             case .messages: messageLoss.beginning($0)
             }
         },
-        ending: { "messages \($0.way) pass as usual again" }
+        ending: { $0.linksRecover }
     )
 }

@@ -11,6 +11,6 @@ extension Fault.Kind {
         weight: { _ in 1 },
         effect: .impair(.reorder) { link, fault in link.reordering = max(link.reordering, fault.share) },
         beginning: { "\($0.amount) % of the \($0.datagrams) \($0.way) arrive after the next one" },
-        ending: { "messages \($0.way) pass as usual again" }
+        ending: { $0.linksRecover }
     )
 }

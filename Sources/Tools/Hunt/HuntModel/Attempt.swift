@@ -1,0 +1,23 @@
+/// A request to run a story once, with the reason for running it.
+package struct Attempt: Sendable {
+    package enum Purpose: Equatable, Sendable {
+        case search
+        /// The life chooses among stories, and so may wait less than it would to accuse the program.
+        case probe(candidate: Int)
+        /// The life counts towards "breaks it 9 of 10 times".
+        case repetition(candidate: Int)
+    }
+
+    package let story: Story
+    package let purpose: Purpose
+    /// The strategies that have led to the story.
+    package let strategies: Set<Strategy>
+
+    package init(_ story: Story, for purpose: Purpose, by strategies: Set<Strategy> = []) {
+        self.story = story
+        self.purpose = purpose
+        self.strategies = strategies
+    }
+
+    package var isProbe: Bool { if case .probe = purpose { true } else { false } }
+}

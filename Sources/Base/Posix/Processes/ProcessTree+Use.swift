@@ -53,8 +53,8 @@ extension ProcessTree {
             .reduce(into: [:]) { $0[$1.inode] = SocketUse($1) }
     }
 
-    /// Returns the ports of each TCP connection of this machine that was closed in the last minute; nil if the kernel
-    /// does not tell, or if there are too many. They are the only trace of a short connection, and name no process.
+    /// Returns the local and remote port of each TCP connection in TIME_WAIT; nil if the query fails or finds too many.
+    /// A short connection leaves no other trace. The kernel does not say which process owned it.
     package static func closedConnections() -> Set<SIMD2<UInt16>>? {
         var ports = [UInt16](repeating: 0, count: 2 * maxClosedConnections)
         var closed: Set<SIMD2<UInt16>> = []

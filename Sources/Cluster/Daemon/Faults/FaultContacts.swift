@@ -2,8 +2,8 @@ import ControlAPI
 
 /// Gathers what the faults of links have affected, for the answer to the request that replaces them.
 ///
-/// The daemon itself sees the dials that a cut stops. The wire process reports the rest when it gets the next faults, and so
-/// before it confirms them.
+/// The daemon records the dials that a cut blocks. The wire process reports all other effects when it receives new faults,
+/// before it confirms the change.
 struct FaultContacts {
     /// What the daemon has seen of the current faults, and of those before the latest change.
     private var current: Set<FaultContact> = []

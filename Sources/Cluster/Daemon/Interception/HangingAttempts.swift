@@ -1,7 +1,7 @@
 import ControlAPI
 
-/// The attempts to connect that hang in a silent cut. The daemon ends them when their link heals, so that the programs
-/// dial again.
+/// Tracks the connection attempts that a silent cut leaves hanging. The daemon ends them when the link heals, so that the
+/// programs dial again.
 struct HangingAttempts {
     /// How many attempts from one node to another are remembered. The kernel times older ones out.
     static let maxPerDirection = 1_024

@@ -81,8 +81,8 @@ extension Vitals {
         }
     }
 
-    /// Returns whether a thread may have handled a datagram, a short connection, or a message on a Unix socket. The
-    /// kernel counts none of these for a process.
+    /// Returns whether the program may have handled traffic that we cannot count. The kernel has no per-process counters
+    /// for datagrams, closed connections or Unix sockets.
     private func mayHaveServedUnseen(since before: Vitals) -> Bool {
         let woken = threads.filter { $1.runTime == nil || $1.runTime != before.threads[$0]?.runTime }.map(\.value.state)
         guard !woken.isEmpty else { return false }

@@ -14,7 +14,7 @@ package struct Vitals: Sendable {
     package var threads: [Int32: ThreadUse] = [:]
     /// By their inodes; nil if they are unknown.
     package var sockets: [UInt64: SocketUse]?
-    /// The two ports of each connection that any process of the machine has lately closed; nil if they are unknown.
+    /// The local and remote ports of this machine's recently closed connections; nil if they are unknown.
     package var closedConnections: Set<SIMD2<UInt16>>?
     /// Nil without the wire.
     package var traffic: Traffic?

@@ -1,7 +1,7 @@
 /// Decides when a healed cluster has had enough time, and gives the verdict on its life.
 ///
-/// After the story the life looks at its cluster again and again, and reports each look here. The checkers say what is
-/// wrong in an observation; ``Waits`` says whether it has been wrong for long enough. Once the promise holds, the cluster
+/// After its story, a life polls the cluster and passes each observation to this type. The checkers find breaches, and
+/// ``Waits`` decides whether a breach has lasted long enough. Once the promise holds, the cluster
 /// has to take a write. That comes last, because a new write can repair or hide what the faults have done.
 package struct Settling: Sendable {
     package enum Step: Equatable, Sendable {

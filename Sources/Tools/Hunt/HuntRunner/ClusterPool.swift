@@ -7,7 +7,7 @@ import Posix
 
 /// The clusters of a hunt. It makes another whenever a life needs one, and watches the machine for its ``Crowd``.
 final class ClusterPool {
-    /// Each trap of a race takes a connection to the daemon. Under a lower limit for all lives, the crowd does not grow.
+    /// Each trap of a race takes a connection to the daemon. The crowd grows only if all its lives can have this many.
     private static let descriptorsPerLife = 160
 
     private(set) var clusters: [HuntedCluster] = []

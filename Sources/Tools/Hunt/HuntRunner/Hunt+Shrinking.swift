@@ -3,7 +3,7 @@ import CommandKit
 import HuntModel
 import Posix
 
-/// Turns the first breach into a finding: runs the lives that a ``Shrinker`` asks for, and tells the user how far it is.
+/// Shrinks the story of a breach. Runs the lives that the ``Shrinker`` requests, and shows the progress.
 extension Hunt {
     /// A story with more steps is first printed in outline.
     private static let maxFirstSteps = 12
@@ -30,7 +30,8 @@ extension Hunt {
         return true
     }
 
-    /// Keeps the story that was printed, or until then the best one, in the file and in the report. So Ctrl-C loses nothing.
+    /// Shrinks the story and saves each improvement, so that Ctrl-C loses nothing. Once the user has seen a short story,
+    /// the file keeps that story until the hunt prints another.
     private func shrink(_ first: Life, _ original: Evidence, in file: StoryFile, _ hunter: Hunter) throws(Failure) {
         let start = MonotonicClock.now()
         let lull = first.settling.longestLull

@@ -101,7 +101,7 @@ final class Hunter {
         ended: (Life) throws(Failure) -> Void
     ) throws(Failure) {
         var running: [Life] = []
-        // The other callers ask for a life again by themselves if its cluster has failed to start.
+        // A search draws each story once, so the hunter retries a story whose cluster has failed to start.
         var postponed: [Attempt] = []
         defer { running.forEach(cancel) }
         while !isSuspectCleared {

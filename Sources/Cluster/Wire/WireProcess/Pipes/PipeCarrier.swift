@@ -14,7 +14,7 @@ import WireModel
 //     NodePipes     one process of a node: greets it, reads its lines, and notices when it is stuck
 //     ClientPort    the node's port, at which clients send requests as lines
 //
-// A message between two nodes passes the same DatagramLink as a datagram, so it has the same faults, traps and recorder.
+// Messages between nodes go through a DatagramLink, so faults, traps and recording work as they do for datagrams.
 
 /// Carries the messages of nodes that speak Maelstrom's protocol.
 final class PipeCarrier {

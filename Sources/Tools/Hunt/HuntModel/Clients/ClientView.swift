@@ -65,8 +65,8 @@ package struct ClientView: Sendable {
 
     /// Returns whether the attempt after this one needs a new value.
     ///
-    /// After a redirection to the old leader, the program may ignore the value that it has acknowledged. After a timeout
-    /// both attempts may take effect, and a correct log would then hold the value twice.
+    /// If the old leader has acknowledged a redirected write, the program may ignore the same value as a duplicate. If a
+    /// write has timed out, both it and the retry may take effect, and a correct log would hold the value twice.
     private func isValueSpent(by attempt: Call) -> Bool {
         attempt.isAcknowledged || attempt.outcome == .unknown && needs.distinctValues
     }

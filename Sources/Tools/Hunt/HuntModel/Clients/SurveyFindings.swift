@@ -1,9 +1,8 @@
 import Basics
 
-/// Concludes from the answers of a cluster without faults how a program behaves, so that the hunt takes none of its habits
-/// for a bug.
+/// Learns a program's habits from a cluster without faults, so that the hunt does not mistake them for bugs.
 ///
-/// Where an answer stays doubtful, it assumes the harmless meaning, and notes the line of hunt.yaml that would settle it.
+/// If an answer is ambiguous, this type assumes that the program is correct, and suggests a line for hunt.yaml.
 package struct SurveyFindings: Sendable {
     package var profile: Profile
     package private(set) var notes: [String] = []

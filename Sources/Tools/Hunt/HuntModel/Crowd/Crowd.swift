@@ -44,7 +44,7 @@ package struct Crowd: Sendable {
     private static let minIdleShare = 0.4
     private static let minFreeShare = 0.5
     private static let quietElections = 4
-    /// A cluster that has started before may fail to once, as when another process has taken one of its ports.
+    /// A start can fail by chance, for example if another process has taken a port.
     private static let maxFailedStarts = 3
 
     /// So many lives run whatever the load.
@@ -99,8 +99,8 @@ package struct Crowd: Sendable {
 
     package mutating func started() { allowedFailures = Self.maxFailedStarts }
 
-    /// Notes that a cluster has failed to start beside so many others, and returns whether to go on. The others may have
-    /// left it too little of the machine, so fewer run from now on.
+    /// Records a failed start, and returns whether the hunt should continue. If other clusters were running, they may have
+    /// overloaded the machine, so the crowd admits fewer from now on.
     package mutating func startFailed(beside others: Int) -> Bool {
         guard allowedFailures > 0 else { return false }
         if others == 0 {

@@ -1,7 +1,9 @@
 import ControlAPI
 
-/// Decides which calls begin and end the faults of a life, and records their effects. The caller numbers the faults, sends
-/// the orders in turn, and reports each answer. Holds and races get only a record, because traps carry them out.
+/// Chooses the API calls that begin and end each fault, and records the fault's effect.
+///
+/// The caller gives each fault a number, sends the returned orders one by one, and passes each answer back. Holds and
+/// races need no orders, because traps implement them.
 package struct FaultLedger: Sendable {
     package struct Order: Sendable {
         fileprivate enum Subject {

@@ -18,7 +18,8 @@ package struct Shrinker: Sendable {
     private static let maxTimeToChoose: Duration = .seconds(60)
     /// A longer `settle` postpones the end.
     private static let usualSettle: Duration = .seconds(10)
-    /// With a `settle` up to this, the story is told only once it is confirmed, so that it names the whole wait.
+    /// If `settle` is this short, the hunt delays printing until a life has waited for all of it. The story then quotes
+    /// `settle` instead of a probe's shorter wait.
     private static let shortSettle: Duration = .seconds(5)
     /// So many new stories are drawn at a time, and so many reductions of an unreliable story are tried.
     private static let batch = 16

@@ -118,7 +118,7 @@ final class MaelstromTest {
 
     // MARK: The verdict
 
-    /// Reads from all nodes again and again, until the ``TestEnding`` has a verdict or a node has made a mistake.
+    /// Polls all nodes until ``TestEnding`` has a verdict, or until a node crashes or breaks the protocol.
     private func readUntilAgreed(with clients: TestClients) throws(Failure) {
         // A node that the last fault has killed has to start first.
         guard try turn(until: { watch.areAllReady }) else { return }

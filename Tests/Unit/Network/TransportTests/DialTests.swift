@@ -33,8 +33,13 @@ import WebSocket
 
     @Test func takesTheSecondAddressWhenTheFirstRefuses() throws {
         let bench = try Bench()
-        let bound = try bench.transport.listen(on: .loopbackIPv6(port: 0))
-        _ = bench.transport.dial(try WebSocketURL("ws://localhost:\(try #require(bound.port))/"))
+        // A client's socket holds the port on 127.0.0.1, so that no other test listens there.
+        let listener = try RawListener(loop: bench.loop)
+        let holder = try StreamSocket.connectBlocking(to: listener.address)
+        let address = try holder.localAddress()
+        let port = try #require(address.port)
+        _ = try bench.transport.listen(on: .loopbackIPv6(port: port))
+        _ = bench.transport.dial(try WebSocketURL("ws://localhost:\(port)/"))
         try bench.turn(until: bench.observer.opened.count == 2)
         #expect(bench.observer.ends.isEmpty)
     }

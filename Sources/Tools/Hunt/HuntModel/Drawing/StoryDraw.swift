@@ -55,12 +55,30 @@ struct StoryDraw {
 
     /// Returns a story that keeps the leader away until another takes over; nil if no allowed fault can do that.
     func absence(within limit: Milliseconds) -> Story? {
-        guard let kind = [.cut, .silence, .pause, .kill].first(where: profile.kinds.contains) else { return nil }
+        guard let kind = kindOfAbsence else { return nil }
         var story = Story(nodes: profile.nodes)
         let fault = Fault(kind: kind, at: 0, length: Fault.moment, roles: [.leader])
         add(failover(at: 1, within: limit), [fault], to: &story, at: 0)
         return story
     }
+
+    /// Returns a story that keeps a node away for longer than an election, in case it is a leader that clients cannot see.
+    /// Returns nil unless the program seems to have such a leader.
+    func absence(ofNode number: Int) -> Story? {
+        guard let kind = kindOfAbsence, let election = profile.electionTime, !profile.hasLeader, number <= profile.nodes
+        else { return nil }
+        let fault = Fault(kind: kind, at: 0, length: Int(election * 1.5 / .milliseconds(1)), roles: [.node(number)])
+        let writes = [
+            ClientRequest(at: 1, value: "v", node: .node(number)),
+            ClientRequest(at: fault.length - 2, value: "v", node: .node(number % profile.nodes + 1), isAwaited: true),
+        ]
+        let read = ClientRequest(at: fault.length - 1, value: nil, node: .node(number))
+        var story = Story(nodes: profile.nodes)
+        add(writes + (profile.reads ? [read] : []), [fault], to: &story, at: 0)
+        return story
+    }
+
+    private var kindOfAbsence: Fault.Kind? { [.cut, .silence, .pause, .kill].first(where: profile.kinds.contains) }
 
     /// The shortest episode that leaves its requests enough time. A client may start a JVM for each.
     private var minSpan: Milliseconds { min(Profile.tempo(within: profile.requestTime * 10), 2_500) }

@@ -47,6 +47,11 @@ package struct StoryGenerator: Sendable {
         if mayBeLong, draw.canRaceElections, drawn.isMultiple(of: Self.electionCycle), draw.use(.elections) {
             return draw.seriesOfElections()
         }
+        if mayBeLong, draw.profile.life == nil, drawn.isMultiple(of: Self.seriesCycle),
+            let story = draw.absence(ofNode: drawn / Self.seriesCycle), draw.use(.absences)
+        {
+            return story
+        }
         let tempo = draw.profile.tempo
         let startsSlowly =
             tempo >= StoryDraw.minSeriesTempo || tempo > Profile.tempos[0] && drawn > Self.livesBeforeSeries

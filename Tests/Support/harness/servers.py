@@ -35,6 +35,8 @@ class Timeline:
     end: float | None = None
     faults: int = 0
     writes: int = 0
+    #: The numbered sentences of the latest story, without the last, which tells the breach.
+    steps: int = 0
     breaches: int = 0
     lives: int = 0
     #: The strategies that have led to the breach, and from there to the story.
@@ -56,6 +58,8 @@ class Timeline:
         elif match := re.match(r"  (?:a better story: )?\d+ faults? → (\d+), \d+ writes? → (\d+)", line):
             self.story = self.story or now - self.breach
             self.faults, self.writes = map(int, match.groups())
+        elif match := re.match(r" +(\d+)  \S", line):
+            self.steps = int(match[1]) - 1
         elif match := re.match(r"  breaks it (\d+) of (\d+)", line):
             self.counted = now - self.breach
             self.breaches, self.lives = map(int, match.groups())

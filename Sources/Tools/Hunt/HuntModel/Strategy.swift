@@ -9,7 +9,8 @@ package enum Strategy: String, CaseIterable, Sendable {
     case stretches
     /// Many faults in a row, so that a program which starts slowly does not spend the hunt starting.
     case series
-    /// The leader stays away until another takes over. That shows how long faults have to be.
+    /// The leader stays away until another takes over. That shows how long faults have to be. If clients cannot see the
+    /// leader, each node stays away in turn.
     case absences
     /// Elections in which the requests for votes race.
     case elections
@@ -37,8 +38,6 @@ package enum Strategy: String, CaseIterable, Sendable {
     case slower
     /// The story waits for an election after its first fault has begun.
     case patient
-    /// One fault lasts three times as long.
-    case longer
 
     // MARK: Taking small steps
 

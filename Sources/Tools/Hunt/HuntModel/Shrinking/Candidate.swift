@@ -80,7 +80,6 @@ package struct Candidate: Sendable {
             derive([story.inTurn(tempo: profile.tempo)], by: .inTurn),
             derive([story.retimed { 2 * $0 }], by: .slower),
             derive([story.pausingAfterFirstFault(for: 3 * profile.tempo)], by: .patient),
-            derive(story.changingEachFault { $0.length *= 3 }, by: .longer),
         ]
         return groups.flatMap(\.self).map { Candidate($0.story, by: $0.strategies, isWidened: true) }
     }

@@ -57,7 +57,15 @@ extension Story {
                 return Story(nodes: nodes, requests: during + later.requests, faults: [fault, hold])
             }
         }
-        return (interrupted + overtaking).map(\.hurried)
+        // Faults of links reorder datagrams by luck. A write overtakes a held datagram of its node each time.
+        let mayBeReordered =
+            profile.traffic.hasSingleMessages && first.node != .formerLeader && suspects.contains { !$0.kind.isOfNode }
+        let reordered = (mayBeReordered && profile.kinds.contains(.hold) ? triggers : []).map { trigger in
+            var hold = Fault(kind: .hold, at: 0, length: Self.holdTime, trigger: trigger)
+            hold.trigger?.from = first.node
+            return Story(nodes: nodes, requests: [first]).retimed { _ in 1 }.changed { $0.faults = [hold] }
+        }
+        return (reordered + interrupted + overtaking).map(\.hurried)
     }
 
     /// Returns the simplest stories of a stale read: they cut a node off, write to another, and read from the first. The

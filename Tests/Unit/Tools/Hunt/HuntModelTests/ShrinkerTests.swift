@@ -117,6 +117,17 @@ import Testing
         )
     }
 
+    @Test func aWriteOvertakesAHeldDatagramInPlaceOfALuckyReordering() throws {
+        let lucky = try Story(parsing: "nodes 3\n0ms reorder by 30% for 60ms\n20ms write v1 at node-2")
+        var witness = call(0...1, write: "v1")
+        witness.step = lucky.requests[0]
+        var profile = profile
+        profile.traffic = .datagrams
+        let breach = Breach(of: "acknowledged", .convergence, "", witnesses: [witness])
+        let text = "nodes 3\n0ms hold for 100ms on 1 * from node-2 and wait 1120ms\n1ms write v1 at node-2\n"
+        #expect(lucky.orderedGuesses(from: breach, profile).first?.text(comments: []) == text)
+    }
+
     @Test func aLuckyRaceIsPlayedInRounds() throws {
         let race = try Story(parsing: "nodes 3\n0ms race for 1s on 1 VOTE then first to second")
         #expect(shrink(race) { $0.story.faults == race.faults ? $0.story.rounds : 0 }.result.story.rounds == 4)

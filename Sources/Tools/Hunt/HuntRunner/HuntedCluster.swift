@@ -11,6 +11,18 @@ import Workload
 
 /// A temporary copy of the user's cluster, which lives one life after the other.
 final class HuntedCluster {
+    /// The calls on files that are intercepted in a life. A signal can interrupt such calls, so only faults that need
+    /// them get them.
+    struct Preparation: Equatable {
+        let interceptsSyncs: Bool
+        let tracksWrites: Bool
+
+        init(for faults: [Fault]) {
+            interceptsSyncs = faults.contains { $0.kind.needs.contains(.interceptedSyncs) }
+            tracksWrites = faults.contains(where: \.kind.losesWrites)
+        }
+    }
+
     /// How many crashes of one life are kept, and how many lines of a log are searched for an error.
     private static let maxCrashes = 100
     private static let searchedLogLines = 50
@@ -78,19 +90,16 @@ final class HuntedCluster {
         _ = try daemon.start().addNodes(AddNodes(.upTo(nodes.count)))
     }
 
-    /// Starts the nodes anew, with empty folders.
-    ///
-    /// - Parameter faults: those that may follow. A slow disk and a power cut need calls on files to be intercepted, and a
-    ///   signal can then interrupt these.
+    /// Starts the nodes anew, with empty folders, and prepared for these faults.
     func reset(_ profile: Profile, for faults: [Fault], done: @escaping (Result<ResetResult, Failure>) -> Void) {
         self.profile = profile
         client.countsRepeats = !profile.habits.contains(.repeatsValues)
         client.missingKeyAnswer = profile.missingKeyAnswer
         isResting = false
         let formation = profile.formsLinks ? Self.formationTime : .zero
-        let needs = faults.flatMap(\.kind.needs)
+        let preparation = Preparation(for: faults)
         client.syncObserver = nil
-        if needs.contains(.trackedWrites) {
+        if preparation.tracksWrites {
             client.syncObserver = { [control] path, done in
                 // A daemon that refuses this request refuses the power cut, too.
                 control.sendAside(APICall(.writeBack, ["file": path])) { _ in done() }
@@ -98,10 +107,7 @@ final class HuntedCluster {
         }
         let call = APICall(
             .reset,
-            [
-                "formed": formation.seconds, "disks": needs.contains(.interceptedSyncs),
-                "power": needs.contains(.trackedWrites),
-            ]
+            ["formed": formation.seconds, "disks": preparation.interceptsSyncs, "power": preparation.tracksWrites]
         )
         control.send(call) { [unowned self] answer in
             let result = Result { () throws(Failure) in

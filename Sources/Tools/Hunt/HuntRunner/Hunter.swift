@@ -12,7 +12,8 @@ final class Hunter {
     private(set) var remarks: [String] = []
     /// The life that has been accused, and whose cluster runs on in case it is only slow.
     private var suspect: Life?
-    /// Lives that were cancelled before their stories began, the oldest first. Their starts serve other stories.
+    /// Lives that were cancelled before their stories began, the oldest first. Their starts serve other stories. They
+    /// load the machine already, so the crowd is not asked before one is used.
     private var spares: [Life] = []
     private let line: ProgressLine
     private let loop: HuntLoop

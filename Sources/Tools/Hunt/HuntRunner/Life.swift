@@ -69,10 +69,7 @@ final class Life {
 
     /// Returns whether the nodes were started as another story needs them.
     func isPrepared(for other: Story) -> Bool {
-        [Fault.Need.interceptedSyncs, .trackedWrites].allSatisfy { need in
-            story.faults.contains { $0.kind.needs.contains(need) }
-                == other.faults.contains { $0.kind.needs.contains(need) }
-        }
+        HuntedCluster.Preparation(for: story.faults) == HuntedCluster.Preparation(for: other.faults)
     }
 
     /// Gives a suspended life another story.

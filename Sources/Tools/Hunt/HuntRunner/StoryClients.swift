@@ -34,7 +34,7 @@ final class StoryClients {
         send(view.firstAttempt(at: request), since: MonotonicClock.now())
     }
 
-    private func send(_ attempt: ClientView.Attempt, since began: Instant) {
+    private func send(_ attempt: ClientView.Try, since began: Instant) {
         cluster.client.call(attempt.operation, key: attempt.step.key, trying: attempt.order, since: start) {
             [unowned self] call in
             let waited = MonotonicClock.now() - began

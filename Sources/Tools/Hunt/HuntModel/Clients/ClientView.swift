@@ -3,8 +3,8 @@ import ClusterConfig
 
 /// What the clients of a story have learnt from their answers. It decides which nodes they ask, and when they retry.
 package struct ClientView: Sendable {
-    /// One try of a story's request.
-    package struct Attempt: Sendable {
+    /// One attempt at a story's request.
+    package struct Try: Sendable {
         package let step: ClientRequest
         package let operation: ClientOperation
         /// The nodes to ask, one after the other while they refuse.
@@ -25,20 +25,20 @@ package struct ClientView: Sendable {
         latest[ClientRequest.key(1)] = start.history.initial
     }
 
-    package func firstAttempt(at step: ClientRequest) -> Attempt {
+    package func firstAttempt(at step: ClientRequest) -> Try {
         let node = step.node.number(leader: leader, before: formerLeader)
         var order = step.value == nil ? [node] : [node, leader] + nodes
         if let search = step.leaderSearch {
             let others = nodes.filter { $0 != leader || !search.wantsNew }
             order = Array(others.drop { $0 != node } + others.prefix { $0 != node })
         }
-        return Attempt(step: step, operation: step.operation(latest: latest[step.key]), order: order)
+        return Try(step: step, operation: step.operation(latest: latest[step.key]), order: order)
     }
 
     /// Records a call. Returns the next attempt if the request goes on seeking a leader.
     ///
     /// - Parameter waited: the time since the first attempt.
-    package mutating func answered(_ attempt: Attempt, with call: Call, waited: Duration) -> Attempt? {
+    package mutating func answered(_ attempt: Try, with call: Call, waited: Duration) -> Try? {
         var call = call
         call.step = attempt.step
         if call.isAcknowledged {
@@ -60,7 +60,7 @@ package struct ClientView: Sendable {
         // Each attempt starts at the next node. Otherwise a node that always times out would keep the client from
         // trying the others.
         let order = Array(attempt.order.dropFirst() + attempt.order.prefix(1))
-        return Attempt(step: attempt.step, operation: retry.operation(latest: latest[retry.key]), order: order)
+        return Try(step: attempt.step, operation: retry.operation(latest: latest[retry.key]), order: order)
     }
 
     /// Returns whether the attempt after this one needs a new value.

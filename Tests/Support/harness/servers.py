@@ -89,6 +89,8 @@ class Server:
     build: str = ""
     #: How long a hunt may take to find the anomaly.
     search_seconds: int = 60
+    #: Further options for each hunt, also of the cure.
+    options: tuple[str, ...] = ()
 
     def missing(self) -> list[str]:
         return [need for need in self.needs if not (shutil.which(need) or Path(need).is_file())]
@@ -104,7 +106,7 @@ class Server:
                 subprocess.run(self.build.split(), cwd=folder, check=True)
             variables = os.environ | INSTALLED | {"BUG": "" if is_cured else self.bug, "SUPERVISOR_HUNT_WITHOUT": without}
             errors = PIPE if "--json" in options else STDOUT
-            command = [str(SUPERVISOR), "hunt", *options]
+            command = [str(SUPERVISOR), "hunt", *self.options, *options]
             with subprocess.Popen(command, cwd=folder, env=variables, stdout=PIPE, stderr=errors, text=True) as process:
                 yield process
 
@@ -147,6 +149,8 @@ SERVERS = [
         ("localSessionsEnabled=true", "localSessionsEnabled=false"),
     ),
 ]
+CHURN = ("--faults", "usual,join,leave,wipe")
+FROM_OLD_PERL = ("--from", "perl ../node.pl --old")
 PLANTED = [
     Server("backup", source=REPOSITORY / "Examples/backup"),
     Server("swim", source=REPOSITORY / "Examples/swim"),
@@ -155,6 +159,17 @@ PLANTED = [
     *(
         Server(bug, source=SUPPORT / "programs/raft", bug=bug, search_seconds=120)
         for bug in ("forgets-vote", "counts-retries", "votes-twice")
+    ),
+    *(
+        Server(bug, (language,), source=SUPPORT / "programs" / folder, bug=bug, search_seconds=90, options=options)
+        for folder, language, bug, options in (
+            ("standby", "python3", "snapshot-gap", CHURN),
+            ("counter", "perl", "drops-slot", CHURN),
+            ("gossip", "perl", "keeps-cursor", CHURN),
+            ("gossip", "perl", "renames-field", FROM_OLD_PERL),
+            ("standby", "python3", "drops-tail", ("--from", "python3 -S ../node.py --old")),
+            ("counter", "perl", "no-way-back", (*FROM_OLD_PERL, "--faults", "usual,downgrade")),
+        )
     ),
 ]
 PROGRAMS = {program.name: program for program in SERVERS + PLANTED}

@@ -164,7 +164,7 @@ PLANTED = [
         Server(bug, (language,), source=SUPPORT / "programs" / folder, bug=bug, search_seconds=90, options=options)
         for folder, language, bug, options in (
             ("standby", "python3", "snapshot-gap", CHURN),
-            ("counter", "perl", "drops-slot", CHURN),
+            ("counter", "perl", "fences-all", CHURN),
             ("gossip", "perl", "keeps-cursor", CHURN),
             ("gossip", "perl", "renames-field", FROM_OLD_PERL),
             ("standby", "python3", "drops-tail", ("--from", "python3 -S ../node.py --old")),

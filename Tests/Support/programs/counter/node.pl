@@ -3,7 +3,7 @@
 #
 # With --old, the slots are in the file `slots`. The present version has `slots.json`, and writes both to allow a downgrade.
 #
-# BUG=drops-slot   forgets the slot of a node that leaves, together with its address.
+# BUG=fences-all   means to ignore a node that has left, but ignores each message that has its slot.
 # BUG=no-way-back  writes only `slots.json`, so a downgraded node counts on from where it was before the upgrade.
 use strict;
 use warnings;
@@ -16,7 +16,7 @@ $SIG{PIPE} = 'IGNORE';
 my $mode = shift // '';
 my $is_old = $mode eq '--old';
 my %peers = map { $_ => 1 } split ' ', $ENV{OTHERS};
-my ($own, %slots, %dropped);
+my ($own, %slots, %has_left);
 
 sub ask {
     my ($host, $request) = @_;
@@ -54,7 +54,7 @@ sub save {
 # Returns how many slots have grown.
 sub merge {
     my (%other) = @_;
-    my @grown = grep { !$dropped{$_} && $other{$_} > ($slots{$_} // 0) } keys %other;
+    my @grown = grep { $other{$_} > ($slots{$_} // 0) } keys %other;
     @slots{@grown} = @other{@grown};
     return scalar @grown;
 }
@@ -63,15 +63,13 @@ sub receive {
     my ($message) = @_;
     my ($type, $host, $slot) = $message =~ /^\{"type":"(\w+)","host":"([\d.]+)","own":"(\w+)"/ or return;
     my %other = slots_in($message);
+    return if grep { $has_left{$_} } $ENV{BUG} eq 'fences-all' ? keys %other : $slot;
     delete $other{$own};
     save() if merge(%other);
     $peers{$host} = 1;
     return if $type ne 'LEAVE';
     delete $peers{$host};
-    return if $ENV{BUG} ne 'drops-slot';
-    $dropped{$slot} = 1;
-    delete $slots{$slot};
-    save();
+    $has_left{$slot} = 1;
 }
 
 sub answer {

@@ -68,9 +68,10 @@ def show(found: Path, page: Tab, tmp_path: Path) -> Callable[..., None]:
         history |= {"calls": [], "after": [], "faults": [], "crashes": []} | members
         told = sorted(history["calls"] + history["faults"], key=lambda item: item["began"])
         steps = [{"time": date(item["began"] / 1000), "text": item.get("text", "a client asks")} for item in told]
+        left = [one["nodes"][0] for one in history["faults"] if one["name"] == "leave" and one["met"]]
         run = {
             "name": "made up", "notes": [], "messages": messages, "logs": logs,
-            "status": {"nodes": [{"name": f"node-{number + 1}"} for number in range(nodes)]},
+            "status": {"nodes": [{"name": name} for number in range(nodes) if (name := f"node-{number + 1}") not in left]},
             "steps": [*steps, {"time": date(60_000), "text": text}],
             "finding": {"start": date(0), "promise": "a promise", "story": f"nodes {nodes}", "history": history},
         }
@@ -97,6 +98,7 @@ def read(node, values, began=9000, **members) -> dict:
 def fault(kind, nodes, began, ended, **members) -> dict:
     names = [f"node-{node}" for node in nodes]
     effects = {"cut": "partition", "silence": "partition", "oneway": "block", "delay": "impair", "power": "kill", "pause": "node"}
+    effects |= {"wipe": "kill", "upgrade": "kill", "downgrade": "kill"}
     members |= {"name": kind, "effect": effects.get(kind, kind)}
     return {"kind": kind, "nodes": names, "began": began * 1000, "ended": ended * 1000, "met": True, "text": kind} | members
 
@@ -245,6 +247,37 @@ def test_a_long_answer_and_the_promise_name_what_is_wrong(show, page: Tab, case:
     show(promise, values=values, **history)
     assert texts(page, ".witness .told") == told
     assert page.text("#promise") == words
+
+
+class TestMembersAndVersions:
+    def test_a_lane_is_hatched_before_its_join_and_after_its_leave(self, show, page: Tab) -> None:
+        faults = [fault("join", [4], 10, 20), fault("leave", [1], 30, 40), fault("leave", [2], 50, 60, met=False)]
+        show("equal", nodes=4, faults=faults, after=[read(3, "v0"), read(4, "v0")])
+        assert texts(page, "#heads b") == ["node-1", "node-2", "node-3", "node-4"]
+        assert "3 nodes at first, 3 in the end" in page.text("#origin")
+        assert texts(page, ".phase") == ["node-4: not yet a member", "node-1: no longer a member"]
+        assert texts(page, ".card p") == ["node-1 has left", "unknown: it was not read", "v0", "v0"]
+        (join, leave, _), (former, future) = boxes(page, ".area"), boxes(page, ".absence")
+        assert (future["left"], future["bottom"]) == (join["left"], join["top"])
+        assert (former["left"], former["top"]) == (leave["left"], leave["bottom"])
+        assert texts(page, "#key-old, #key-new") == []
+
+    def test_a_version_begins_where_its_fault_ends(self, show, page: Tab) -> None:
+        faults = [fault("upgrade", [1], 10, 20), fault("wipe", [1], 30, 40), fault("downgrade", [1], 50, 60)]
+        show("equal", nodes=1, version="old", faults=faults)
+        assert texts(page, ".phase span") == ["old version", "new version", "old version"]
+        (upgrade, _, downgrade), [line] = boxes(page, ".area"), boxes(page, "#plot .lifeline.new")
+        assert (line["top"], line["bottom"]) == (upgrade["bottom"], downgrade["bottom"])
+
+    @pytest.mark.parametrize(("first", "later", "joined"), [("old", "kill", "old"), ("old", "upgrade", "new"), ("new", "kill", "new")])
+    def test_the_version_of_a_node_that_joins(self, show, page: Tab, first: str, later: str, joined: str) -> None:
+        show("equal", version=first, faults=[fault("join", [3], 10, 20), fault(later, [1], 30, 40)])
+        assert f"node-3: {joined} version" in texts(page, ".phase")
+
+    def test_an_excused_write_says_so_unless_the_breach_is_about_it(self, show, page: Tab) -> None:
+        calls = [WRITE, call("write", 1, 2, 3, "v2")]
+        show("acknowledged", values=["v1"], excused=["v1", "v2"], calls=calls, after=[read(1, "v0", witness=True)])
+        assert texts(page, ".told") == ["acknowledged", "acknowledged, need not survive", "got v0, but not v1"]
 
 
 def test_a_crash_loop_is_drawn_once(show, page: Tab) -> None:

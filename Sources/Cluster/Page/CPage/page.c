@@ -84,6 +84,8 @@ static const struct page_file files[] = {
 #include "entry.h"
 #define EMBEDDED "files/findingmain.js"
 #include "entry.h"
+#define EMBEDDED "files/findingmembers.js"
+#include "entry.h"
 #define EMBEDDED "files/findingmessages.js"
 #include "entry.h"
 #define EMBEDDED "files/findingstory.js"

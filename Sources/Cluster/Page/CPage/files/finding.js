@@ -4,6 +4,7 @@
 //
 //     finding.js           reads the saved run: calls, faults, messages and steps on one clock
 //     findingwords.js      labels them
+//     findingmembers.js    says when each node was a member, and which version it ran
 //     findingmessages.js   says what the faults did to each message, and chooses those that are worth an arrow
 //     findinglayout.js     gives everything its lane and its height
 //     findingholdings.js   shows what each node held in the end
@@ -33,6 +34,7 @@
  * @property {number} began
  * @property {number} ended
  * @property {boolean} isFinal whether the request was made after healing
+ * @property {boolean} [isExcused] whether the cluster may lose this write, because of a leave or a wipe
  * @property {string[]} [lacked] the values of the breach that a final read should have returned
  * @property {string} [clue] what a witness has returned of the values of the breach, such as `v1 twice`
  * @property {string} [letter] the mark of a witness
@@ -40,7 +42,7 @@
  * @typedef {object} PastFault
  * @property {'fault'} is
  * @property {string} name
- * @property {'kill' | 'node' | 'partition' | 'tear' | 'block' | 'impair' | 'hold' | 'race'} effect
+ * @property {'kill' | 'node' | 'partition' | 'tear' | 'block' | 'impair' | 'hold' | 'race' | 'join' | 'leave'} effect
  * @property {string[]} nodes
  * @property {string} text
  * @property {boolean} met whether the fault affected traffic or a process
@@ -99,13 +101,15 @@ class Finding {
     this.about = { name: run.name, start, promise, story, command, notes: run.notes };
     /** What the page calls the time in which clients ask. */
     this.occasion = command ? 'the test' : 'the story';
-    /** @type {{keep: string, habits: string[], earlier: string[], initial: string | null, healed: number | null}} */
+    /** @type {{keep: string, habits: string[], earlier: string[], initial: string | null, healed: number | null, version?: 'old' | 'new', excused?: string[]}} */
     this.history = history;
     /** @type {{promise: string, text: string, values: string[], messages?: {cursor: number}[]}} */
     this.breach = history.breach;
+    // An excuse does not cover a value of the breach, such as one that only some members have kept.
+    const excused = new Set(this.history.excused?.filter((value) => !this.breach.values.includes(value)));
     /** @type {PastCall[]} */
     this.calls = [
-      ...read(history.calls, () => ({ is: 'call', isFinal: false })),
+      ...read(history.calls, ({ kind, value }) => ({ is: 'call', isFinal: false, isExcused: kind !== 'read' && excused.has(value) })),
       ...read(history.after, () => ({ is: 'call', isFinal: true })),
     ];
     this.finalReads = this.calls.filter(({ isFinal, kind }) => isFinal && kind === 'read');
@@ -130,12 +134,18 @@ class Finding {
     this.witnesses = [...this.calls.filter((call) => call.witness), ...messages.filter(({ cursor }) => cited.has(cursor))];
     this.witnesses.forEach((witness, index) => { witness.letter = letterOf(index); });
 
+    // The status lacks the nodes that have left.
+    const movers = this.faults.filter(changesMembers).flatMap(({ nodes }) => nodes);
     /** @type {string[]} */
     this.nodes = [...new Set([
       ...run.status.nodes.map((/** @type {{name: string}} */ node) => node.name),
       ...[...this.calls, ...this.crashes].map(({ node }) => node),
       ...this.messages.flatMap(({ from, to }) => [from, to]),
+      ...movers,
     ])];
+    if (movers.length) this.nodes.sort(new Intl.Collator('en', { numeric: true }).compare);
+    /** @type {NodePhase[][]} in the order of the nodes */
+    this.phases = this.nodes.map((node) => phasesOf(node, this));
     this.hasKeys = new Set(this.calls.map(({ key }) => key)).size > 1;
     this.steps = this.#linkSteps(run.steps.map((/** @type {any} */ step) => ({ text: step.text, at: moment(step).began })));
   }

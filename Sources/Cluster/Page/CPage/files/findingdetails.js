@@ -48,7 +48,8 @@ function factsOf(item) {
     ];
   }
   if (item.is === 'call') {
-    const outcome = item.kind !== 'read' && OUTCOME_MEANINGS[item.outcome];
+    const excuse = item.isExcused ? '; its loss is no breach, because a leave or a wipe may have taken the only copy' : '';
+    const outcome = item.kind !== 'read' && OUTCOME_MEANINGS[item.outcome] + (item.outcome === 'acknowledged' ? excuse : '');
     /** @type {[string, string][]} */
     const bodies = (item.bodies ?? []).flatMap(({ request, reply }) => [['request', JSON.stringify(request)], ['reply', reply ? JSON.stringify(reply) : 'none']]);
     if (bodies.length) return [['time', period], ['outcome', outcome], ...bodies];
@@ -57,7 +58,7 @@ function factsOf(item) {
   if (item.is === 'fault') {
     return [
       ['time', `${period}, by the hunt's clock; both ends take effect a little later`], ['kind', item.name],
-      ['effect', item.met ? 'it affected traffic or a process' : 'none'],
+      ['effect', item.met ? 'it affected traffic or a process' : changesMembers(item) ? 'it was not completed' : 'none'],
       ['unseen', closesConnections(item) && 'what a node writes into a cut connection is not recorded, and has no arrow'],
     ];
   }

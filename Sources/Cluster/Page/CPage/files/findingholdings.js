@@ -13,13 +13,17 @@ const CARD_LIMITS = { values: 5, keys: 3 };
 function holdingCards(finding) {
   const reads = finding.finalReads;
   if (!reads.length) return [];
-  return finding.nodes.map((node) => {
+  return finding.nodes.map((node, column) => {
+    if (finding.phases[column].at(-1)?.state === 'former') {
+      return element('div', { class: 'card former', 'data-node': node }, element('p', { class: 'soft' }, `${node} has left`));
+    }
     // Clients that were redirected have read one key several times at one node.
     const own = reads.filter((read) => read.node === node).sort((one, other) => Number(!one.witness) - Number(!other.witness))
       .filter((read, index, all) => all.findIndex(({ key }) => key === read.key) === index);
     const rows = own.slice(0, CARD_LIMITS.keys).map((read) => holdingRow(read, finding));
     if (own.length > rows.length) rows.push(element('p', { class: 'soft' }, `and ${count(own.length - rows.length, 'more key')}`));
-    if (!own.length) rows.push(element('p', { class: 'soft' }, 'unknown: its reads were redirected'));
+    const isChanging = finding.faults.some((fault) => changesMembers(fault) && !fault.met && fault.nodes.includes(node));
+    if (!own.length) rows.push(element('p', { class: 'soft' }, `unknown: ${isChanging ? 'it was not read' : 'its reads were redirected'}`));
     const title = element('h3', {}, element('span', { class: 'unseen' }, `${node} `), 'at the last read');
     return element('div', { class: own.some(({ witness }) => witness) ? 'card witness' : 'card', 'data-node': node }, title, ...rows);
   });

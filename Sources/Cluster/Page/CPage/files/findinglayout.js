@@ -33,7 +33,7 @@ const LABEL_GAP = {
  * @property {number} ended
  * @property {number} first the leftmost column that its labels or its arrow touch
  * @property {number} last the rightmost one
- * @property {'bar' | 'arrow' | 'band' | 'note'} form
+ * @property {'bar' | 'arrow' | 'band' | 'note' | 'tag'} form
  * @property {number} head the height of the label at its beginning
  * @property {number} foot the height of the label at its end
  * @property {number} top set by `stackInTime`
@@ -118,8 +118,8 @@ function labelSpan(from, to, lines, width) {
  * @returns {{at: number, y: number}[]} each moment with its height, in order
  */
 function stackInTime(extents, columns) {
-  // A held message goes on at the very time at which its fault ends, and is drawn after that.
-  const turnOf = (/** @type {{extent: Extent, isEnd: boolean}} */ { extent, isEnd }) => (isEnd ? 1 + Number(extent.form === 'arrow') : 0);
+  // A held message goes on at the very time at which its fault ends, and is drawn after that. So is a tag.
+  const turnOf = (/** @type {{extent: Extent, isEnd: boolean}} */ { extent, isEnd }) => (extent.form === 'tag' ? 3 : isEnd ? 1 + Number(extent.form === 'arrow') : 0);
   const edges = extents.flatMap((extent) => {
     const hasEnd = extent.form === 'bar' || extent.form === 'band' || extent.ended > extent.began;
     return [{ extent, at: extent.began, isEnd: false }, ...(hasEnd ? [{ extent, at: extent.ended, isEnd: true }] : [])];
@@ -131,7 +131,8 @@ function stackInTime(extents, columns) {
     const { form, first, last, head, foot } = extent;
     const lowest = (/** @type {number[]} */ ends) => Math.max(...ends.slice(first, last + 1));
     const occupy = (/** @type {number[]} */ ends, /** @type {number} */ end) => ends.fill(Math.max(lowest(ends), end), first, last + 1);
-    y += SPACING.least + Math.min(SPACING.longestPause, Math.round(4 * Math.log2(1 + (at - previous) / 4000)));
+    // The tags of one moment stand in a row.
+    if (form !== 'tag' || at > previous) y += SPACING.least + Math.min(SPACING.longestPause, Math.round(4 * Math.log2(1 + (at - previous) / 4000)));
     previous = at;
     if (isEnd) {
       if (form === 'bar') y = Math.max(y, extent.top + head + foot, lowest(crossings) + foot);

@@ -45,9 +45,12 @@ class LifeTimeline {
     this.#divide();
     const start = Math.min(0, messages[0]?.began ?? 0);
     this.placed = [
+      // The first tags precede all else, so that they stand right under the nodes' names.
+      ...finding.phases.flatMap(([first], column) => this.#tag({ ...first, began: start - 1 }, column)),
       ...(opening ? [this.#note(opening, start, 'opening')] : []),
       ...messages.map((message) => this.#arrowLabel(message)),
       ...finding.faults.map((fault) => this.#band(fault)),
+      ...finding.phases.flatMap((own, column) => own.slice(1).flatMap((phase) => this.#tag(phase, column))),
       ...this.calls.map((call) => this.#bar(call)),
       ...finding.crashes.map((crash) => this.#crash(crash)),
       ...(healed === null ? [] : [this.#note(finding.faults.length ? 'all faults are healed' : `${finding.occasion} is over`, healed, 'healed')]),
@@ -70,7 +73,7 @@ class LifeTimeline {
       for (const part of area) setPixels(part, { top, height: bottom - top });
     }
     setPixels(plot, { height });
-    const lifelines = this.columns.map(({ middle }) => setPixels(element('i', { class: 'lifeline' }), { left: middle }));
+    const lifelines = this.columns.flatMap((_, column) => this.#lifeline(column, height));
     const arrows = this.placed.flatMap((one) => (one.item?.is === 'message' ? [this.#arrow(one.item, one)] : []));
     plot.prepend(...this.placed.flatMap(({ area = [] }) => area), ...lifelines, this.curtain);
     plot.append(shape('svg', { width: this.width, height, 'aria-hidden': 'true' }, ...arrows), setPixels(this.#margin(), { height }));
@@ -222,7 +225,7 @@ class LifeTimeline {
    */
   #band(fault) {
     const { columns } = this, own = fault.nodes.map((node) => columns[this.#columnOf(node)]).filter(Boolean);
-    const isOfNodes = ['kill', 'node', 'partition'].includes(fault.effect);
+    const isOfNodes = ['kill', 'node', 'partition'].includes(fault.effect) || changesMembers(fault);
     // A fault of links that names no pair of nodes may touch any link.
     const ends = (own.length > 1 ? own : columns).map(({ middle }) => middle);
     const stretches = isOfNodes && own.length
@@ -235,6 +238,32 @@ class LifeTimeline {
     const classes = fault.met ? 'fault' : 'fault ineffective';
     const placed = this.#button(fault, 'band', { classes, columns: touched, span: { left, width } }, ...unbroken(faultLabel(fault)));
     return { ...placed, area: stretches.map((stretch) => setPixels(element('i', { class: `area ${classes}` }), stretch)) };
+  }
+
+  /**
+   * Returns a node's line, with a piece for each phase. While the node is no member, its column is hatched instead.
+   * @param {number} column
+   * @param {number} height of the plot
+   */
+  #lifeline(column, height) {
+    const phases = this.finding.phases[column], { left, width, middle } = this.columns[column];
+    const borders = [0, ...phases.slice(1).map(({ began }) => this.heightOf(began)), height];
+    return phases.map(({ state }, index) => {
+      const extent = { top: borders[index], height: borders[index + 1] - borders[index] };
+      if (state === 'future' || state === 'former') return setPixels(element('i', { class: 'absence' }), { ...extent, left, width });
+      return setPixels(element('i', { class: `lifeline ${state}` }), { ...extent, left: middle });
+    });
+  }
+
+  /**
+   * Returns the label with which a phase begins, if it has one.
+   * @type {(phase: NodePhase, column: number) => Placed[]}
+   */
+  #tag({ state, began }, column) {
+    if (!PHASE_LABELS[state]) return [];
+    const { left, width } = this.columns[column], name = element('b', { class: 'unseen' }, `${this.finding.nodes[column]}: `);
+    const node = setPixels(element('p', { class: `phase ${state}` }, name, element('span', {}, PHASE_LABELS[state])), { left, width });
+    return [{ node, form: 'tag', began, ended: began, first: column, last: column, head: 0, foot: 0, top: 0, bottom: 0 }];
   }
 
   /** @param {PastCrash} crash */
@@ -270,7 +299,7 @@ class LifeTimeline {
       times.add(spanText(at));
     }
     for (const { form, began, ended, top, bottom } of this.placed) {
-      for (const [at, y] of form === 'arrow' ? [] : [[began, top], [ended, bottom]]) {
+      for (const [at, y] of form === 'arrow' || form === 'tag' ? [] : [[began, top], [ended, bottom]]) {
         if (at <= 0 || !isFree(y) || times.has(spanText(at))) continue;
         times.add(spanText(at));
         marks.push(setPixels(element('p', { 'data-at': at }, element('small', {}, spanText(at))), { top: y }));

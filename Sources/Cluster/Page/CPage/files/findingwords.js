@@ -71,7 +71,7 @@ function clueIn({ witness, values = [] }, { breach, finalReads }) {
  * Returns what a client was told.
  * @param {PastCall} call
  */
-function toldText({ kind, outcome, missing, values = [], lacked = [], clue, told }) {
+function toldText({ kind, outcome, missing, values = [], lacked = [], clue, told, isExcused }) {
   if (told && outcome === 'acknowledged') return clipped(told);
   if (missing) return 'no such key';
   if (outcome === 'refused') return kind === 'read' ? 'failed' : 'refused';
@@ -80,6 +80,7 @@ function toldText({ kind, outcome, missing, values = [], lacked = [], clue, told
   const gap = lacked.length ? `, but not ${fewValues(lacked)}` : '';
   if (values.length > LABEL_VALUES) return `got ${count(values.length, 'value')}${gap || (clue ? `, with ${clue}` : '')}`;
   if (values.length) return `got ${fewValues(values)}${gap}`;
+  if (isExcused) return 'acknowledged, need not survive';
   return kind === 'read' ? 'got nothing' : 'acknowledged';
 }
 

@@ -8,6 +8,7 @@ extension Verb {
     static let config = Verb(
         name: "config",
         summary: "check cluster.yaml and print the settings in force",
+        options: [Config.schema],
         details: """
             Prints every key with the value in force: that of cluster.yaml, otherwise the default. The output is itself a
             valid cluster.yaml. Reports all errors with file, line and column, and exits with code 4 if there are any.
@@ -21,7 +22,10 @@ extension Verb {
 }
 
 enum Config {
+    static let schema = CommandOption("schema", "print the JSON Schema of cluster.yaml, for editors")
+
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        if invocation.arguments.has(schema) { return try invocation.console.print(ClusterPlan.schema.text(.pretty)) }
         let layout = try invocation.announcedLayout()
         let plan = try layout.loadPlan()
         invocation.noteUnused(by: plan, in: layout)

@@ -1,3 +1,4 @@
+import JSON
 import Supervision
 import YAML
 
@@ -6,6 +7,7 @@ import YAML
 //     Variables          replaces `${NAME}` in the values
 //     ConfigSection      reads one mapping, and checks each value against a ConfigValueKind
 //     ConfigProblems     collects all errors, so that the user sees them at once; NearestName suggests keys
+//     ConfigSchema       records what the sections are asked for, and makes a JSON Schema of it
 //     PlaceholderCheck   tries the placeholders of commands, variables and lists before any node starts
 
 extension ClusterPlan {
@@ -48,9 +50,48 @@ extension ClusterPlan {
         return try parse(bytes.span, file: file, variables: variables)
     }
 
-    private static let keys = [
-        "name", "nodes", "base_port", "hosts", "template", "worker", "lists", "wire", "ui", "restart", "stop",
-        "health", "hooks", "logs", "mesh", "overrides", "power_cuts", "maelstrom",
+    /// The JSON Schema of cluster.yaml.
+    package static var schema: JSONValue {
+        let schema = ConfigSchema(allowsVariables: true)
+        schema.read(samples: [
+            "{ui: on, maelstrom: echo, lists: {a: {}}, overrides: {node-1: {env: {A: a}}}}",
+            "{ui: {}, maelstrom: {}, worker: {env: {A: a}, ports: {a: 1}}}",
+        ]) { _ = ClusterPlan($0, defaults: ClusterPlan(), $1) }
+        var defaults = ClusterPlan()
+        defaults.maelstrom = MaelstromPlan(.echo)
+        defaults.lists["a"] = NodeList()
+        defaults.overrides[1] = NodeOverride()
+        return schema.document(title: "cluster.yaml", defaults: defaults.json)
+    }
+
+    /// Reads a substitute for `worker.command` from another file, with the same variables and placeholders.
+    package func workerCommand(_ key: String, in section: ConfigSection, variables: [String: String]) -> [String]? {
+        guard let written = section.node(key) else { return nil }
+        let filled = Variables.replace(inCommand: written, of: worker, by: variables, section.problems)
+        var placeholders = PlaceholderCheck(self, section.problems)
+        placeholders.check(filled)
+        return section.replacing(key, by: filled).command(key)
+    }
+
+    private static let keys: ConfigKeys = [
+        ("name", "The name of the cluster."),
+        ("nodes", "How many nodes `up` starts."),
+        ("base_port", "Node N listens on this port plus N."),
+        ("hosts", "With separate, each node has an address of its own, so all may use the same ports."),
+        ("template", "The folder that each node's folder is copied from, or node-1, or none."),
+        ("worker", "What every node runs."),
+        ("lists", "Lists of the nodes, for placeholders such as {{list.members}}."),
+        ("wire", "Whether traffic passes through the wire, which shows messages and applies faults."),
+        ("ui", "The page that shows the mesh in a browser."),
+        ("restart", "What happens when a process ends by itself."),
+        ("stop", "How a node is stopped."),
+        ("health", "When a node is ready, and when it hangs."),
+        ("hooks", "Commands that run when the cluster changes."),
+        ("logs", "How much of each log is kept."),
+        ("mesh", "How the nodes are linked."),
+        ("overrides", "Settings of single nodes, under names such as node-4."),
+        ("power_cuts", "Allows `kill --power`, which loses what a node has not synchronised."),
+        ("maelstrom", "The nodes speak Maelstrom's protocol on standard input and output."),
     ]
 
     private init(_ root: YAMLNode, defaults: ClusterPlan, _ problems: ConfigProblems) {
@@ -70,7 +111,7 @@ extension ClusterPlan {
             problems.report(message, at: file.position(of: "wire"))
         }
         (pagePort, pageAccess) = file.page(basePort: basePort, named: worker.derivedPortCount)
-        let health = file.section("health", keys: ["check", "interval", "timeout", "startup", "ready"])
+        let health = file.section("health", keys: HealthPolicy.keys)
         lifecycle = LifecyclePolicy(in: file, health: health)
         readiness = health.command("ready", example: "[etcdctl, endpoint, health]")
         hooks = HookPlan(in: file)
@@ -210,7 +251,7 @@ private struct PlaceholderCheck {
     ///
     /// - Parameter isStrict: whether an unknown word in braces is an error. It cannot be one in the keys that are older
     ///   than placeholders.
-    private mutating func check(
+    mutating func check(
         _ yaml: YAMLNode?,
         in place: TemplateValues.Place = .anywhere,
         of number: Int = 1,
@@ -241,6 +282,12 @@ extension YAMLNode {
 }
 
 extension ConfigSection {
+    private static let pageKeys: ConfigKeys = [
+        ("port", "The port of the page; base_port unless you set it."),
+        ("listen", "With all, a browser outside a container reaches the page."),
+        ("origins", "Where else browsers find the page, such as https://mesh.example.org."),
+    ]
+
     /// Returns what the key `ui` sets: `on`, `off` or a mapping.
     ///
     /// - Parameters:
@@ -250,6 +297,7 @@ extension ConfigSection {
         var access = PageAccess()
         guard let node = node("ui") else { return (basePort, access) }
         if case .scalar(let scalar) = node.content, scalar.resolved != .null {
+            record(.scalar(.words(["on", "off"])), of: "ui")
             if scalar.word == "off" { return (nil, access) }
             if scalar.word != "on" {
                 let expected = "expected on, off or a port such as {port: 8080}"
@@ -257,7 +305,7 @@ extension ConfigSection {
             }
             return (basePort, access)
         }
-        let section = section("ui", keys: ["port", "listen", "origins"])
+        let section = section("ui", keys: Self.pageKeys)
         access.listen = section.value("listen", as: .oneOf, default: access.listen)
         access.origins = section.list("origins", of: .origin, example: "[https://example.org]", default: [])
         return (section.pagePort(basePort: basePort, named: named), access)
@@ -280,15 +328,28 @@ extension ConfigSection {
 }
 
 extension WorkerPlan {
+    private static let keys: ConfigKeys = [
+        ("command", "The program and its arguments, which may contain placeholders such as {{port}}."),
+        ("env", "Environment variables of every node."),
+        ("port", "The port of every node, with separate hosts."),
+        ("ports", "The names of further ports; with separate hosts also a mapping to their numbers."),
+        ("tty", "Gives a terminal to a program that otherwise holds back its output."),
+        ("stdin", "Programs read what you type in `supervisor attach`."),
+        ("reports", "Programs report their links and messages themselves."),
+    ]
+
     fileprivate init(in file: ConfigSection, defaults: WorkerPlan) {
         self = defaults
-        let section = file.section("worker", keys: ["command", "env", "port", "ports", "tty", "stdin", "reports"])
+        let section = file.section("worker", keys: Self.keys)
         command = section.command() ?? command
         environment = section.environment(default: environment)
         let number = ConfigValueKind.integer(1...ConfigLimits.port)
         port = section.value("port", as: number) ?? port
         if case .mapping(let entries) = section.node("ports")?.content {
             ports = entries.map(\.key)
+            if let sample = ports.first {
+                section.record(.mapping(keys: PlaceholderName.pattern, sample: sample, allowsNull: false), of: "ports")
+            }
             for entry in entries {
                 portNumbers[entry.key] = number.read(
                     entry.value,
@@ -317,8 +378,20 @@ extension WorkerPlan {
 }
 
 extension NodeList {
+    private static let keys: ConfigKeys = [
+        ("of", "Which nodes the list contains."),
+        ("each", "The text for one node, such as {{address}}."),
+        ("join", "What stands between two texts. Without it, the list is a JSON array."),
+    ]
+
     fileprivate static func all(in file: ConfigSection) -> [String: NodeList] {
-        guard let entries = file.mapping("lists", example: #"members: {each: "{{address}}"}"#) else { return [:] }
+        guard
+            let entries = file.mapping(
+                "lists",
+                keys: PlaceholderName.pattern,
+                example: #"members: {each: "{{address}}"}"#
+            )
+        else { return [:] }
         var lists: [String: NodeList] = [:]
         for entry in entries {
             if !PlaceholderName.isValid(entry.key) {
@@ -333,11 +406,11 @@ extension NodeList {
     private init(_ entry: YAMLEntry, _ problems: ConfigProblems) {
         self.init()
         let path = "lists.\(entry.key.abridged)"
-        let section = ConfigSection(entry.value, path: path, keys: ["of", "each", "join"], problems: problems)
+        let section = ConfigSection(entry.value, path: path, keys: Self.keys, problems: problems)
         members = section.value("of", as: .oneOf, default: members)
         each = section.value("each", as: .verbatim, default: each)
         separator = section.value("join", as: .text)
-        if section.node("each") == nil, entry.value.entries != nil {
+        if section.requiredKey(among: ["each"]) == nil, entry.value.entries != nil {
             problems.report(
                 "\(path) lacks the key 'each'; add the text for one node, such as each: \"{{address}}\"",
                 at: section.position
@@ -347,28 +420,51 @@ extension NodeList {
 }
 
 extension HookPlan {
+    private static let keys: ConfigKeys = [
+        ("init", "Runs once in each new node before it starts, and prints its id."),
+        ("ready", "Runs once in the first node, when all nodes of a new cluster are ready."),
+        ("adding", "Runs in an added node before it starts."),
+        ("added", "Runs in an added node when it is ready."),
+        ("removed", "Runs in a node that is about to be stopped and removed."),
+        ("timeout", "How long a hook may take."),
+    ]
+
     fileprivate init(in file: ConfigSection) {
         self.init()
-        let section = file.section("hooks", keys: Name.allCases.map(\.rawValue) + ["timeout"])
+        let section = file.section("hooks", keys: Self.keys)
         for name in Name.allCases { commands[name] = section.command(name.rawValue, example: "[redis-cli, ping]") }
         timeout = section.value("timeout", as: .duration(ConfigLimits.period), default: timeout)
     }
 }
 
 extension LogPolicy {
+    private static let keys: ConfigKeys = [
+        ("max_size", "The size at which a log is rotated."),
+        ("keep", "How many rotated parts stay."),
+    ]
+
     fileprivate init(in file: ConfigSection) {
         self.init()
-        let section = file.section("logs", keys: ["max_size", "keep"])
+        let section = file.section("logs", keys: Self.keys)
         maxSizeBytes = section.value("max_size", as: .byteSize(ConfigLimits.logSize), default: maxSizeBytes)
         keep = section.value("keep", as: .integer(ConfigLimits.rotatedLogs), default: keep)
     }
 }
 
 extension MeshPolicy {
+    private static let keys: ConfigKeys = [
+        ("known_peers", "The numbers of the nodes that every node dials first."),
+        ("topology", "With partial, a built-in node links with about `degree` others."),
+        ("degree", "How many peers a node of a partial mesh has."),
+        ("durability", "With strict, a transaction is on the disk before it is acknowledged."),
+        ("allowed_origins", "The web pages that may talk to the nodes."),
+        ("links", "Which links your programs make. The mesh is formed when these exist."),
+        ("start", "The order in which the nodes start."),
+    ]
+
     fileprivate init(in file: ConfigSection, basePort: Int) {
         self.init()
-        let keys = ["known_peers", "topology", "degree", "durability", "allowed_origins", "links", "start"]
-        let section = file.section("mesh", keys: keys)
+        let section = file.section("mesh", keys: Self.keys)
         let number = ConfigValueKind.integer(NodeName.numbers(basePort: basePort))
         knownPeers = section.list("known_peers", of: number, example: "[1, 3]", default: knownPeers)
         topology = section.value("topology", as: .oneOf, default: topology)
@@ -392,7 +488,8 @@ extension MeshPolicy {
 extension NodeOverride {
     /// Returns the overrides by node number.
     fileprivate static func all(in file: ConfigSection, basePort: Int) -> [Int: NodeOverride] {
-        guard let entries = file.mapping("overrides", example: "node-4: {public: false}") else { return [:] }
+        guard let entries = file.mapping("overrides", keys: "node-[1-9][0-9]*", example: "node-4: {public: false}")
+        else { return [:] }
         let numbers = NodeName.numbers(basePort: basePort)
         var overrides: [Int: NodeOverride] = [:]
         for entry in entries {
@@ -407,7 +504,13 @@ extension NodeOverride {
         return overrides
     }
 
-    private static let keys = ["public", "websocket", "command", "env", "port"]
+    private static let keys: ConfigKeys = [
+        ("public", "With false, the node accepts no connections and only dials."),
+        ("websocket", "With false, the node speaks only HTTP."),
+        ("command", "The program and its arguments, instead of worker.command."),
+        ("env", "Environment variables that override worker.env."),
+        ("port", "The node's port. Its named ports do not move."),
+    ]
 
     private init(_ entry: YAMLEntry, _ problems: ConfigProblems) {
         self.init()
@@ -435,19 +538,15 @@ extension ConfigSection {
         "WEBSOCKET": "write overrides: {node-N: {websocket: false}}",
     ]
 
-    /// Returns the program and its arguments under a key, or nil if there are none.
-    package func command(_ key: String = "command", example: String = "[node, index.js]") -> [String]? {
-        let command = list(key, of: .verbatim, example: example, default: [])
-        if node(key)?.items?.isEmpty == true || command.first == "" {
-            let message = "\(path(of: key)) names no program; expected a list such as \(example)"
-            problems.report(message, at: position(of: key))
-        }
-        return command.isEmpty ? nil : command
+    private static var variablePattern: String {
+        "(?!(\(reserved.keys.sorted().joined(separator: "|")))$)[A-Za-z_][A-Za-z0-9_]*"
     }
 
     /// Returns the environment variables under the key `env`.
     fileprivate func environment(default fallback: [String: String]) -> [String: String] {
-        guard let entries = mapping("env", example: "{LOG_LEVEL: info}") else { return fallback }
+        guard let entries = mapping("env", keys: Self.variablePattern, example: "{LOG_LEVEL: info}") else {
+            return fallback
+        }
         let path = path(of: "env")
         var environment: [String: String] = [:]
         for entry in entries {
@@ -468,6 +567,7 @@ extension ConfigSection {
 private enum PlaceholderName {
     static let expectation = "letters a-z, digits and '_', beginning with a letter"
     private static let maxLength = 32
+    static var pattern: String { "[a-z][a-z0-9_]{0,\(maxLength - 1)}" }
 
     static func isValid(_ name: String) -> Bool {
         let isAllowed = name.unicodeScalars.allSatisfy { scalar in
@@ -481,13 +581,26 @@ private enum PlaceholderName {
 }
 
 extension ConfigValueKind<String> {
-    fileprivate static var portName: Self { string(PlaceholderName.expectation, where: PlaceholderName.isValid) }
+    fileprivate static var portName: Self {
+        string(
+            PlaceholderName.expectation,
+            schema: .string(pattern: PlaceholderName.pattern),
+            where: PlaceholderName.isValid
+        )
+    }
 
     /// Any text, which may be empty.
-    fileprivate static var text: Self { Self(expectation: "a text in quotes") { $0.resolved == .null ? nil : $0.text } }
+    fileprivate static var text: Self {
+        Self(expectation: "a text in quotes") {
+            .any
+        } parse: {
+            $0.resolved == .null ? nil : $0.text
+        }
+    }
 
     fileprivate static var clusterName: Self {
-        string("1 to 63 letters a-z, digits and '-', with no '-' at either end") { text in
+        let schema = ConfigSchema.Scalar.string(pattern: "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
+        return string("1 to 63 letters a-z, digits and '-', with no '-' at either end", schema: schema) { text in
             let isAllowed = text.utf8.allSatisfy { byte in
                 (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte)
                     || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte) || byte == UInt8(ascii: "-")
@@ -508,7 +621,8 @@ extension ConfigValueKind<String> {
     /// An origin as browsers send it (RFC 6454, section 6.2), except `null`: any local file and any sandboxed page can
     /// claim that.
     fileprivate static var origin: Self {
-        string("an origin such as https://example.org or http://localhost:8080") { text in
+        let schema = ConfigSchema.Scalar.string(pattern: #"https?://[a-z0-9.:\[\]-]+"#)
+        return string("an origin such as https://example.org or http://localhost:8080", schema: schema) { text in
             let scheme = ["https://", "http://"].first { text.hasPrefix($0) }
             guard let host = scheme.map({ text.dropFirst($0.count) }), !host.isEmpty else { return false }
             return host.utf8.allSatisfy { byte in

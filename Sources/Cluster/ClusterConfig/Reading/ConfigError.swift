@@ -64,17 +64,20 @@ package final class ConfigProblems {
     private let file: String
     private var found: [(position: YAMLPosition, message: String)] = []
     /// What is valid, but may be a mistake.
-    private(set) var warnings: [String] = []
+    package private(set) var warnings: [String] = []
+    /// The record of what the parser asks for; nil unless the file is a sample for a schema.
+    let schema: ConfigSchema?
 
-    package init(file: String) {
+    package init(file: String, schema: ConfigSchema? = nil) {
         self.file = file
+        self.schema = schema
     }
 
     package func report(_ message: String, at position: YAMLPosition) {
         found.append((position, message))
     }
 
-    func warn(_ message: String, at position: YAMLPosition) {
+    package func warn(_ message: String, at position: YAMLPosition) {
         let warning = "\(ConfigError(file: file, line: position.line, column: position.column, message: message))"
         if warnings.count < Self.limit, !warnings.contains(warning) { warnings.append(warning) }
     }

@@ -24,17 +24,21 @@ package enum ConfigLimits {
 /// A wrong value is reported to ``problems`` and replaced by the default, so that parsing continues and finds the other
 /// errors.
 package struct ConfigSection {
+    static let booleanKeys = [("yes", "true"), ("no", "false")]
+
     /// Empty for the whole file.
     package let path: String
     package let position: YAMLPosition
     package let problems: ConfigProblems
-    private let values: [String: YAMLNode]
+    private var values: [String: YAMLNode]
 
     /// Reports unknown keys, and a value that is not a mapping. A section without a value counts as an empty mapping: it
     /// is what remains when all its lines are commented out.
     ///
     /// The keys `yes` and `no` may be spelt `true` and `false`, as libraries for YAML 1.1 write them back.
-    package init(_ node: YAMLNode, path: String = "", keys: [String], problems: ConfigProblems) {
+    package init(_ node: YAMLNode, path: String = "", keys: ConfigKeys, problems: ConfigProblems) {
+        problems.schema?.sections[path, default: []] += keys
+        let keys = keys.map { $0.key }
         self.path = path
         self.problems = problems
         position = node.position
@@ -45,7 +49,7 @@ package struct ConfigSection {
             problems.report("\(subject) is \(node.kind); \(expected)\(node.spaceHint)", at: node.position)
             return
         }
-        for (key, spelling) in [("yes", "true"), ("no", "false")] where keys.contains(key) {
+        for (key, spelling) in Self.booleanKeys where keys.contains(key) {
             guard let index = entries.firstIndex(where: { $0.key == spelling }) else { continue }
             if node[key] != nil {
                 problems.report(
@@ -64,7 +68,7 @@ package struct ConfigSection {
     }
 
     /// Returns the section under a key; an empty one if the key is absent.
-    package func section(_ key: String, keys: [String]) -> ConfigSection {
+    package func section(_ key: String, keys: ConfigKeys) -> ConfigSection {
         let node = values[key] ?? YAMLNode(.mapping([]), at: position)
         return ConfigSection(node, path: path(of: key), keys: keys, problems: problems)
     }
@@ -82,13 +86,35 @@ package struct ConfigSection {
     }
 
     /// Returns nil if the key is absent or its value is wrong.
-    func value<Value>(_ key: String, as kind: ConfigValueKind<Value>) -> Value? {
-        values[key].flatMap { kind.read($0, path: path(of: key), problems) }
+    package func value<Value>(_ key: String, as kind: ConfigValueKind<Value>) -> Value? {
+        record(.scalar(kind.schema()), of: key)
+        return values[key].flatMap { kind.read($0, path: path(of: key), problems) }
+    }
+
+    /// Tells the schema one way to write the value of a key.
+    func record(_ form: @autoclosure () -> ConfigSchema.Form, of key: String) {
+        problems.schema?.forms[path(of: key), default: []].append(form())
+    }
+
+    /// Returns the one of these keys that the section has. The caller reports nil, which means none or several.
+    package func requiredKey(among keys: [String]) -> String? {
+        problems.schema?.requirements[path, default: []].append(keys)
+        let present = keys.filter { values[$0] != nil }
+        return present.count == 1 ? present[0] : nil
+    }
+
+    /// Returns the items of a list, for which a single item may stand.
+    package func oneOrMore(_ key: String) -> [YAMLNode] {
+        problems.schema?.repeatable.insert(path(of: key))
+        return values[key].map { $0.items ?? [$0] } ?? []
     }
 
     /// Returns the entries of a mapping whose keys the user chooses; nil if it is absent or no mapping.
-    func mapping(_ key: String, example: String) -> [YAMLEntry]? {
+    ///
+    /// - Parameter keys: a regular expression for the schema. The caller checks the keys itself.
+    func mapping(_ key: String, keys: @autoclosure () -> String, example: String) -> [YAMLEntry]? {
         guard let node = values[key] else { return nil }
+        if let sample = node.entries?.first?.key { record(.mapping(keys: keys(), sample: sample), of: key) }
         if let entries = node.entries { return entries }
         problems.report("\(path(of: key)) is \(node.kind); expected a mapping such as \(example)", at: node.position)
         return nil
@@ -101,10 +127,33 @@ package struct ConfigSection {
         example: String,
         default fallback: [Value]
     ) -> [Value] {
-        guard let node = values[key] else { return fallback }
+        record(.list(of: kind.schema()), of: key)
+        return items(key, of: kind, example: example) ?? fallback
+    }
+
+    /// Returns the program and its arguments under a key, or nil if there are none.
+    package func command(_ key: String = "command", example: String = "[node, index.js]") -> [String]? {
+        record(.command, of: key)
+        let command = items(key, of: .verbatim, example: example) ?? []
+        if node(key)?.items?.isEmpty == true || command.first == "" {
+            let message = "\(path(of: key)) names no program; expected a list such as \(example)"
+            problems.report(message, at: position(of: key))
+        }
+        return command.isEmpty ? nil : command
+    }
+
+    /// Returns the section with another value under a key.
+    func replacing(_ key: String, by node: YAMLNode) -> ConfigSection {
+        var section = self
+        section.values[key] = node
+        return section
+    }
+
+    private func items<Value>(_ key: String, of kind: ConfigValueKind<Value>, example: String) -> [Value]? {
+        guard let node = values[key] else { return nil }
         guard let items = node.items else {
             problems.report("\(path(of: key)) is \(node.kind); expected a list such as \(example)", at: node.position)
-            return fallback
+            return nil
         }
         return items.enumerated().compactMap { kind.read($1, path: "\(path(of: key))[\($0)]", problems) }
     }
@@ -136,6 +185,8 @@ extension YAMLNode {
 package struct ConfigValueKind<Value> {
     /// What error messages say is expected, such as "a whole number from 1 to 1000".
     var expectation: String
+    /// Returns the same for the schema, as far as a schema can say it.
+    var schema: () -> ConfigSchema.Scalar
     /// Returns nil for a scalar that is not as expected.
     var parse: (YAMLScalar) -> Value?
     /// Returns what to write instead of a scalar that is not as expected, if that can be guessed.
@@ -143,6 +194,7 @@ package struct ConfigValueKind<Value> {
 
     /// Returns the value, or reports why it is wrong and returns nil.
     package func read(_ node: YAMLNode, path: String, _ problems: ConfigProblems) -> Value? {
+        problems.schema?.forms[path, default: []].append(.scalar(schema()))
         guard case .scalar(let scalar) = node.content else {
             problems.report("\(path) is \(node.kind); expected \(expectation)", at: node.position)
             return nil
@@ -159,6 +211,7 @@ extension ConfigValueKind<Int> {
     package static func integer(_ range: ClosedRange<Int>) -> Self {
         Self(
             expectation: "a whole number from \(range.lowerBound) to \(range.upperBound)",
+            schema: { .integer(range) },
             parse: { scalar in
                 guard case .integer(let value) = scalar.resolved, range.contains(value) else { return nil }
                 return value
@@ -173,7 +226,9 @@ extension ConfigValueKind<Int> {
 
     static func byteSize(_ range: ClosedRange<Int>) -> Self {
         let bounds = "from \(ByteSizeFormat.text(range.lowerBound)) to \(ByteSizeFormat.text(range.upperBound))"
-        return Self(expectation: "a size such as 512KiB or 10MiB, \(bounds)") { scalar in
+        return Self(expectation: "a size such as 512KiB or 10MiB, \(bounds)") {
+            .size(range)
+        } parse: { scalar in
             ByteSizeFormat.parse(scalar.text).flatMap { range.contains($0) ? $0 : nil }
         }
     }
@@ -181,7 +236,9 @@ extension ConfigValueKind<Int> {
 
 extension ConfigValueKind<Double> {
     static func number(_ range: ClosedRange<Double>) -> Self {
-        Self(expectation: "a number from \(range.lowerBound) to \(range.upperBound)") { scalar in
+        Self(expectation: "a number from \(range.lowerBound) to \(range.upperBound)") {
+            .number(range)
+        } parse: { scalar in
             switch scalar.resolved {
             case .integer(let value) where range.contains(Double(value)): Double(value)
             case .float(let value) where range.contains(value): value
@@ -191,14 +248,19 @@ extension ConfigValueKind<Double> {
     }
 
     static var percentage: Self {
-        Self(expectation: "a percentage from 0% to 100%") { PercentageFormat.parse($0.text) }
+        Self(expectation: "a percentage from 0% to 100%") {
+            .string(pattern: PercentageFormat.pattern)
+        } parse: {
+            PercentageFormat.parse($0.text)
+        }
     }
 }
 
 extension ConfigValueKind<Bool> {
-    static var boolean: Self {
+    package static var boolean: Self {
         Self(
             expectation: "true or false",
+            schema: { .boolean },
             parse: { scalar in
                 guard case .boolean(let value) = scalar.resolved else { return nil }
                 return value
@@ -211,7 +273,9 @@ extension ConfigValueKind<Bool> {
 extension ConfigValueKind<Duration> {
     package static func duration(_ range: ClosedRange<Duration>) -> Self {
         let bounds = "from \(DurationFormat.text(range.lowerBound)) to \(DurationFormat.text(range.upperBound))"
-        return Self(expectation: "a duration such as 100ms, 5s or 2m, \(bounds)") { scalar in
+        return Self(expectation: "a duration such as 100ms, 5s or 2m, \(bounds)") {
+            .string(pattern: DurationFormat.pattern)
+        } parse: { scalar in
             DurationFormat.parse(scalar.text).flatMap { range.contains($0) ? $0 : nil }
         }
     }
@@ -219,9 +283,14 @@ extension ConfigValueKind<Duration> {
 
 extension ConfigValueKind<String> {
     /// A string that meets a condition. A number or boolean has to be quoted.
-    package static func string(_ expectation: String, where isValid: @escaping (String) -> Bool) -> Self {
+    package static func string(
+        _ expectation: String,
+        schema: ConfigSchema.Scalar = .string(pattern: nil),
+        where isValid: @escaping (String) -> Bool
+    ) -> Self {
         Self(
             expectation: expectation,
+            schema: { schema },
             parse: { scalar in
                 let isString = scalar.resolved == .string(scalar.text) || scalar.isNumberOnlySinceYAML12
                 return isString && isValid(scalar.text) ? scalar.text : nil
@@ -235,9 +304,15 @@ extension ConfigValueKind<String> {
         )
     }
 
+    package static func word(_ expectation: String, among words: [String], aliases: [String] = []) -> Self {
+        string(expectation, schema: .words(words, aliases: aliases)) { words.contains($0) || aliases.contains($0) }
+    }
+
     /// Text for another program, exactly as written: `1.10` stays `1.10`.
     package static var verbatim: Self {
-        Self(expectation: "a text without null characters (quote an empty one)") { scalar in
+        Self(expectation: "a text without null characters (quote an empty one)") {
+            .any
+        } parse: { scalar in
             scalar.resolved == .null || scalar.text.utf8.contains(0) ? nil : scalar.text
         }
     }
@@ -246,7 +321,11 @@ extension ConfigValueKind<String> {
 extension ConfigValueKind where Value: CaseIterable & RawRepresentable, Value.RawValue == String {
     static var oneOf: Self {
         let names = Value.allCases.map(\.rawValue).joined(separator: ", ")
-        return Self(expectation: "one of \(names)") { $0.word.flatMap(Value.init) }
+        return Self(expectation: "one of \(names)") {
+            .words(Value.allCases.map(\.rawValue))
+        } parse: {
+            $0.word.flatMap(Value.init)
+        }
     }
 }
 
@@ -265,7 +344,9 @@ extension ConfigValueKind<Signal> {
     /// A signal that asks a node to exit, with or without SIG in front of its name.
     static var stopSignal: Self {
         let signals: [Signal] = [.terminate, .interrupt, .hangUp, .quit, .user1, .user2, .kill]
-        return Self(expectation: "a signal (\(signals.map(\.name).joined(separator: ", ")))") { scalar in
+        return Self(expectation: "a signal (\(signals.map(\.name).joined(separator: ", ")))") {
+            .words(signals.map(\.name), aliases: signals.map { "\($0)" })
+        } parse: { scalar in
             signals.first { $0.name == scalar.text || "\($0)" == scalar.text }
         }
     }

@@ -1,10 +1,16 @@
 import Supervision
 
 extension LifecyclePolicy {
+    private static let restartKeys: ConfigKeys = [
+        ("policy", "Whether a process that ends by itself is restarted."),
+        ("backoff", "The pauses before restarts."),
+        ("limit", "One restart more than this makes the node failed."),
+    ]
+
     /// Reads the sections `restart`, `stop` and `health`.
     init(in file: ConfigSection, health healthSection: ConfigSection) {
         self.init()
-        let section = file.section("restart", keys: ["policy", "backoff", "limit"])
+        let section = file.section("restart", keys: Self.restartKeys)
         restart = section.value("policy", as: .oneOf, default: restart)
         backoff = Backoff(in: section)
         limit = IntensityLimit(in: section)
@@ -14,9 +20,17 @@ extension LifecyclePolicy {
 }
 
 extension Backoff {
+    private static let keys: ConfigKeys = [
+        ("first", "The pause before the first restart."),
+        ("initial", "The pause before the second restart."),
+        ("factor", "How many times longer each further pause is."),
+        ("max", "The longest pause."),
+        ("jitter", "How much the pauses vary."),
+        ("reset_after", "The pauses begin anew once a node has been ready for this long."),
+    ]
+
     fileprivate init(in restart: ConfigSection) {
-        let keys = ["first", "initial", "factor", "max", "jitter", "reset_after"]
-        let section = restart.section("backoff", keys: keys)
+        let section = restart.section("backoff", keys: Self.keys)
         let (wait, period) = (ConfigLimits.wait, ConfigLimits.period)
         let usual = Backoff()
         let max = section.value("max", as: .duration(period), default: usual.max)
@@ -42,8 +56,13 @@ extension Backoff {
 }
 
 extension IntensityLimit {
+    private static let keys: ConfigKeys = [
+        ("count", "How many restarts are allowed."),
+        ("within", "The time in which restarts are counted."),
+    ]
+
     fileprivate init(in restart: ConfigSection) {
-        let section = restart.section("limit", keys: ["count", "within"])
+        let section = restart.section("limit", keys: Self.keys)
         let usual = IntensityLimit()
         self.init(
             count: section.value("count", as: .integer(ConfigLimits.restarts), default: usual.count),
@@ -53,8 +72,13 @@ extension IntensityLimit {
 }
 
 extension StopPolicy {
+    private static let keys: ConfigKeys = [
+        ("signal", "The signal that asks the node's process group to exit."),
+        ("timeout", "The time until KILL follows."),
+    ]
+
     fileprivate init(in file: ConfigSection) {
-        let section = file.section("stop", keys: ["signal", "timeout"])
+        let section = file.section("stop", keys: Self.keys)
         let usual = StopPolicy()
         self.init(
             signal: section.value("signal", as: .stopSignal, default: usual.signal),
@@ -64,6 +88,14 @@ extension StopPolicy {
 }
 
 extension HealthPolicy {
+    static let keys: ConfigKeys = [
+        ("check", "With none, only an exit counts as a failure."),
+        ("interval", "The time between two checks."),
+        ("timeout", "A node that hangs this long is killed."),
+        ("startup", "How long a process may take to become ready."),
+        ("ready", "A command that succeeds once the node is ready."),
+    ]
+
     /// The values of `health.check`.
     private enum Check: String, CaseIterable {
         /// Heartbeats of the built-in worker, connections to the port of any other program.

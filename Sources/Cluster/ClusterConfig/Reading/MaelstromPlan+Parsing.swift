@@ -2,7 +2,14 @@ import JSON
 import YAML
 
 extension MaelstromPlan {
-    private static let keys = ["workload", "topology", "latency", "latency_dist", "consistency_model", "first_id"]
+    private static let keys: ConfigKeys = [
+        ("workload", "The requests that the nodes understand."),
+        ("topology", "The neighbours that the workload broadcast suggests."),
+        ("latency", "The mean time that a message takes."),
+        ("latency_dist", "How latencies spread around their mean."),
+        ("consistency_model", "What the workload txn-rw-register has to keep."),
+        ("first_id", "The number in the id of node-1."),
+    ]
 
     /// Reads the key `maelstrom`, which has the name of a workload or a mapping. Returns nil if it is absent or wrong.
     init?(in file: ConfigSection) {
@@ -13,7 +20,7 @@ extension MaelstromPlan {
             return
         }
         let section = file.section("maelstrom", keys: Self.keys)
-        if section.node("workload") == nil {
+        if section.requiredKey(among: ["workload"]) == nil {
             file.problems.report("maelstrom lacks a workload, such as `workload: broadcast`", at: section.position)
         }
         self.init(section.value("workload", as: .oneOf, default: .echo))
@@ -29,7 +36,7 @@ extension MaelstromPlan {
         let text = Array((["maelstrom": json] as JSONValue).bytes())
         let problems = ConfigProblems(file: "")
         guard let root = try? YAMLNode.parse(text.span) else { return nil }
-        self.init(in: ConfigSection(root, keys: ["maelstrom"], problems: problems))
+        self.init(in: ConfigSection(root, keys: [("maelstrom", "")], problems: problems))
     }
 
     /// The mapping, with the keys and notations of cluster.yaml.

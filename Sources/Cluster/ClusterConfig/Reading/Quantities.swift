@@ -5,6 +5,8 @@ package enum DurationFormat {
         ("ns", 1),
     ])
 
+    static var pattern: String { units.pattern }
+
     /// Returns the duration, or nil if the text is not a number followed by ns, us, ms, s, m or h.
     package static func parse(_ text: String) -> Duration? {
         units.parse(text).map { .nanoseconds($0) }
@@ -26,6 +28,8 @@ package enum ByteSizeFormat {
         ("GB", 1_000_000_000), ("MB", 1_000_000), ("KB", 1000), ("kB", 1000), ("B", 1), ("", 1),
     ])
 
+    static var pattern: String { units.pattern }
+
     /// Returns the number of bytes, or nil if the text is not a size.
     package static func parse(_ text: String) -> Int? { units.parse(text) }
 
@@ -37,6 +41,8 @@ package enum ByteSizeFormat {
 package enum PercentageFormat {
     /// The unit is a millionth of a percent, so that comparing with 100 % is exact.
     private static let units = Units([("%", 1_000_000)])
+
+    static var pattern: String { units.pattern }
 
     /// Returns the fraction, 0 to 1, or nil if the text is not a percentage from 0% to 100%.
     package static func parse(_ text: String) -> Double? {
@@ -60,6 +66,9 @@ private struct Units: Sendable {
     init(_ units: [(name: String, size: Int)]) {
         self.units = units
     }
+
+    /// A regular expression for a number and a unit.
+    var pattern: String { #"[0-9]+(\.[0-9]+)?(\#(units.map(\.name).joined(separator: "|")))"# }
 
     /// Returns the quantity in the smallest unit. Nil if the text is not a decimal number directly followed by a unit, or
     /// if the result is not a whole number or does not fit.

@@ -36,12 +36,27 @@ struct Variables {
 
     /// Returns the contents of the file with their variables replaced. Keys stay as they are.
     static func replace(in root: YAMLNode, by values: [String: String], _ problems: ConfigProblems) -> YAMLNode {
-        var ofNode = ["PORT": "{{port}}", "NODE_ID": "{{name}}"]
-        if let own = root["worker"]?["env"]?["NODE_ID"]?.text, !own.contains("${") { ofNode["NODE_ID"] = own }
-        for name in root["worker"]?["ports"]?.items?.compactMap(\.text) ?? [] {
-            ofNode[NamedPort(name: name, port: 0).variable] = "{{port.\(name)}}"
-        }
+        let ports = root["worker"]?["ports"]?.items?.compactMap(\.text) ?? []
+        let ofNode = placeholders(ownID: root["worker"]?["env"]?["NODE_ID"]?.text, ports: ports)
         return Variables(values: values, ofNode: ofNode, problems: problems, reader: .supervisor).replaced(in: root)
+    }
+
+    /// Returns a command from another file with its variables replaced as in `worker.command`.
+    static func replace(
+        inCommand command: YAMLNode,
+        of worker: WorkerPlan,
+        by values: [String: String],
+        _ problems: ConfigProblems
+    ) -> YAMLNode {
+        let ofNode = placeholders(ownID: worker.environment["NODE_ID"], ports: worker.ports)
+        return Variables(values: values, ofNode: ofNode, problems: problems, reader: .program).replaced(in: command)
+    }
+
+    private static func placeholders(ownID: String?, ports: [String]) -> [String: String] {
+        var ofNode = ["PORT": "{{port}}", "NODE_ID": "{{name}}"]
+        if let ownID, !ownID.contains("${") { ofNode["NODE_ID"] = ownID }
+        for name in ports { ofNode[NamedPort(name: name, port: 0).variable] = "{{port.\(name)}}" }
+        return ofNode
     }
 
     private func read(by reader: Reader) -> Variables {

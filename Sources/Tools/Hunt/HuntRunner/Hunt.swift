@@ -3,6 +3,7 @@ import CommandKit
 import HuntModel
 import Inspect
 import Posix
+import Workload
 
 // The hunt runs schedules of requests and faults (stories) in copies of the user's cluster, until one run (a life) violates
 // an invariant (a promise). HuntModel decides, Workload has the clients, and this target drives them.
@@ -24,7 +25,9 @@ extension Verb {
         summary: "find the faults under which a program breaks its promise",
         operands: "[again [STORY…] | judge FILE…]",
         operandCount: 0...Int.max,
-        options: Hunt.searchOptions + Hunt.againOptions + [HistoryFiles.keep] + Hunt.runOptions + [Hunt.junit],
+        options: Hunt.searchOptions + Hunt.againOptions + [HistoryFiles.keep] + Hunt.runOptions + [
+            Hunt.junit, Hunt.schema,
+        ],
         details: """
             Runs temporary copies of your cluster through many short lives, in which clients write while nodes die, links break
             and messages come late. The first life that breaks a promise is shrunk to a short story, and saved in the folder
@@ -58,6 +61,7 @@ final class Hunt {
     static let times = CommandOption("times", value: "N", "with again: how often to run each story (10)")
     static let slow = CommandOption("slow", "with again: show the story step by step on a page")
     static let clusters = CommandOption("clusters", value: "N", "how many run side by side (as many as fit)")
+    static let schema = CommandOption("schema", "print the JSON Schema of hunt.yaml, for editors")
     static let junit = CommandOption("junit", value: "FILE", "also write the result as JUnit XML")
     fileprivate static let searchOptions = [seconds, seed, faults, nodes]
     fileprivate static let againOptions = [times, slow]
@@ -75,6 +79,7 @@ final class Hunt {
     }
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        if invocation.arguments.has(schema) { return try printSchema(invocation) }
         let operands = invocation.arguments.operands
         let junitFile = try invocation.arguments[junit].map { path throws(Failure) in
             if operands.dropFirst().map(Directory.resolved).contains(Directory.resolved(path)) {
@@ -98,6 +103,15 @@ final class Hunt {
         }
         try junitFile?.write(cases ?? [])
         try result.get()
+    }
+
+    private static func printSchema(_ invocation: Invocation) throws(Failure) {
+        // Exit code 0 would tell a script that its hunt had found nothing.
+        guard invocation.arguments.operands.isEmpty, invocation.arguments.hasOnly([schema] + CommandOption.global)
+        else {
+            throw .usage("--schema runs no hunt, so it takes no other arguments", of: invocation.verb)
+        }
+        try invocation.console.print(HuntPlan.schema.text(.pretty))
     }
 
     private static func checkOptions(_ invocation: Invocation) throws(Failure) {

@@ -50,6 +50,7 @@ struct HuntSetup {
         } catch {
             throw Failure(error)
         }
+        for warning in plan.warnings { invocation.console.note(warning) }
         let directory = layout.directory
         let names = plan.keep.needs.command == nil ? [] : try reporting(Directory.list(directory))
         usersFiles = names.map { Directory.resolved("\(directory)/\($0)") }.filter { $0.isBelow(directory) }

@@ -102,7 +102,7 @@ extension Fault.Kind: Hashable, CustomStringConvertible {
     /// The words that `--faults` and hunt.yaml offer.
     package static let words = allCases.map(\.name) + ["usual"]
     /// The names before 0.10.0, which still work.
-    private static let formerNames: [Self: String] = [.packetLoss: "loss", .messageLoss: "drop"]
+    package static let formerNames: [Self: String] = [.packetLoss: "loss", .messageLoss: "drop"]
 
     package init?(named word: String) {
         guard let kind = Self.allCases.first(where: { word == $0.name || word == $0.jsonName }) else { return nil }

@@ -1,11 +1,46 @@
 import HuntModel
 import ClusterConfig
 import ControlAPI
+import JSON
 import Posix
 import YAML
 
 extension HuntPlan {
-    private static let fileKeys = ["write", "read", "cas", "keep", "keys", "settle", "life", "faults", "one_sender"]
+    private static let fileKeys: ConfigKeys = [
+        ("write", "The request that writes {value} to a node."),
+        ("read", "The request that reads the values of a node."),
+        ("cas", "The request that changes a key from the value {from} to {value}."),
+        ("keep", "What the nodes promise, or a command that checks it."),
+        ("keys", "How many keys the clients use; \(defaultKeys) if the requests contain {key}."),
+        ("settle", "How long the nodes may take to agree after healing."),
+        ("life", "How long faults go on in each life; measured unless you set it."),
+        ("faults", "The faults to try."),
+        ("one_sender", "Election safety: messages that only one node may send in each term."),
+        ("from", "The old program, from which the nodes are upgraded."),
+    ]
+    private static let oneSenderKeys: ConfigKeys = [
+        ("type", "The type of the messages, such as APPEND."),
+        ("per", "The member that has one sender for each of its values, such as term."),
+    ]
+
+    /// The JSON Schema of hunt.yaml.
+    package static var schema: JSONValue {
+        let schema = ConfigSchema(allowsVariables: false)
+        let requests = RequestSection.samples.map { "{keep: unique, write: \($0), read: \($0), cas: \($0)}" }
+        schema.read(samples: requests + ["{keep: [a], one_sender: {type: a, per: a}, faults: [], from: [a]}"]) {
+            root,
+            problems in
+            var plan = HuntPlan()
+            plan.read(root, variables: [:], problems)
+        }
+        let usual = HuntPlan()
+        let request: JSONValue = ["timeout": .string(DurationFormat.text(WorkloadLimits.requestTime)), "path": "/"]
+        let defaults: JSONValue = [
+            "write": request, "read": request, "cas": request, "keep": .string(usual.keep.name),
+            "settle": .string(DurationFormat.text(usual.settle)), "faults": ["usual"],
+        ]
+        return schema.document(title: "hunt.yaml", defaults: defaults)
+    }
 
     /// Loads hunt.yaml; returns nil if there is no such file.
     ///
@@ -21,39 +56,45 @@ extension HuntPlan {
             throw APIError(.configuration, "cannot read the configuration: \(error)")
         }
         do {
-            return try parse(bytes, file: File.split(path).name, for: cluster)
+            return try parse(bytes, file: File.split(path).name, for: cluster, variables: CurrentProcess.environment())
         } catch {
             throw APIError(.configuration, "\(error.explained(by: bytes))")
         }
     }
 
-    static func parse(_ bytes: [UInt8], file: String, for cluster: ClusterPlan)
+    static func parse(_ bytes: [UInt8], file: String, for cluster: ClusterPlan, variables: [String: String] = [:])
         throws(ConfigErrors) -> HuntPlan
     {
         let problems = ConfigProblems(file: file)
         var plan = usual(for: cluster)
         do {
             let root = try YAMLNode.parse(bytes.span, allowingPlaceholders: true)
-            let section = ConfigSection(root, keys: fileKeys, problems: problems)
-            let describesRequests = section.has("write") || section.has("read")
-            if describesRequests { (plan.keep, plan.keys) = (Checkers.named[0], 1) }
-            plan.readPromises(section)
-            if describesRequests || !plan.traits.fixesPromise {
-                let described = plan.readRequests(section)
-                plan.check(described, in: section)
-                if describesRequests { plan.dialect = described }
-            } else {
-                for key in ["cas", "keep", "keys"] where section.has(key) {
-                    section.report(key, "needs write and read; without them, `maelstrom` in cluster.yaml decides")
-                }
-            }
-            plan.readFaults(section)
+            plan.read(root, variables: variables, problems)
             for entry in root.entries ?? [] { plan.places[entry.key] = "\(file):\(entry.keyPosition.line)" }
         } catch {
             problems.report(error.message, at: error.position)
         }
         try problems.check()
+        plan.warnings = problems.warnings
         return plan
+    }
+
+    private mutating func read(_ root: YAMLNode, variables: [String: String], _ problems: ConfigProblems) {
+        let section = ConfigSection(root, keys: Self.fileKeys, problems: problems)
+        let describesRequests = section.has("write") || section.has("read")
+        if describesRequests { (keep, keys) = (Checkers.named[0], 1) }
+        readPromises(section)
+        if describesRequests || !traits.fixesPromise {
+            let described = readRequests(section)
+            check(described, in: section)
+            if describesRequests { dialect = described }
+        } else {
+            for key in ["cas", "keep", "keys"] where section.has(key) {
+                section.report(key, "needs write and read; without them, `maelstrom` in cluster.yaml decides")
+            }
+        }
+        readFaults(section)
+        oldCommand = cluster.workerCommand("from", in: section, variables: variables)
     }
 
     private mutating func readRequests(_ file: ConfigSection) -> DescribedDialect {
@@ -109,14 +150,15 @@ extension HuntPlan {
         } else {
             let names = Checkers.named.map(\.name)
             let expected = "\(names.joined(separator: ", ")), or a command such as \(example)"
-            let name = file.text("keep", as: .string(expected) { names.contains($0) })
+            let name = file.text("keep", as: .word(expected, among: names))
             keep = Checkers.named.first { $0.name == name } ?? keep
         }
         settle = file.value("settle", as: .duration(ConfigLimits.period), default: settle)
         isSettleFixed = file.has("settle")
-        for item in file.node("one_sender").map({ $0.items ?? [$0] }) ?? [] {
-            let rule = ConfigSection(item, path: "one_sender", keys: ["type", "per"], problems: file.problems)
-            if let type = rule.text("type"), let member = rule.text("per") {
+        for item in file.oneOrMore("one_sender") {
+            let rule = ConfigSection(item, path: "one_sender", keys: Self.oneSenderKeys, problems: file.problems)
+            let texts = ["type", "per"].map { key in rule.requiredKey(among: [key]).flatMap { rule.text($0) } }
+            if let type = texts[0], let member = texts[1] {
                 furtherCheckers.append(OneSenderChecker(of: type, per: member))
             } else {
                 file.problems.report("one_sender needs both keys, as in [{type: APPEND, per: term}]", at: item.position)
@@ -125,10 +167,11 @@ extension HuntPlan {
     }
 
     private mutating func readFaults(_ file: ConfigSection) {
-        if file.has("life") { life = file.value("life", as: .duration(ConfigLimits.period), default: .zero) }
+        life = file.value("life", as: .duration(ConfigLimits.period)) ?? life
         guard file.has("faults") else { return }
         let names = Fault.Kind.words
-        let name = ConfigValueKind.string("one of \(names.joined(separator: ", "))") { Fault.Kind.isWord($0) }
+        let aliases = Fault.Kind.formerNames.values.sorted()
+        let name = ConfigValueKind.word("one of \(names.joined(separator: ", "))", among: names, aliases: aliases)
         faults = Fault.Kind.named(file.list("faults", of: name, example: "[kill, cut]", default: []))
     }
 }
@@ -138,7 +181,7 @@ extension ConfigSection {
 
     /// Returns the text under a key; nil if it is absent or wrong.
     func text(_ key: String, as kind: ConfigValueKind<String> = .verbatim) -> String? {
-        node(key).flatMap { kind.read($0, path: path(of: key), problems) }
+        value(key, as: kind)
     }
 
     /// Reports an error whose sentence begins with the key.

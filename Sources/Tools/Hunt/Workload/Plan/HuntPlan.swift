@@ -31,6 +31,10 @@ package struct HuntPlan {
     package var life: Duration?
     /// The kinds of fault to use; nil for the default ones.
     package var faults: [Fault.Kind]?
+    /// The old program, from which the nodes are upgraded. Its variables are replaced, but not its placeholders.
+    package var oldCommand: [String]?
+    /// What is valid in the file, but may be a mistake; each with line and column.
+    package var warnings: [String] = []
     /// The checkers of further promises, such as those of `one_sender`.
     var furtherCheckers: [any Checker] = []
     /// The place of each key in the file, such as `hunt.yaml:3`.

@@ -6,7 +6,33 @@ import YAML
 /// Reads and checks the section `write`, `read` or `cas` of hunt.yaml.
 struct RequestSection {
     private static let forms = ["http", "line", "websocket", "command"]
-    private static let notFoundKeys: [AnswerRules.Role: String] = [.read: "missing", .cas: "mismatch"]
+    private static let keys: ConfigKeys = [
+        ("http", "A method and a path, such as GET /kv/{key}."),
+        ("line", "A line to send over TCP."),
+        ("websocket", "A message to send over WebSocket."),
+        ("command", "A client and its arguments."),
+        ("body", "The body of the HTTP request."),
+        ("path", "The path of the WebSocket."),
+        ("port", "A name from worker.ports, instead of the node's first port."),
+        ("yes", "An expression that a successful answer matches."),
+        ("no", "An expression, or statuses, for answers after which the request certainly has no effect."),
+        ("timeout", "How long to wait for the answer."),
+    ]
+    private static let contentKeys: ConfigKeys = [
+        ("each", "An expression whose first group, or whole match, is a value."),
+        ("decode", "Decodes what `each` finds."),
+    ]
+    private static let notFoundKeys: [AnswerRules.Role: ConfigKeys.Element] = [
+        .read: ("missing", "An expression, or statuses, for a read that finds no value."),
+        .cas: ("mismatch", "An expression, or statuses, for a compare-and-set that finds another value."),
+    ]
+
+    /// Sections that lead through all branches of this parser, for the schema.
+    static let samples = [
+        "{http: GET /, body: a, no: [1], missing: [1], mismatch: [1]}",
+        "{command: [a], no: [1], missing: [1], mismatch: [1]}",
+        "{line: a, yes: a, no: a, missing: a, mismatch: a, each: a}", "{websocket: a}",
+    ]
 
     private let section: ConfigSection
     private let role: AnswerRules.Role
@@ -17,11 +43,8 @@ struct RequestSection {
     /// Returns nil if the file lacks the section.
     init?(_ role: AnswerRules.Role, holding content: AnswerRules.Content, in file: ConfigSection, node: NodeSettings) {
         (self.role, self.content) = (role, content)
-        let own = [Self.notFoundKeys[role]].compactMap(\.self) + (content == .nothing ? [] : ["each", "decode"])
-        section = file.section(
-            role.rawValue,
-            keys: Self.forms + ["body", "path", "port", "yes", "no", "timeout"] + own
-        )
+        let own = [Self.notFoundKeys[role]].compactMap(\.self) + (content == .nothing ? [] : Self.contentKeys)
+        section = file.section(role.rawValue, keys: Self.keys + own)
         guard file.node(role.rawValue)?.entries != nil else { return nil }
         ports = node.namedPorts.map(\.name)
         let operation: ClientOperation = role == .cas ? .cas(from: "", to: "") : .read
@@ -47,21 +70,24 @@ struct RequestSection {
             content: content,
             yes: pattern("yes"),
             no: pattern("no"),
-            notFound: Self.notFoundKeys[role].flatMap(pattern),
+            notFound: Self.notFoundKeys[role].flatMap { pattern($0.key) },
             each: expression("each"),
-            decodesBase64: section.text("decode", as: .string("base64") { $0 == "base64" }) != nil
+            decodesBase64: section.text("decode", as: .word("base64", among: ["base64"])) != nil
         )
         return form().map { RequestPlan(form: $0, port: port, timeout: timeout, rules: rules) }
     }
 
     private func form() -> RequestPlan.Form? {
-        switch Self.forms.filter(section.has) {
-        case ["http"]: return http()
-        case ["line"]: return message("line").map { .line($0) }
-        case ["websocket"]:
-            let path = section.text("path", as: .string("a path such as /chat") { Self.isTarget($0[...]) })
+        switch section.requiredKey(among: Self.forms) {
+        case "http": return http()
+        case "line": return message("line").map { .line($0) }
+        case "websocket":
+            let kind = ConfigValueKind.string("a path such as /chat", schema: .string(pattern: "/[!-~]*")) {
+                Self.isTarget($0[...])
+            }
+            let path = section.text("path", as: kind)
             return message("websocket").map { .webSocket($0, path: template(path ?? "/", of: "path")) }
-        case ["command"]:
+        case "command":
             let words = section.command(example: #"[./client, "{port}"]"#)
             return words.map { .command($0.map { template($0, of: "command") }) }
         default:
@@ -72,7 +98,8 @@ struct RequestSection {
     }
 
     private func http() -> RequestPlan.Form? {
-        let kind = ConfigValueKind.string("a method and a path without a host, such as GET /kv/{key}") { text in
+        let expected = "a method and a path without a host, such as GET /kv/{key}"
+        let kind = ConfigValueKind.string(expected, schema: .string(pattern: " *[A-Za-z]+ +/[!-~]* *")) { text in
             let words = text.split(separator: " ")
             return words.count == 2 && words[0].allSatisfy { $0.isASCII && $0.isLetter } && Self.isTarget(words[1])
         }

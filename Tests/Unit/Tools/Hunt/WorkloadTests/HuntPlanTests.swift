@@ -58,6 +58,14 @@ struct HuntPlanTests {
         #expect(plan.legend == "in messages, node-1 is n0")
     }
 
+    @Test func readsTheOldCommandLikeTheWorkers() throws {
+        let text = "from: ['${OLD}/node', '${PORT}', '{{name}}', '${UNSET}']"
+        let plan = try HuntPlan.parse(Array(text.utf8), file: "hunt.yaml", for: ClusterPlan(), variables: ["OLD": "v1"])
+        #expect(plan.oldCommand == ["v1/node", "{{port}}", "{{name}}", "${UNSET}"])
+        #expect(plan.warnings.count == 1)
+        #expect(throws: ConfigErrors.self) { _ = try huntPlan("from: [old, '{{port.none}}']") }
+    }
+
     @Test func yesAndNoMayBeSpeltAsBooleans() throws {
         let plan = try huntPlan("write: {line: 'SET {value}', true: ^OK, false: ^ERR}\nread: {http: GET /}")
         #expect(

@@ -16,7 +16,7 @@ WRITE = "write: {http: 'PUT /{value}'}\n"
 ACCEPTED = {
     "config": [
         "",
-        "worker:\nhooks:\nui:\nlists:\noverrides: {node-2: }",
+        "worker:\nhooks:\nui:\nlists:\noverrides: {node-2: ~}",
         "wire: off\nui: on",
         "wire: 'off'\nui: 'on'",
         "nodes: ${N:-3}\nwire: ${W:-all}\nname: a${N-}\nui: ${U-off}\npower_cuts: ${P-false}\nstop: {timeout: '${T-1}s'}",
@@ -27,6 +27,10 @@ ACCEPTED = {
     ],
     "hunt": [
         "",
+        "never:",
+        "never: panic",
+        "never: {crash: true}",
+        "never: [500, 'a.*b', {crash: true}]",
         "faults: [usual, loss, drop, power]",
         "one_sender: {type: A, per: term}\nkeep: [./check, 1]",
         "from: ['${OLD-./old}', '{{port}}', 1]",
@@ -38,14 +42,14 @@ REFUSED = {
     "config": [
         "[]", "node: 3", "nodes: 0", "nodes: '3'", "nodes:", "name: A", "hosts: true", "wire: maybe", "ui: 80",
         "ui: {origins: [example.org]}", "power_cuts: 1", "worker: {command: a b}", "worker: {command: []}",
-        "worker: {env: {PORT: 1}}", "worker: {env: {A: }}", "worker: {ports: [A]}", "worker: {ports: }",
-        "lists: {a: {of: all}}", "lists: {a: }", "stop: {timeout: 5}", "stop: {signal: STOP}", "logs: {max_size: 1}",
+        "worker: {env: {PORT: 1}}", "worker: {env: {A: ~}}", "worker: {ports: [A]}", "worker: {ports: ~}",
+        "lists: {a: {of: all}}", "lists: {a: ~}", "stop: {timeout: 5}", "stop: {signal: STOP}", "logs: {max_size: 1}",
         "restart: {backoff: {maximum: 1s}}", "overrides: {first: {}}", "overrides: {node-1: {tty: true}}",
         "worker: {command: [a]}\nmaelstrom: {topology: line}",
     ],
     "hunt": [
         "kept: equal", "keep: all", "keys: 0", "settle: 10", "life: ${T-1s}", "faults: kill", "faults: [flood]",
-        "one_sender: [{type: A}]", "from: ./old", "from: []",
+        "one_sender: [{type: A}]", "from: ./old", "from: []", "never: [[a]]", "never: {crash: 1}", "never: {a: b}",
         *(WRITE + f"read: {read}" for read in [
             "", "{http: /kv}", "{http: GET /, command: [a]}", "{http: GET /, mismatch: a}", "{http: GET /, yes: [200]}",
         ]),

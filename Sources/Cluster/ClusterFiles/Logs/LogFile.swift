@@ -21,6 +21,8 @@ package final class LogFile {
     package private(set) var hasMore = false
     /// Whether the rest can be read only after a running rotation.
     package private(set) var isUnsettled = false
+    /// Called if bytes were rotated away before they were read. Without it, a line of ours tells the reader.
+    package var missedBytes: (() -> Void)?
     private var current: OpenLog?
     /// Whether the file stays open between two portions of the history. A follower needs that to notice a replacement;
     /// others can read any number of logs with one descriptor.
@@ -162,7 +164,11 @@ package final class LogFile {
         let next = max(wanted, segment?.range.lowerBound ?? first)
         if next > wanted {
             lines += splitter.finish()
-            lines += splitter.take(Array("(\(next - wanted) bytes are no longer available)\n".utf8))
+            if let missedBytes {
+                missedBytes()
+            } else {
+                lines += splitter.take(Array("(\(next - wanted) bytes are no longer available)\n".utf8))
+            }
         }
         position = next
         // If the file was renamed meanwhile, the search starts again at the live file.

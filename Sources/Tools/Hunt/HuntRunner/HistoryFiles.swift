@@ -108,7 +108,10 @@ struct HistoryFiles {
         let history = try reading { () throws(DocumentError) in try History(fields, writes: checker.needs.writes) }
         let observation = Observation(history)
         let (own, ofWrites) = (checker.verdict(on: observation), Checkers.afterHealing.verdict(on: observation))
-        let verdict = own.breach == nil && ofWrites != .kept ? ofWrites : own
+        // A forbidden event ends a life before the nodes have settled, so its final reads prove nothing.
+        let verdict =
+            history.forbidden != nil
+            ? NeverChecker().verdict(on: observation) : own.breach == nil && ofWrites != .kept ? ofWrites : own
         return Judged(name: name, checker: checker, calls: history.calls.count + history.after.count, verdict: verdict)
     }
 

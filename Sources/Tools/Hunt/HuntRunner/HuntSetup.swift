@@ -50,6 +50,10 @@ struct HuntSetup {
         } catch {
             throw Failure(error)
         }
+        if plan.never != nil {
+            // Small logs would be rotated away before the hunt has searched them.
+            cluster.logs = LogPolicy()
+        }
         for warning in plan.warnings { invocation.console.note(warning) }
         let directory = layout.directory
         let names = plan.keep.needs.command == nil ? [] : try reporting(Directory.list(directory))
@@ -93,7 +97,7 @@ struct HuntSetup {
         let command = ReadableText.onOneLine(program.command.joined(separator: " "))
         let subject = program.isBuiltIn ? "the built-in node" : command.count > 50 ? cluster.name : command
         return "hunting in \(ReadableText.count(cluster.nodes, "node")) of \(subject), with seed \(seed)\n"
-            + "the promise: \(plan.keep.promise)"
+            + "the promise: \(plan.keep.promise)" + (plan.never.map { "; and \($0.checker.promise)" } ?? "")
             + (plan.legend.map { "\n\($0)" } ?? "")
     }
 }

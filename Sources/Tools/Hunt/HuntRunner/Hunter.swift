@@ -63,7 +63,8 @@ final class Hunter {
         } ended: { life throws(Failure) in
             let breach = life.breach
             if let breach, breach.isUsersVerdict {
-                throw Failure(.configuration, "\(plan.places["keep"] ?? "keep"): even without faults, \(breach.text)")
+                let key = life.history.forbidden == nil ? "keep" : "never"
+                throw Failure(.configuration, "\(plan.places[key] ?? key): even without faults, \(breach.text)")
             }
             if let breach, breach.promise == Checkers.afterHealing.name, let write = breach.witnesses.first {
                 throw cluster.failure(Flaw(problem: "the nodes stop taking writes", call: write))

@@ -22,6 +22,7 @@ final class Life {
     private var warmUp: WarmUp?
     private(set) var start: WarmUp.Start?
     private var player: StoryPlayer?
+    private var watch: NeverWatch?
     /// The last message of earlier lives.
     private var messageCursor = 0
     private var origin = Instant.origin
@@ -85,6 +86,7 @@ final class Life {
     func end() {
         timer.cancel()
         (warmUp, player) = (nil, nil)
+        watch = nil
         cluster.cancel()
     }
 
@@ -111,6 +113,7 @@ final class Life {
 
     private func wasReset(_ reset: ResetResult) {
         messageCursor = reset.messageCursor
+        watch = cluster.plan.never.map { NeverWatch($0, in: cluster.mesh.layout, cluster.loop) }
         warmUp = WarmUp(cluster, settling.waits, habits: cluster.profile.habits) { [unowned self] in
             proceed(after: $0, to: wasWarmedUp)
         }
@@ -193,19 +196,30 @@ final class Life {
     }
 
     private func follow(_ step: Settling.Step) {
-        guard step == .decided else { return timer.set(after: Waits.pause(afterWaiting: timeSinceHealing)) }
-        result = Result(catching: verdict)
+        proceed(after: Result(catching: forbiddenEvent)) { forbidden in
+            guard step == .decided || forbidden != nil else {
+                return timer.set(after: Waits.pause(afterWaiting: timeSinceHealing))
+            }
+            let conclude = { [unowned self] in result = Result(catching: verdict) }
+            if let watch { watch.finish(done: conclude) } else { conclude() }
+        }
+    }
+
+    private func forbiddenEvent() throws(Failure) -> ForbiddenEvent? {
+        try watch?.event(since: origin) { () throws(Failure) in try cluster.crashes(origin: storyStart) }
     }
 
     private func verdict() throws(Failure) -> Breach? {
         if cluster.plan.needsMessages { observation.messages = try messages() }
         observation.history.crashes = try cluster.crashes(origin: storyStart).filter { $0.at >= .zero }
+        observation.history.forbidden = try forbiddenEvent()
+        observation.unreadLog = watch?.unreadLog
         let (all, breach) = settling.verdicts(on: observation)
         verdicts = all
-        guard var found = breach, let sent = found.messages.last.flatMap({ Timestamp.microseconds(in: $0.time) }) else {
-            return breach
-        }
-        found.precedingFault = story.latestFault(before: .microseconds(sent - storyStart), in: history)
+        let sent = breach?.messages.last.flatMap { Timestamp.microseconds(in: $0.time) }
+        guard var found = breach, let time = history.forbidden?.at ?? sent.map({ .microseconds($0 - storyStart) })
+        else { return breach }
+        found.precedingFault = story.latestFault(before: time, in: history)
         return found
     }
 }

@@ -34,7 +34,7 @@ package struct Breach: Equatable, Sendable {
     package let values: [String]
     /// The messages that show the breach.
     package var messages: [NodeMessage] = []
-    /// The most recent fault of the story at the time of the last of the ``messages``.
+    /// The most recent fault of the story at the time of the last of the ``messages``, or of a forbidden event.
     package var precedingFault: Fault?
     /// Whether the user's own code has found the breach. If a life without faults ends so, that code is suspected first.
     package var isUsersVerdict = false

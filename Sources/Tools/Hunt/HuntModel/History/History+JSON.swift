@@ -25,6 +25,7 @@ extension History {
             "crashes": .array(crashes.map(\.json)),
             "healed": .optional(healed, JSONValue.microseconds), "after": documents(after),
         ]
+        members["forbidden"] = forbidden?.json
         members["breach"] = breach?.json
         return .object(members)
     }
@@ -44,6 +45,7 @@ extension History {
             }
             habits.insert(habit)
         }
+        forbidden = try fields.optional("forbidden", fields.object).map(ForbiddenEvent.init)
         let story = try fields.objects("calls")
         let end = try fields.optional("after", fields.objects) ?? []
         let written = earlier.union(
@@ -163,6 +165,18 @@ extension RaceRecord.Hold {
 
 extension History.Crash {
     fileprivate var json: JSONValue { ["node": .string(node), "at": .microseconds(at), "reason": .string(reason)] }
+}
+
+extension ForbiddenEvent {
+    fileprivate var json: JSONValue {
+        ["kind": .string(kind.rawValue), "node": .string(node), "at": .microseconds(at), "text": .string(text)]
+    }
+
+    fileprivate init(_ fields: FieldReader) throws(DocumentError) {
+        guard let kind = Kind(rawValue: try fields.string("kind")) else { throw fields.bad("kind", "line or crash") }
+        let at = Duration.microseconds(try fields.integer("at", in: Int.min...Int.max))
+        self.init(kind, of: try fields.string("node"), at: at, text: try fields.string("text"))
+    }
 }
 
 extension Breach {

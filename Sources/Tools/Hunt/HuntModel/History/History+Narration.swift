@@ -13,7 +13,8 @@ extension History {
     ///   - writes: decides the verb for a write.
     package func sentences(witnesses: [Call] = [], writes: CheckerNeeds.Writes = .add) -> [Sentence] {
         let calls = calls.filter { $0.outcome != .refused || witnesses.contains($0) }.sorted { $0.began < $1.began }
-        let lastStart = (calls.map(\.began) + faults.map(\.time.lowerBound)).max() ?? .zero
+        let starts = calls.map(\.began) + faults.map(\.time.lowerBound)
+        let lastStart = max(starts.max() ?? .zero, forbidden?.at ?? .zero)
         var sentences: [Sentence] = faults.flatMap { fault in
             ([fault.active.beginning] + fault.sentencesOnLosses).map { (fault.time.lowerBound, $0) }
                 + moves(of: fault)
@@ -32,6 +33,10 @@ extension History {
         var told: Set<[String]> = []
         sentences += crashes.filter { told.insert([$0.node, $0.reason]).inserted }.map {
             ($0.at, "\($0.node) crashes: \($0.reason)")
+        }
+        // The breach quotes the line at the end, so it needs a sentence here only if steps follow it.
+        if let forbidden, forbidden.kind == .line, (.zero..<lastStart).contains(forbidden.at) {
+            sentences.append((forbidden.at, "\(forbidden.node) logs a forbidden line"))
         }
         let namesKeys = !habits.contains(.replacesValues) || writes == .replace
         let hasKeys = namesKeys && Set(calls.map(\.key)).count > 1

@@ -57,6 +57,7 @@ package struct History: Sendable {
     /// The faults that have not happened, as when their message has not come.
     package var omittedFaults: [Fault.Kind] = []
     package var crashes: [Crash] = []
+    package var forbidden: ForbiddenEvent?
     /// How often the story has started a node again.
     package var restarts = 0
 
@@ -94,6 +95,8 @@ package struct Observation: Sendable {
     package var commandResult: NodeAnswer?
     /// The messages between the nodes; empty until the life ends, and unless a checker needs them.
     package var messages: [NodeMessage] = []
+    /// A node whose log was not searched in full for forbidden lines.
+    package var unreadLog: String?
 
     package init(_ history: History = History()) {
         self.history = history

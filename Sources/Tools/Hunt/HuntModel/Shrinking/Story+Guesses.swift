@@ -96,7 +96,7 @@ extension Story {
             .map(\.active.fault).last(where: unrolled.faults.contains)
     }
 
-    /// Returns the guesses for a breach that messages show: the fault before them, alone and with its neighbours.
+    /// Returns the guesses for a breach that messages or logs show: the fault before them, alone and with its neighbours.
     private func guesses(from fault: Fault) -> [Story] {
         let suspects = Array(faults.filter { $0.at <= fault.at + fault.length }.suffix(Self.maxSuspects))
         let period = (suspects.first ?? fault).at...fault.at + fault.length

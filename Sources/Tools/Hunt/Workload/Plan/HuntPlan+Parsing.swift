@@ -17,6 +17,7 @@ extension HuntPlan {
         ("faults", "The faults to try."),
         ("one_sender", "Election safety: messages that only one node may send in each term."),
         ("from", "The old program, from which the nodes are upgraded."),
+        ("never", "Expressions for lines that no node may log, and {crash: true} to forbid crashes."),
     ]
     private static let oneSenderKeys: ConfigKeys = [
         ("type", "The type of the messages, such as APPEND."),
@@ -27,7 +28,8 @@ extension HuntPlan {
     package static var schema: JSONValue {
         let schema = ConfigSchema(allowsVariables: false)
         let requests = RequestSection.samples.map { "{keep: unique, write: \($0), read: \($0), cas: \($0)}" }
-        schema.read(samples: requests + ["{keep: [a], one_sender: {type: a, per: a}, faults: [], from: [a]}"]) {
+        let others = "{keep: [a], one_sender: {type: a, per: a}, faults: [], from: [a], never: [a, {}]}"
+        schema.read(samples: requests + [others]) {
             root,
             problems in
             var plan = HuntPlan()
@@ -164,6 +166,9 @@ extension HuntPlan {
                 file.problems.report("one_sender needs both keys, as in [{type: APPEND, per: term}]", at: item.position)
             }
         }
+        never = NeverRules(in: file)
+        // The last breach counts. This one cuts the wait short, so the other checkers may have looked too early.
+        if let never { furtherCheckers.append(never.checker) }
     }
 
     private mutating func readFaults(_ file: ConfigSection) {

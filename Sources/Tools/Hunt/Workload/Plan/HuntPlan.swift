@@ -35,6 +35,8 @@ package struct HuntPlan {
     package var oldCommand: [String]?
     /// What is valid in the file, but may be a mistake; each with line and column.
     package var warnings: [String] = []
+    /// The lines and crashes that break a promise; nil if there are none.
+    package internal(set) var never: NeverRules?
     /// The checkers of further promises, such as those of `one_sender`.
     var furtherCheckers: [any Checker] = []
     /// The place of each key in the file, such as `hunt.yaml:3`.

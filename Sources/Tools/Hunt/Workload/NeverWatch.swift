@@ -1,0 +1,91 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import EventLoop
+import HuntModel
+import Posix
+
+/// Looks for what `never` forbids during one life.
+///
+/// It follows the logs while they grow, a portion in each turn of the loop. So a huge log neither takes memory nor
+/// delays the requests of other lives, and lines are read before a rotation deletes them.
+package final class NeverWatch {
+    /// The time between two looks at quiet logs, and so the precision of a line's time.
+    private static let pause: Duration = .milliseconds(10)
+    /// How long the end of a life waits for unread lines. After that, the verdict is unknown.
+    private static let maxCatchUpTime: Duration = .seconds(10)
+    private static let maxQuoteLength = 300
+
+    private let rules: NeverRules
+    private let layout: Layout
+    private let loop: EventLoop
+    private var logs: [LogFile] = []
+    private var found: (node: String, line: String, time: Instant)?
+    private var ending: (deadline: Instant, done: () -> Void)?
+    private lazy var timer = DeadlineTimer(loop) { [unowned self] in read() }
+    /// A node whose log was not searched in full.
+    package private(set) var unreadLog: String?
+
+    package init(_ rules: NeverRules, in layout: Layout, _ loop: EventLoop) {
+        self.rules = rules
+        self.layout = layout
+        self.loop = loop
+        read()
+    }
+
+    /// Returns the first forbidden line so far, or else the first forbidden crash. A line tells more than the exit after it.
+    ///
+    /// - Parameter origin: the beginning of the story.
+    package func event<Failure>(since origin: Instant, crashes: () throws(Failure) -> [History.Crash]) throws(Failure)
+        -> ForbiddenEvent?
+    {
+        if let found { return ForbiddenEvent(.line, of: found.node, at: found.time - origin, text: found.line) }
+        guard rules.forbidsCrashes, let crash = try crashes().first else { return nil }
+        return ForbiddenEvent(.crash, of: crash.node, at: crash.at, text: crash.reason)
+    }
+
+    /// Reads the logs to their ends, including incomplete last lines, and then stops.
+    package func finish(done: @escaping () -> Void) {
+        ending = (loop.now + Self.maxCatchUpTime, done)
+        timer.cancel()
+        read()
+    }
+
+    private func read() {
+        var isSearching: Bool { found == nil && !rules.expressions.isEmpty }
+        if isSearching { openNewLogs() }
+        for log in logs where isSearching { search(log.readNew()) }
+        let behind = logs.filter(\.hasMore)
+        if isSearching, ending.map({ !behind.isEmpty && loop.now < $0.deadline }) ?? true {
+            return timer.set(after: behind.allSatisfy(\.isUnsettled) ? Self.pause : .microseconds(1))
+        }
+        for log in logs where isSearching && !log.hasMore { search(log.finish()) }
+        unreadLog = unreadLog ?? behind.first?.node
+        ending.take()?.done()
+    }
+
+    /// Opens the logs of all nodes that have a folder by now, since nodes may join.
+    private func openNewLogs() {
+        // A failed listing is repeated at the next look.
+        let names = (try? Directory.list(layout.directory)) ?? []
+        for name in names.sorted()
+        where NodeName.number(ofName: name) != nil && !logs.contains(where: { $0.node == name }) {
+            let log = LogFile(of: name, at: layout.logPath(of: name))
+            log.missedBytes = { [unowned self] in unreadLog = name }
+            log.begin(last: .max, holdsFile: true)
+            if let oldest = LogSegment.all(of: log.path).first, oldest.range.lowerBound > 0 { unreadLog = name }
+            logs.append(log)
+        }
+    }
+
+    private func search(_ lines: [LogLine]) {
+        for line in lines {
+            guard let plain = rules.match(line.text) else { continue }
+            // The path of the copy is ours, so a word in it must not accuse the program.
+            guard let text = rules.match(plain.replacing(layout.directory, with: ".")) else { continue }
+            let quote = text.count > Self.maxQuoteLength ? "\(text.prefix(Self.maxQuoteLength))…" : text
+            found = (line.node, ReadableText.onOneLine(quote), MonotonicClock.now())
+            return
+        }
+    }
+}

@@ -1,0 +1,64 @@
+import Basics
+import ClusterConfig
+import HuntModel
+import Posix
+import YAML
+
+/// The key `never`: expressions for forbidden lines, and `{crash: true}`.
+package struct NeverRules {
+    private static let keys: ConfigKeys = [("crash", "Forbids any exit of a node that the hunt has not asked for.")]
+
+    private(set) var expressions: [(text: String, compiled: RegularExpression)] = []
+    private(set) var forbidsCrashes = false
+
+    /// Returns nil if the file forbids nothing.
+    init?(in file: ConfigSection) {
+        for item in file.oneOrMore("never") {
+            guard let entries = item.entries else {
+                addExpression(item, file.problems)
+                continue
+            }
+            guard entries.allSatisfy({ NearestName.find($0.key, in: ["crash", "crashes"]) != nil }) else {
+                let expected = "expected {crash: true}, or an expression; put one with ':' in single quotes"
+                file.problems.report("never has a mapping; \(expected)", at: item.position)
+                continue
+            }
+            let section = ConfigSection(item, path: "never", keys: Self.keys, problems: file.problems)
+            forbidsCrashes = section.value("crash", as: .boolean, default: forbidsCrashes)
+        }
+        if expressions.isEmpty, !forbidsCrashes { return nil }
+        if !forbidsCrashes, let word = expressions.map(\.text).first(where: ["crash", "crashes"].contains) {
+            let warning = "never looks for the word '\(word)' in the logs; to forbid crashes, write {crash: true}"
+            file.problems.warn(warning, at: file.position(of: "never"))
+        }
+    }
+
+    private mutating func addExpression(_ item: YAMLNode, _ problems: ConfigProblems) {
+        if item.items != nil {
+            return problems.report(
+                "never has a list in its list; put the expression in single quotes",
+                at: item.position
+            )
+        }
+        guard let text = ConfigValueKind.verbatim.read(item, path: "never", problems) else { return }
+        let report = { problems.report("'\(text.abridged)' in never \($0 as String)", at: item.position) }
+        do {
+            let expression = try RegularExpression(perlStyle: text)
+            if expression.matches("") { report("matches even an empty line; name some text of the line") }
+            if text.utf8.contains(0x0A) { report("has a line break, but each line is matched alone; write a list") }
+            expressions.append((text, expression))
+        } catch {
+            report("is not a regular expression: \(error.reason)")
+        }
+    }
+
+    package var checker: NeverChecker {
+        NeverChecker(expressions: expressions.map(\.text), forbidsCrashes: forbidsCrashes)
+    }
+
+    /// Returns the line without its colours if it is forbidden, otherwise nil.
+    func match(_ line: String) -> String? {
+        let plain = line.utf8.contains(0x1B) ? ColouredText(line).plain : line
+        return expressions.contains { $0.compiled.matches(plain) } ? plain : nil
+    }
+}

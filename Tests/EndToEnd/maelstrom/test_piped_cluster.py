@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from eventually import eventually
-from glomers import GREETED, NODE, WORKLOADS, program
+from glomers import GREETED, NODE, ONE_SET, WORKLOADS, program
 from processes import kill_and_wait
 
 
@@ -147,6 +147,23 @@ def test_a_mistake_is_a_warning_and_stops_a_hunt(new_cluster, tmp_path):
     eventually(lambda: "node-1 has written a line to standard output that is no message: hello" in cluster.do("events"), "the warning")
     result = cluster.run("hunt")
     assert result.returncode != 0 and "no message: hello" in result.stderr
+
+
+def test_a_topology_ok_of_the_wrong_shape_is_named_and_leaves_the_node_ready(new_cluster, tmp_path):
+    binary = program(tmp_path, 'if body["type"] == "topology": reply(more=1); continue\n' + GREETED + ONE_SET)
+    cluster = new_cluster(f"template: none\nworker: {{command: [{binary}]}}\nmaelstrom: broadcast\n")
+    cluster.do("up", 2)
+    eventually(lambda: "has the extra member more" in cluster.do("events"), "the warning")
+    result = cluster.run("hunt", "--json", "--faults", "pause", "--seconds", 1, "--clusters", 1, timeout=120)
+    assert "has the extra member more" in str(json.loads(result.stdout)["notes"]), result
+
+
+def test_a_hunt_does_not_pass_a_store_that_keeps_nothing(new_cluster, tmp_path):
+    binary = program(tmp_path, GREETED + 'reply(txn=body["txn"])')
+    cluster = new_cluster(f"template: none\nworker: {{command: [{binary}]}}\nmaelstrom: txn-rw-register\n")
+    (cluster.directory / "hunt.yaml").write_text("settle: 1s\nfaults: [pause]\n")
+    result = cluster.run("hunt", "--clusters", 1, "--seed", 1, timeout=120)
+    assert result.returncode == 4 and "even without faults" in result.stderr, result
 
 
 @pytest.mark.parametrize("workload", WORKLOADS)

@@ -3,10 +3,11 @@
 import json
 import os
 import re
+import sys
 
 import pytest
 
-from cluster import SUPERVISOR
+from cluster import REPOSITORY, SUPERVISOR
 from glomers import GREETED, WORKLOADS, command, program, report, run
 from processes import processes_of
 
@@ -105,6 +106,31 @@ def test_a_commit_that_always_fails_is_not_valid(tmp_path):
     binary = program(tmp_path, GREETED + ONE_LOG + 'if body["type"] == "commit_offsets": reply(type="error", code=10)')
     result = run(tmp_path, command("kafka", binary, "--node-count", 1))
     assert result.returncode == 1 and result.stdout.startswith("✗ not valid: no commit_offsets has succeeded")
+
+
+@pytest.mark.parametrize(("workload", "lines", "reason"), [
+    ("txn-rw-register", 'reply(txn=body["txn"])', "after its own write"),
+    ("lin-kv", 'reply() if body["type"] == "write" else reply(type="error", code=20)', "answers a read with|does not find"),
+    ("kafka", ONE_LOG + 'if body["type"] == "commit_offsets": reply()', "no node ever lists a committed offset"),
+], ids=["transactions", "registers", "commits"])
+def test_a_node_that_keeps_nothing_is_not_valid(tmp_path, workload, lines, reason):
+    options = [*BUSY, "--node-count", 1, "--max-writes-per-key", 1000, "--seed", 1]
+    result = run(tmp_path, command(workload, program(tmp_path, GREETED + lines), *options))
+    assert result.returncode == 1 and re.search(reason, result.stdout) and "This rule is ours" in result.stdout, result
+
+
+@pytest.mark.parametrize(("topology", "published"), [("tree4", 11.99), ("grid", 27.81)])
+def test_messages_agree_with_maelstroms_tutorial(tmp_path, topology, published):
+    """Half of the tutorial's requests are broadcasts, and each takes a fixed number of messages however slow the machine is.
+
+    TutorialFigureTests compares the latencies, in simulated time.
+    """
+    binary = REPOSITORY / "Examples/glomers/node.py"
+    options = ["--node-count", 25, "--topology", topology, "--latency", 100, "--seed", 1, "--json", "--", "-S", binary]
+    document = json.loads(run(tmp_path, command("broadcast", sys.executable, *options)).stdout)
+    broadcasts, reads = (document["requests"][kind]["count"] for kind in ("broadcast", "read"))
+    assert document["valid"] and document["messages"] == round(2 * published) * broadcasts
+    assert document["messages_per_request"] == pytest.approx(document["messages"] / (broadcasts + reads + 25), abs=0.01)
 
 
 def test_a_poll_that_ignores_its_offset_is_not_repeated(tmp_path):

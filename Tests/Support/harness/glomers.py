@@ -27,6 +27,10 @@ for line in sys.stdin:
 """
 #: The first lines of a program that answers `init` as it should.
 GREETED = 'if body["type"] in ("init", "topology"): reply(); continue\n'
+#: The lines of a broadcast node whose copies share their values in a file.
+ONE_SET = """\
+if body["type"] == "broadcast": print(body["message"], file=open("../values", "a"), flush=True); reply()
+if body["type"] == "read": reply(messages=[int(line) for line in open("../values")] if os.path.exists("../values") else [])"""
 
 
 def program(folder: Path, lines: str) -> Path:

@@ -5,9 +5,10 @@ import JSON
 // Maelstrom's nodes write one JSON object a line: `{"src": "n0", "dest": "n1", "body": {"type": …}}`. This target decides
 // what such a line means. docs/reference/maelstrom.md describes the protocol.
 //
-//     Envelope   finds the sender, the receiver and the body of a line, or the Mistake in it
-//     Greeting   the messages with which a node starts: `init`, and for a broadcast `topology`
-//     Services   the key-value stores and the clock that nodes can ask
+//     Envelope     finds the sender, the receiver and the body of a line, or the Mistake in it
+//     ReplyShape   the members that a reply has to have
+//     Greeting     the messages with which a node starts: `init`, and for a broadcast `topology`
+//     Services     the key-value stores and the clock that nodes can ask
 //
 // PipeCarrier in the wire process carries the lines, a MaelstromClient asks a node, and HuntModel/Workloads has the requests.
 

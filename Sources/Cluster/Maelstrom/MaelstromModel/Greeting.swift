@@ -5,6 +5,8 @@ import JSON
 package struct Greeting {
     private var requests: ArraySlice<JSONObject>
     private var id = 1
+    /// A mistake in the shape of `topology_ok`. It fails a test, but the node can serve clients all the same.
+    package private(set) var flaw: Mistake?
 
     /// - Parameter members: the numbers of all nodes, in ascending order.
     package init(of node: Int, among members: [Int], _ plan: MaelstromPlan) {
@@ -39,6 +41,10 @@ package struct Greeting {
             return false
         }
         guard isOK else { throw .wrongType(of: reply, to: awaited) }
+        // Maelstrom checks only the type of `init_ok`, but all members of `topology_ok`.
+        if awaited == "topology" {
+            do { try ReplyShape.check(reply, to: awaited, has: [:]) } catch { flaw = error }
+        }
         requests.removeFirst()
         id += 1
         return true

@@ -212,10 +212,13 @@ final class HuntedCluster {
         ReadableText.onOneLine(text.replacing(mesh.layout.directory, with: "."))
     }
 
-    /// Returns the traffic that faults have not reached, and what the programs have used outside the copy.
+    /// Returns the traffic that faults have not reached, what the programs have used outside the copy, and their mistakes.
     func remarks() throws(Failure) -> [String] {
         let status = try self.status()
-        return status.unreached + status.caveats + client.remarks + notesOnPower.sorted()
+        // All nodes run one program, so one breach of Maelstrom's protocol stands for the others.
+        let mistakes = status.nodes.filter { $0.protocolID != nil && $0.state == .ready }
+            .compactMap { node in node.reason.map { "\(node.name) \($0)" } }
+        return Array(mistakes.prefix(1)) + status.unreached + status.caveats + client.remarks + notesOnPower.sorted()
     }
 
     /// Returns why this machine or configuration does not allow a kind of fault; nil if it does.

@@ -102,6 +102,7 @@ final class NodePipes {
         do {
             port = try ClientPort(at: order.address, of: number, carrier)
             reportState()
+            if let flaw = greeting.flaw { report(flaw) }
         } catch {
             report(Mistake("has no port for its clients: \(error)", advice: "Set another base_port in cluster.yaml"))
         }

@@ -1,5 +1,6 @@
 import Basics
 import JSON
+import MaelstromModel
 
 /// `g-counter` and `pn-counter`: every node comes to know the sum of all additions.
 struct CounterWorkload: MaelstromWorkload {

@@ -1,5 +1,6 @@
 import Basics
 import JSON
+import MaelstromModel
 
 /// `echo`: a node returns what it is sent.
 struct EchoWorkload: MaelstromWorkload {

@@ -1,5 +1,6 @@
 import Basics
 import JSON
+import MaelstromModel
 
 /// `kafka`: each key is a log, in which every message has its offset.
 struct KafkaWorkload: MaelstromWorkload {
@@ -133,6 +134,10 @@ private struct Log {
     private(set) var polls: [Poll] = []
     private(set) var commits: [String: [(offset: Int, began: Duration)]] = [:]
     private(set) var listings: [(key: String, offset: Int, call: Call)] = []
+    /// The first acknowledged commit of an offset above 0, by its node and its key.
+    private var firstCommits: [[String]: Call] = [:]
+    /// The answered requests for a committed offset that have followed such a commit at the same node.
+    private(set) var dueListings: [(key: String, commit: Call, listing: Call)] = []
 
     init(_ calls: [Call]) {
         for call in calls {
@@ -168,8 +173,18 @@ private struct Log {
                 )
             }
         case "commit_offsets":
-            for (key, offset) in offsets(trip.request) { commits[key, default: []].append((offset, call.began)) }
-        default: listings += offsets(trip.success).map { ($0, $1, call) }
+            for (key, offset) in offsets(trip.request) {
+                commits[key, default: []].append((offset, call.began))
+                if offset > 0, trip.success != nil, firstCommits[[call.node, key]] == nil {
+                    firstCommits[[call.node, key]] = call
+                }
+            }
+        default:
+            listings += offsets(trip.success).map { ($0, $1, call) }
+            for key in trip.request["keys"]?.array?.compactMap(\.string) ?? [] where trip.success != nil {
+                guard let commit = firstCommits[[call.node, key]], commit.ended < call.began else { continue }
+                dueListings.append((key, commit, call))
+            }
         }
     }
 
@@ -187,6 +202,9 @@ private struct Log {
 
 /// Checks that all clients see the same logs: no message is lost, doubled, skipped or out of order. Offsets may have gaps.
 struct LogChecker: Checker {
+    /// A list of committed offsets may be stale, so only this many misses without one hit show that commits are dropped.
+    private static let minMissedCommits = 10
+
     let name = "kafka"
     let promise = "no message of a log is lost, doubled, skipped or out of order"
     let needs = CheckerNeeds(distinctValues: true, readsDuringFaults: true)
@@ -202,7 +220,7 @@ struct LogChecker: Checker {
         let breach =
             stray(in: log, history) ?? conflict(among: entries, byOffset) ?? disorder(in: log) ?? skip(in: log, known)
             ?? overtaking(in: log)
-            ?? earlyCommit(in: log, known)
+            ?? earlyCommit(in: log, known) ?? forgottenCommit(in: log)
         return breach.map(Verdict.broken)
             ?? (log.sends.isEmpty ? .unknown("no send was acknowledged") : loss(in: log, history))
     }
@@ -323,6 +341,16 @@ struct LogChecker: Checker {
             return breach(text, [missed.call, call], leniency: "Maelstrom never checks committed offsets")
         }
         return nil
+    }
+
+    /// Finds nodes that acknowledge commits and never list one. Offset 0 does not count, because it is a common default.
+    private func forgottenCommit(in log: Log) -> Breach? {
+        guard log.dueListings.count >= Self.minMissedCommits, log.listings.allSatisfy({ $0.offset <= 0 }),
+            let (key, commit, listing) = log.dueListings.last
+        else { return nil }
+        let text =
+            "no node ever lists a committed offset above 0, although \(commit.node) had acknowledged one for key \(key)"
+        return breach(text, [commit, listing], leniency: "Maelstrom never checks committed offsets")
     }
 
     /// Finds an acknowledged message that no node returns, although each was asked for the whole log.

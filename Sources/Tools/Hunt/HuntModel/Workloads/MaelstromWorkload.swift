@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import JSON
+import MaelstromModel
 
 // A workload defines the requests that clients send in Maelstrom's protocol, and the rule for the replies. `maelstrom test`
 // and `hunt` share it. Each is one file here, with its checker unless one of the hunt's fits.

@@ -1,5 +1,6 @@
 import Basics
 import JSON
+import MaelstromModel
 
 /// `lin-kv`: each key behaves like one variable.
 struct RegisterWorkload: MaelstromWorkload {

@@ -1,5 +1,6 @@
 import Basics
 import JSON
+import MaelstromModel
 
 /// `broadcast` and `g-set`, which differ only in their words: every node comes to hold every value.
 struct SetWorkload: MaelstromWorkload {

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import JSON
+import MaelstromModel
 
 /// `txn-rw-register`: transactions read and write several keys. No value is written to a key twice, so each read shows
 /// which transaction it has seen.
@@ -119,6 +120,8 @@ private struct Transaction {
 ///
 /// Read uncommitted forbids G0, and read committed all four. Clients do not see the order of writes. They learn some of it
 /// where a transaction reads a key and then writes it, and where a value is the one that stays.
+///
+/// A store that keeps nothing has none of these anomalies, so the checker also looks for written keys without a value.
 struct IsolationChecker: Checker {
     private let isolation: MaelstromPlan.Isolation
     let needs = CheckerNeeds(distinctValues: true, readsDuringFaults: true)
@@ -137,6 +140,7 @@ struct IsolationChecker: Checker {
     func verdict(on observation: Observation) -> Verdict {
         let history = observation.history
         let all = history.calls.map(Transaction.init)
+        let finals = history.after.filter(\.isRead).map(Transaction.init)
         var writers: [[String]: Int] = [:]
         for (index, transaction) in all.enumerated() {
             for step in transaction.asked where step.isWrite {
@@ -147,7 +151,7 @@ struct IsolationChecker: Checker {
         }
         var (overwrites, sightings) = (DependencyGraph(count: all.count), DependencyGraph(count: all.count))
         for (index, transaction) in all.enumerated() where transaction.call.isAcknowledged {
-            if let breach = alteration(of: transaction) { return .broken(breach) }
+            if let breach = alteration(of: transaction) ?? forgottenWrite(in: transaction) { return .broken(breach) }
             for (place, read) in transaction.done.enumerated() where !read.isWrite {
                 guard let value = read.value else { continue }
                 let writer = writers[[read.key, value]]
@@ -165,9 +169,11 @@ struct IsolationChecker: Checker {
             cycle(in: overwrites, of: all, "each overwrite what the one before has written (G0)")
             ?? (isolation == .readCommitted
                 ? cycle(in: sightings, of: all, "each read what the one before has written (G1c)") : nil)
-            ?? mixedState(all, writers, history)
-        return breach.map(Verdict.broken)
-            ?? (all.contains(where: \.call.isAcknowledged) ? .kept : .unknown("no transaction was acknowledged"))
+            ?? mixedState(all, writers, finals) ?? lostKey(all, finals)
+        if let breach { return .broken(breach) }
+        guard all.contains(where: \.call.isAcknowledged) else { return .unknown("no transaction was acknowledged") }
+        let hasSeenValue = (all + finals).contains { $0.done.contains { !$0.isWrite && $0.value != nil } }
+        return hasSeenValue ? .kept : .unknown("no read has returned a value")
     }
 
     private func breach(_ text: String, _ calls: [Call], leniency: String? = nil) -> Breach {
@@ -189,6 +195,42 @@ struct IsolationChecker: Checker {
                 [transaction.call],
                 leniency: "Maelstrom does not compare the steps of a reply with those of its request"
             )
+    }
+
+    /// Finds a read of null behind a write of the same transaction to that key.
+    private func forgottenWrite(in transaction: Transaction) -> Breach? {
+        var written: [String: String] = [:]
+        for step in transaction.done {
+            if step.isWrite { written[step.key] = step.value }
+            guard step.value == nil, let value = written[step.key] else { continue }
+            return breach(
+                "\(transaction.call.node) lets a transaction read null at key \(step.key), after its own write of \(value)",
+                [transaction.call],
+                leniency: "Maelstrom may overlook a transaction that does not see its own write"
+            )
+        }
+        return nil
+    }
+
+    /// Finds a key with an acknowledged write, for which the final reads of all nodes return null.
+    private func lostKey(_ all: [Transaction], _ finals: [Transaction]) -> Breach? {
+        let nodes = Set(finals.map(\.call.node))
+        var emptyReads: [String: [Call]] = [:]
+        for read in finals {
+            for step in read.done where step.value == nil { emptyReads[step.key, default: []].append(read.call) }
+        }
+        let lost = emptyReads.filter { Set($0.value.map(\.node)) == nodes }
+        for writer in all {
+            for write in writer.done where write.isWrite {
+                guard let reads = lost[write.key] else { continue }
+                let text =
+                    "no node has a value at key \(write.key), where \(writer.call.node) had acknowledged \(write.value ?? "")"
+                var breach = Breach(of: name, .convergence, text, witnesses: [writer.call] + reads)
+                breach.leniency = "Maelstrom does not check the final values"
+                return breach
+            }
+        }
+        return nil
     }
 
     private func wrongRead(_ read: Step, by reader: Transaction, from writer: Transaction?, _ history: History)
@@ -230,12 +272,10 @@ struct IsolationChecker: Checker {
     }
 
     /// Finds a node whose final values no order of whole transactions can have left.
-    private func mixedState(_ all: [Transaction], _ writers: [[String]: Int], _ history: History) -> Breach? {
+    private func mixedState(_ all: [Transaction], _ writers: [[String]: Int], _ finals: [Transaction]) -> Breach? {
         var byKey: [String: Set<Int>] = [:]
         for (name, index) in writers where all[index].call.isAcknowledged { byKey[name[0], default: []].insert(index) }
-        for (node, reads) in Dictionary(grouping: history.after.filter(\.isRead).map(Transaction.init), by: \.call.node)
-            .sorted(by: { $0.key < $1.key })
-        {
+        for (node, reads) in Dictionary(grouping: finals, by: \.call.node).sorted(by: { $0.key < $1.key }) {
             var graph = DependencyGraph(count: all.count)
             for read in reads.flatMap(\.done) {
                 guard let last = writers[[read.key, read.value ?? ""]] else { continue }

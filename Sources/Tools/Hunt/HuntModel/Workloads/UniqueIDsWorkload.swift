@@ -1,5 +1,6 @@
 import Basics
 import JSON
+import MaelstromModel
 
 /// `unique-ids`: no two clients get the same id.
 struct UniqueIDsWorkload: MaelstromWorkload {

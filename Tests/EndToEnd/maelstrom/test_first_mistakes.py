@@ -11,7 +11,7 @@ import pytest
 
 from cluster import SUPERVISOR, SUPPORT
 from eventually import eventually
-from glomers import GREETED, NODE, command, environment, program, run
+from glomers import GREETED, NODE, ONE_SET, command, environment, program, run
 from processes import processes_of
 
 ECHO = GREETED + 'reply(echo=body["echo"])'
@@ -53,6 +53,13 @@ def test_a_mistake_ends_the_test_with_a_sentence(tmp_path, lines, sentence):
     assert result.returncode == 1 and result.stdout.startswith("✗ not valid: n0 "), result.stdout + result.stderr
     assert re.search(sentence, result.stdout), result.stdout
     assert processes_of(tmp_path) == []
+
+
+@pytest.mark.parametrize(("kind", "code"), [("init", 0), ("topology", 1)])
+def test_only_init_ok_may_have_further_members(tmp_path, kind, code):
+    lines = f'if body["type"] == "{kind}": reply(more=1); continue\n' + GREETED + ONE_SET
+    result = run(tmp_path, command("broadcast", program(tmp_path, lines), "--node-count", 1))
+    assert (result.returncode, "has the extra member more" in result.stdout) == (code, bool(code)), result
 
 
 def test_a_flood_of_delayed_messages_is_bounded(tmp_path):
@@ -116,10 +123,15 @@ def test_a_program_that_cannot_be_executed(tmp_path, text, mode, sentence):
 
 
 @pytest.mark.parametrize(("words", "sentence"), [
-    ("serve", "`maelstrom serve` is not supported"),
+    ("demo", "`maelstrom demo` is not supported"),
+    ("serve --host 127.0.0.2", "not on 127.0.0.2"),
+    ("serve -w echo", "--workload belongs to `maelstrom test`"),
+    ("test --bin x --port 1", "--port belongs to `maelstrom serve`"),
     ("test -w echo", "missing option: --bin"),
-    ("test --bin x --test-count 3", "--test-count; it is not supported"),
-    ("test --bin x --nodes n1", "--nodes; Maelstrom's names for nodes are not supported"),
+    ("test --bin x --test-count 0", "--test-count takes a whole number of at least 1"),
+    ("test --bin x --nodes n1,n3", "names that count up from n0 or n1"),
+    ("test --bin x --nodes ,", "names that count up from n0 or n1"),
+    ("test --bin x --node n1", "write --nodes n1,n2,n3"),
     ("test --bin x -w txn-list-append", "txn-list-append is not supported"),
     ("test --bin x -w txn-rw-register", "strict-serializable, which Maelstrom checks by default, is not checked"),
     ("test --bin x -w txn-rw-register --consistency-models serializable", "serializable is not checked"),

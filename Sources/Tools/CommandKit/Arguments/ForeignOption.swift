@@ -19,16 +19,15 @@ package struct ForeignOption: Sendable {
     /// The first entry that fits counts.
     static let all: [ForeignOption] = [
         .init(
-            ["-n", "--node", "--nodes", "--nodes-file"],
+            ["-n", "--node", "--nodes-file"],
             after: ["maelstrom"],
-            "Maelstrom's names for nodes are not supported; write --node-count"
+            "write --nodes n1,n2,n3 or --node-count 3"
         ),
         .init(
             ["--log-net-send", "--log-net-recv"],
             after: ["maelstrom"],
             "it is not supported; `supervisor messages` shows what a running cluster sends"
         ),
-        .init(["--test-count"], after: ["maelstrom"], "it is not supported; run the command in a loop"),
         .init(
             [
                 "--leave-db-running", "--logging-json", "--no-ssh", "--username", "--password", "--ssh-private-key",

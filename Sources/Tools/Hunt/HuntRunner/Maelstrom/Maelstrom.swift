@@ -10,20 +10,26 @@ import Posix
 //     TestEnding      decides when those end, and gives the verdict
 //     NodeWatch       learns from the daemon when nodes are ready, crash or break the protocol
 //     TestResult      what has come of it; a TestReport prints it
-//     TestFolder      saves the logs and the history, and the TestPage of a failure
+//     TestFolder      saves the logs, the history, a TestSummary, the ResultsFile, and the TestPage of a failure
+//
+// `maelstrom serve` shows what tests have saved.
+//
+//     StoreServer     answers the browser
+//     StoredTest      reads the folder of one test, whichever release has written it
+//     StorePage       makes the HTML
 
 extension Verb {
     package static let maelstrom = Verb(
         name: "maelstrom",
         summary: "test a node that speaks Maelstrom's protocol, as in Gossip Glomers",
-        operands: "test [ARGUMENT…]",
+        operands: "test [ARGUMENT…] | serve",
         operandCount: 1...Int.max,
-        options: TestSetup.options,
+        options: TestSetup.options + StoreServer.options,
         details: """
             Takes the command lines of Maelstrom, and needs no cluster.yaml. Starts your program several times, carries the
             JSON lines that the nodes write, and plays their clients. Arguments go to your program. Exits with code 0 if the
-            nodes' replies are valid, with 1 if they are not, and with 7 if the test cannot tell. The logs, and a page that
-            shows a failure, are saved in store/latest.
+            nodes' replies are valid, with 1 if they are not, and with 7 if the test cannot tell. The logs, results.edn, and a
+            page that shows a failure are saved in store/latest. `maelstrom serve` lists the saved tests for a browser.
 
             The workloads are \(ReadableText.list(MaelstromPlan.Workload.allCases.map(\.rawValue))).
 
@@ -35,18 +41,45 @@ extension Verb {
                 "maelstrom test -w broadcast --bin ./node.py --time-limit 20 --nemesis partition",
                 "with a failing network"
             ),
+            ("maelstrom serve", "list the saved tests at http://localhost:8080"),
         ],
         run: { invocation throws(Failure) in
-            let setup = try TestSetup(invocation)
-            CurrentProcess.raiseDescriptorLimit()
-            do throws(Failure) {
-                try MaelstromTest.run(setup)
-            } catch {
-                // The usual advice is about a cluster that stays, and this one is gone by now.
-                if error.exitCode == .noCluster { throw NodeWatch.daemonHasExited }
-                // Exit code 1 says that the program is wrong. Our own failures, such as a full disk, exit as unknown.
-                throw error.exitCode == .failed && error != .silent(.failed) ? error.exiting(with: .unknown) : error
+            switch invocation.arguments.operands[0] {
+            case "test":
+                try refuse(StoreServer.options, of: "serve", in: invocation)
+                try runTests(TestSetup(invocation))
+            case "serve":
+                try refuse(TestSetup.options, of: "test", in: invocation)
+                try StoreServer(invocation).run()
+            case let word:
+                throw .usage(
+                    "`maelstrom \(word)` is not supported; type `maelstrom test` or `maelstrom serve`",
+                    of: invocation.verb
+                )
             }
         }
     )
+}
+
+private func refuse(_ options: [CommandOption], of command: String, in invocation: Invocation) throws(Failure) {
+    guard let option = options.first(where: invocation.arguments.has) else { return }
+    throw .usage("--\(option.name) belongs to `maelstrom \(command)`", of: invocation.verb)
+}
+
+/// Runs the tests of `--test-count`, and throws at the first that is not valid.
+private func runTests(_ first: TestSetup) throws(Failure) {
+    var setup = first
+    CurrentProcess.raiseDescriptorLimit()
+    for number in 1...setup.testCount {
+        if setup.testCount > 1 { setup.invocation.console.note("test \(number) of \(setup.testCount)") }
+        do throws(Failure) {
+            try MaelstromTest.run(setup)
+        } catch {
+            // The usual advice is about a cluster that stays, and this one is gone by now.
+            if error.exitCode == .noCluster { throw NodeWatch.daemonHasExited }
+            // Exit code 1 says that the program is wrong. Our own failures, such as a full disk, exit as unknown.
+            throw error.exitCode == .failed && error != .silent(.failed) ? error.exiting(with: .unknown) : error
+        }
+        setup.advanceSeed()
+    }
 }

@@ -11,6 +11,8 @@ import Workload
 
 /// Runs one test: starts the nodes, lets clients ask while faults come and go, and then reads until the nodes agree.
 final class MaelstromTest {
+    /// Each request takes one of the daemon's connections.
+    private static let maxOpenStops = 32
     private static let looksAtWork = 10
     private static let pauseBetweenLooks: Duration = .milliseconds(30)
     private static let progressInterval: Duration = .milliseconds(250)
@@ -86,6 +88,22 @@ final class MaelstromTest {
         clients.record.history.healed = result.duration
         activity = "waiting for the nodes to agree"
         try readUntilAgreed(with: clients)
+        // After a mishap the report quotes the end of a log, which has to stay as it is.
+        if result.mishap == nil { stopNodes() }
+    }
+
+    /// Stops the nodes before their logs are saved, because a program may print its statistics when it exits.
+    private func stopNodes() {
+        activity = "stopping the nodes"
+        var open = 0
+        // The verdict stands whatever fails here, and the end of the cluster stops the remaining nodes.
+        for node in cluster.nodes {
+            open += 1
+            cluster.control.sendAside(APICall(.stop, on: NodeName.name(of: node))) { _ in open -= 1 }
+            while open >= (node == cluster.nodes.last ? 1 : Self.maxOpenStops) {
+                guard (try? loop.turn()) != nil else { return }
+            }
+        }
     }
 
     private func makeClients() -> TestClients {

@@ -27,10 +27,10 @@ struct TestReport {
         let wantsJSON = setup.invocation.wantsJSON
         if !wantsJSON {
             try console.print(
-                ([headline] + proof + (result.mishap == nil ? [""] + figures : [])).joined(separator: "\n")
+                ([headline] + proof + (result.mishap == nil ? [""] + table(figures) : [])).joined(separator: "\n")
             )
         }
-        let saved = folder.save(result, logs)
+        let saved = folder.save((result, summary), logs)
         if wantsJSON {
             try console.print(json(saved))
         } else {
@@ -41,9 +41,16 @@ struct TestReport {
         if isValid != true { throw Failure.silent(isValid == nil ? .unknown : .failed) }
     }
 
-    /// Nil if the test cannot tell.
-    private var isValid: Bool? {
-        result.mishap != nil || result.breach != nil ? false : result.ending.verdict == .kept ? true : nil
+    private var isValid: Bool? { result.isValid }
+
+    private var summary: TestSummary {
+        TestSummary(
+            verdict: TestSummary.Verdict(isValid: isValid),
+            reason: ReadableText.harmless(reason),
+            remarks: remarks,
+            figures: result.mishap == nil ? figures.compactMap { name, text in text.map { (name, $0) } } : [],
+            command: setup.again
+        )
     }
 
     private var reason: String {
@@ -56,9 +63,8 @@ struct TestReport {
     }
 
     private var headline: String {
-        let (tone, word): (Style.Tone, String) =
-            isValid == true ? (.good, "✓ valid") : isValid == false ? (.bad, "✗ not valid") : (.caution, "? unknown")
-        return style(tone, word + ":") + " " + ReadableText.harmless(reason)
+        let tone: Style.Tone = isValid == true ? .good : isValid == false ? .bad : .caution
+        return style(tone, TestSummary.Verdict(isValid: isValid).label + ":") + " " + ReadableText.harmless(reason)
     }
 
     private var advice: String? {
@@ -76,11 +82,13 @@ struct TestReport {
 
     // MARK: The proof
 
+    private var remarks: [String] {
+        [advice, settling, staleness, leniency.map { "This rule is ours. \($0)" }].compactMap(\.self)
+            .map(ReadableText.harmless)
+    }
+
     private var proof: [String] {
-        let remarks = [advice, settling, staleness, leniency.map { "This rule is ours. \($0)" }]
-            .compactMap(\.self)
-        return [remarks.map { "  \(ReadableText.harmless($0))" }, timeline.isEmpty ? [] : [""] + timeline, excerpts]
-            .flatMap(\.self)
+        [remarks.map { "  \($0)" }, timeline.isEmpty ? [] : [""] + timeline, excerpts].flatMap(\.self)
     }
 
     private var settling: String? {
@@ -166,11 +174,11 @@ struct TestReport {
 
     // MARK: The figures
 
-    private var figures: [String] {
-        table([
+    private var figures: [(String, String?)] {
+        [
             ("requests", requests), ("messages", messages), ("stable latency", latencies), ("faults", faults),
             ("agreement", agreement), ("arguments", programArguments),
-        ])
+        ]
     }
 
     private var requests: String {

@@ -18,6 +18,9 @@ struct TestResult {
     var history: History { record.history }
     var breach: Breach? { mishap == nil ? ending.verdict.breach : nil }
 
+    /// Nil if the test cannot tell.
+    var isValid: Bool? { mishap != nil || breach != nil ? false : ending.verdict == .kept ? true : nil }
+
     /// The witnesses that are worth showing. Of many, such as all additions to a counter, these are the first and the last.
     var shownWitnesses: [Call] {
         let all = breach?.witnesses ?? mishap?.call.map { [$0] } ?? []
@@ -28,7 +31,7 @@ struct TestResult {
 
     /// The messages for each request, counting the final reads once, as Maelstrom does.
     var messagesPerRequest: Double? {
-        let requests = record.requestCount + Set(history.after.map(\.node)).count
+        let requests = record.talliesWithFinalReads.values.reduce(0) { $0 + $1.requests }
         return requests == 0 ? nil : Double(ending.messages) / Double(requests)
     }
 }

@@ -4,6 +4,7 @@ import CommandKit
 import HuntModel
 import MaelstromModel
 import Posix
+import Supervision
 
 /// What the command line says about a test. Names and defaults are Maelstrom's.
 struct TestSetup {
@@ -16,6 +17,8 @@ struct TestSetup {
     )
     private static let bin = CommandOption("bin", value: "FILE", "your program")
     private static let nodeCount = CommandOption("node-count", value: "N", "how many nodes, from n0 on (5, from n1 on)")
+    private static let nodes = CommandOption("nodes", value: "NAMES", "the nodes by name, such as n1,n2,n3")
+    private static let testCount = CommandOption("test-count", value: "N", "repeat the test while it is valid (1)")
     private static let timeLimit = CommandOption("time-limit", value: "SECONDS", "how long clients ask (60)")
     private static let rate = CommandOption("rate", value: "N", "requests a second, of all clients together (5)")
     private static let concurrency = CommandOption(
@@ -54,20 +57,24 @@ struct TestSetup {
     static let logs = CommandOption("log-stderr", "print the nodes' logs while they run")
     static let seed = CommandOption("seed", value: "N", "what requests and faults are drawn from (random)")
     static let options = [
-        workload, bin, nodeCount, timeLimit, rate, concurrency, latency, distribution, topology, nemesis, interval,
+        workload, bin, nodeCount, nodes, timeLimit, testCount, rate, concurrency, latency, distribution, topology,
+        nemesis, interval,
         availability, models, keyCount, maxWrites, maxLength, logs, seed,
     ]
 
     private static let maxNodes = 500
     private static let maxClients = 1_000
     private static let maxSeconds = 86_400.0
+    /// How long a node may take to exit after the test. One that ignores SIGTERM delays each test by this time.
+    private static let stopTimeout: Duration = .seconds(2)
 
     let invocation: Invocation
     private(set) var cluster = ClusterPlan()
     private(set) var plan: MaelstromPlan
     private(set) var workloadOptions = WorkloadOptions()
     private(set) var nemesis = Nemesis()
-    let seed: UInt64
+    private(set) var seed: UInt64
+    let testCount: Int
     private(set) var duration = Duration.zero
     private(set) var rate = 0.0
     private(set) var clients = 0
@@ -86,35 +93,42 @@ struct TestSetup {
     init(_ invocation: Invocation) throws(Failure) {
         let (arguments, verb) = (invocation.arguments, invocation.verb)
         self.invocation = invocation
-        try Self.checkCommand(invocation)
         if arguments[Self.workload] == "txn-list-append" {
             throw .usage("Maelstrom's workload txn-list-append is not supported; txn-rw-register is", of: verb)
         }
         plan = MaelstromPlan(try arguments.choice(Self.workload, of: verb) ?? .linKV)
         seed = UInt64(try arguments.number(Self.seed, in: 0...Int.max, of: verb) ?? .random(in: 1...999_999))
+        testCount = try arguments.number(Self.testCount, in: 1...Int.max, of: verb) ?? 1
+        try readNodes()
         try readNetwork()
         try readClients()
         try readIsolation()
         cluster.name = plan.workload.rawValue
         cluster.worker.command = [try program()] + programArguments
         (cluster.maelstrom, cluster.lifecycle.restart) = (plan, .never)
+        cluster.lifecycle.stop = StopPolicy(timeout: Self.stopTimeout)
     }
 
-    private static func checkCommand(_ invocation: Invocation) throws(Failure) {
-        switch invocation.arguments.operands[0] {
-        case "test": return
-        case "serve":
+    /// Moves on to the seed of the next test, within the range of `--seed`.
+    mutating func advanceSeed() { seed = (seed + 1) & UInt64(Int.max) }
+
+    /// `--node-count` overrides `--nodes`, as in Maelstrom.
+    private mutating func readNodes() throws(Failure) {
+        let count = try arguments.number(Self.nodeCount, in: 1...Self.maxNodes, of: verb)
+        (cluster.nodes, plan.firstID) = (count ?? 5, count == nil ? 1 : 0)
+        guard count == nil, let typed = arguments[Self.nodes] else { return }
+        let names = words(of: Self.nodes)
+        cluster.nodes = names.count
+        plan.firstID = names.first == "n0" ? 0 : 1
+        guard (1...Self.maxNodes).contains(names.count), names == (1...names.count).map(plan.id) else {
             throw .usage(
-                "`maelstrom serve` is not supported; a failure's page opens as a file: store/latest/\(TestFolder.page)",
-                of: invocation.verb
+                "--nodes takes up to \(Self.maxNodes) names that count up from n0 or n1, such as n1,n2,n3, not \"\(typed)\"",
+                of: verb
             )
-        case let word: throw .usage("`maelstrom \(word)` is not supported; type `maelstrom test`", of: invocation.verb)
         }
     }
 
     private mutating func readNetwork() throws(Failure) {
-        let count = try arguments.number(Self.nodeCount, in: 1...Self.maxNodes, of: verb)
-        (cluster.nodes, plan.firstID) = (count ?? 5, count == nil ? 1 : 0)
         plan.latency = .milliseconds(
             try arguments.number(
                 Self.latency,
@@ -200,6 +214,10 @@ struct TestSetup {
                 advice: "Allow it with: chmod +x \(ReadableText.forShell(path))"
             )
         }
+        // Maelstrom runs the target of a link, and start scripts rely on that to find their files by $0. A link to a
+        // compiled program stays, because Python finds its virtual environment by the link. An unreadable file is no script.
+        let start = try? File.read(absolute, limitInBytes: Int(file.sizeInBytes), until: { $0.count >= 2 })
+        if start?.starts(with: "#!".utf8) == true { return Directory.resolved(absolute) }
         return Directory.resolved(File.split(absolute).folder) + "/" + File.split(absolute).name
     }
 
@@ -218,7 +236,7 @@ struct TestSetup {
 
     /// The command line that draws the same requests and faults again.
     var again: String {
-        let typed = Self.options.filter { $0 != Self.seed }.flatMap { option in
+        let typed = Self.options.filter { $0 != Self.seed && $0 != Self.testCount }.flatMap { option in
             arguments[option].map { ["--\(option.name)"] + (option.value == nil ? [] : [$0]) } ?? []
         }
         let rest = programArguments.isEmpty ? [] : ["--"] + programArguments

@@ -42,13 +42,16 @@ package struct StableLatencies: Sendable {
     }
 
     /// The latencies of the values that have become stable, in ascending order.
-    package var sorted: [Duration] {
-        values.compactMap { value in
+    package var sorted: [Duration] { byValue.compactMap(\.self).sorted() }
+
+    /// The latency of each value that clients have sent; nil if the value has not become stable.
+    package var byValue: [Duration?] {
+        values.map { value in
             guard let known = value.known, let present = value.lastPresent,
                 value.lastAbsent.map({ $0 < present }) ?? true
             else { return nil }
             return max(.zero, (value.lastAbsent ?? known) - known)
-        }.sorted()
+        }
     }
 }
 

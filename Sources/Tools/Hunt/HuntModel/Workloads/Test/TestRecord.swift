@@ -9,10 +9,24 @@ package struct TestRecord: Sendable {
         /// Those whose reply was no error.
         package var successes = 0
         /// Those whose reply the checker can use, such as a compare-and-set that has found another value.
-        var useful = 0
+        package var useful = 0
         package var unanswered = 0
         /// The first that has failed.
         var failure: Call?
+        /// Those that may or may not have had an effect.
+        package var indefinite = 0
+        /// The messages between clients and nodes, in both directions.
+        package var messages = 0
+
+        fileprivate mutating func add(_ call: Call) {
+            let isSuccess = call.isAcknowledged && call.answer.roundTrips.last?.success != nil
+            requests += 1
+            if isSuccess { successes += 1 } else { failure = failure ?? call }
+            if call.isAcknowledged || call.outcome == .mismatch { useful += 1 }
+            if !call.answer.isFromNode { unanswered += 1 }
+            if call.outcome == .unknown, !call.isRead { indefinite += 1 }
+            messages += call.answer.roundTrips.reduce(0) { $0 + ($1.reply == nil ? 1 : 2) }
+        }
     }
 
     package private(set) var workload: any MaelstromWorkload
@@ -30,6 +44,14 @@ package struct TestRecord: Sendable {
     package var requestCount: Int { tallies.values.reduce(0) { $0 + $1.requests } }
     package var successCount: Int { tallies.values.reduce(0) { $0 + $1.successes } }
 
+    /// The tallies with one final read for each node, as Maelstrom counts.
+    package var talliesWithFinalReads: [String: Tally] {
+        let type = workload.request(for: .read, key: ClientRequest.key(1)).type
+        return Dictionary(grouping: history.after, by: \.node).values.reduce(into: tallies) {
+            $0[type, default: Tally()].add($1[0])
+        }
+    }
+
     package mutating func draw(for client: Int) -> Request {
         let request = workload.draw(for: client, using: &random)
         latencies?.asked(request.operation)
@@ -38,13 +60,7 @@ package struct TestRecord: Sendable {
 
     /// Takes a call from before the final reads.
     package mutating func add(_ call: Call, for request: Request) {
-        var tally = tallies[request.type] ?? Tally()
-        let isSuccess = call.isAcknowledged && call.answer.roundTrips.last?.success != nil
-        tally.requests += 1
-        if isSuccess { tally.successes += 1 } else { tally.failure = tally.failure ?? call }
-        if call.isAcknowledged || call.outcome == .mismatch { tally.useful += 1 }
-        if !call.answer.isFromNode { tally.unanswered += 1 }
-        tallies[request.type] = tally
+        tallies[request.type, default: Tally()].add(call)
         workload.saw(call)
         latencies?.saw(call)
         // The reads of a set would take memory in the square of the test's length, and only the final ones are checked.

@@ -44,6 +44,8 @@ hooks:
     - sh
     - -ec
     - |
-      id=$(etcdctl --endpoints={{list.others}} member list | grep " {{name}}," | cut -d, -f1)
+      members=$(etcdctl --endpoints={{list.others}} member list)
+      id=$(echo "$members" | grep http://{{name}}:2380, | cut -d, -f1)
+      [ "$id" ] || exit 0   # an earlier attempt has removed it
       # If the leader has just left, the others first elect a new one.
       etcdctl --endpoints={{list.others}} --command-timeout=20s member remove $id

@@ -8,16 +8,17 @@ package struct Route: Equatable, Sendable {
         case reset, clock, disk, cutPower, writeBack
         case setTrap, releaseTrap
         case nodes, faults, environment
+        case join, leave, wipe, setCommand
 
         /// Whether the operation deletes, replaces or stops something. Such a request is refused unless all of it is
         /// understood, because the part that would be ignored may be the one that says "keep".
         package var destroys: Bool {
             switch self {
             case .removeNode, .stop, .restart, .kill, .pause, .down, .reset, .setFaults, .heal, .clock, .disk,
-                .releaseTrap, .cutPower:
+                .releaseTrap, .cutPower, .leave, .wipe, .setCommand:
                 true
             case .status, .node, .nodes, .faults, .environment, .addNodes, .start, .resume, .events, .submit,
-                .submitBatch, .logs, .messages, .metrics, .openAPI, .link, .page, .setTrap, .writeBack:
+                .submitBatch, .logs, .messages, .metrics, .openAPI, .link, .page, .setTrap, .writeBack, .join:
                 false
             }
         }
@@ -25,7 +26,7 @@ package struct Route: Equatable, Sendable {
         /// Whether the page in a browser may request it.
         package var isForPage: Bool {
             switch self {
-            case .reset, .clock, .disk, .cutPower, .writeBack, .environment: false
+            case .reset, .clock, .disk, .cutPower, .writeBack, .environment, .join, .leave, .wipe, .setCommand: false
             case .status, .node, .addNodes, .removeNode, .start, .stop, .restart, .kill, .pause, .resume, .events,
                 .submit, .setFaults, .heal, .logs, .messages, .openAPI, .nodes, .faults:
                 true
@@ -75,6 +76,10 @@ package struct Route: Equatable, Sendable {
         Route(.cutPower, "POST", "/v1/power/cut", "Kill nodes at once; their files lose what was not synchronised."),
         Route(.writeBack, "POST", "/v1/power/writeback", "Count all that the nodes have written as synchronised."),
         Route(.reset, "POST", "/v1/reset", "Kill all nodes, delete their data and start them as new ones."),
+        Route(.join, "POST", "/v1/copy/nodes/{name}/join", "Run the failed hooks of an added node again."),
+        Route(.leave, "POST", "/v1/copy/nodes/{name}/leave", "Begin the hook `removed`, ahead of the node's removal."),
+        Route(.wipe, "POST", "/v1/copy/nodes/{name}/wipe", "Make the folder of a node without a process as new."),
+        Route(.setCommand, "PUT", "/v1/copy/command", "Give nodes another command, from their next start on."),
         Route(.events, "GET", "/v1/events", "What happens, as server-sent events; Last-Event-ID resumes."),
         Route(.logs, "GET", "/v1/logs", "The lines of the nodes' logs, a JSON document a line."),
         Route(.messages, "GET", "/v1/messages", "The messages between nodes, as server-sent events."),

@@ -47,6 +47,7 @@ extension Route.Operation {
             let summary = "Whether disks can be slowed down until the next reset. If not, syncs are not intercepted."
             return [
                 OpenAPI.parameter("formed", in: "query", "For how many seconds to wait for the mesh.", seconds),
+                OpenAPI.parameter("nodes", in: "query", "In a copy: go back to the nodes 1 to N.", ["type": "integer"]),
                 OpenAPI.parameter("disks", in: "query", summary, ["type": "boolean", "default": true]),
                 OpenAPI.parameter(
                     "power",
@@ -81,7 +82,15 @@ extension Route.Operation {
             return [OpenAPI.parameter("for", in: "query", summary, seconds)]
         case .start, .restart, .addNodes:
             let summary = "Whether the nodes get the files that have changed in the template."
-            return [OpenAPI.parameter("update", in: "query", summary, flag)]
+            let ready = OpenAPI.parameter(
+                "ready",
+                in: "query",
+                "For how many seconds to wait until it is ready.",
+                seconds
+            )
+            return [OpenAPI.parameter("update", in: "query", summary, flag)] + (self == .addNodes ? [] : [ready])
+        case .join, .leave, .wipe, .setCommand:
+            return []
         case .submit, .submitBatch:
             return [node]
         case .setTrap:
@@ -121,7 +130,8 @@ extension Route.Operation {
     /// The schema of the request's body, if that is one JSON document.
     var requestSchema: (name: String, isRequired: Bool)? {
         switch self {
-        case .reset, .clock, .disk, .cutPower, .writeBack, .nodes, .faults, .environment: nil
+        case .reset, .clock, .disk, .cutPower, .writeBack, .nodes, .faults, .environment, .join, .leave, .wipe: nil
+        case .setCommand: ("OtherCommand", true)
         case .addNodes: ("AddNodes", false)
         case .submit: ("Transaction", true)
         case .setFaults: ("Faults", true)
@@ -138,7 +148,9 @@ extension Route.Operation {
         case .node: .json("Node", "The node.")
         case .nodes: .json("Nodes", "The nodes, ordered by number.")
         case .environment: .json("NodeSurroundings", "What the node's next process would start with.")
-        case .start, .stop, .restart, .kill, .pause, .resume, .clock: .json("Node", "The node, once it is so.")
+        case .start, .stop, .restart, .kill, .pause, .resume, .clock, .wipe: .json("Node", "The node, once it is so.")
+        case .join, .leave: .json("HookProgress", "How far the node had come before this request.")
+        case .setCommand: .json("NodeNames", "The nodes that get the command.")
         case .disk: .json("NodeWithDisk", "The node, and how many syncs were delayed since the last such request.")
         case .cutPower: .json("PowerCut", "The processes have exited, and the files are as on the disk.")
         case .writeBack: .json("NodeNames", "The nodes whose files are written back.")
@@ -179,9 +191,11 @@ extension Route.Operation {
         case .addNodes: [.badRequest, .conflict, .portInUse, .configuration, .internalError]
         case .removeNode: [.badRequest, .nodeNotFound, .conflict]
         case .start, .restart: [.badRequest, .nodeNotFound, .conflict, .configuration]
-        case .resume: [.nodeNotFound, .conflict]
+        case .wipe: [.badRequest, .nodeNotFound, .conflict, .configuration, .internalError]
+        case .setCommand: [.badRequest, .conflict, .configuration]
+        case .resume, .join: [.nodeNotFound, .conflict]
         case .reset: [.badRequest, .conflict, .configuration, .internalError]
-        case .stop, .pause, .kill, .clock, .disk, .setTrap: [.badRequest, .nodeNotFound, .conflict]
+        case .stop, .pause, .kill, .clock, .disk, .setTrap, .leave: [.badRequest, .nodeNotFound, .conflict]
         case .status, .events, .down, .submitBatch, .releaseTrap: [.badRequest]
         case .messages: [.badRequest, .conflict]
         case .logs: [.badRequest, .nodeNotFound, .internalError]

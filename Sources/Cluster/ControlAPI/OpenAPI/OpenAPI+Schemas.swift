@@ -39,6 +39,10 @@ extension OpenAPI {
             ),
             "SubmittedBatch": object(["results": list(["anyOf": [reference("Submitted"), reference("Error")]])]),
             "ResetResult": object(["formed": flag, "message_cursor": count, "event_cursor": count]),
+            "HookProgress": object([
+                "complete": flag, "started": flag, "hook_running": flag, "failure": optional("string"),
+            ]),
+            "OtherCommand": object(["command": list(text), "nodes": list(text)]),
             "PowerCut": object([
                 "nodes": list(text), "notes": list(text),
                 "lost": list(

@@ -65,6 +65,10 @@ struct ControlRequest {
         try document { try Faults(FieldReader(parsing: body, isStrict: isStrict)) }
     }
 
+    func otherCommand() throws(APIError) -> OtherCommand {
+        try document { try OtherCommand(parsing: body) }
+    }
+
     /// Returns a boolean query parameter.
     func flag(_ name: String, default fallback: Bool = false) throws(APIError) -> Bool {
         guard let text = head.query(name) else { return fallback }

@@ -34,6 +34,7 @@ extension ControlServer {
     ) throws(APIError) {
         // How long a killed node stays dead; nil to let the restart policy decide.
         let downtime = try request.seconds("for")
+        let timeToReady = try request.seconds("ready")
         if cluster.shutdown != nil { throw .goingDown }
         if operation == .start || operation == .restart {
             try cluster.requireStarting()
@@ -59,7 +60,13 @@ extension ControlServer {
             }
         }
         if let refusal { throw refusal.error(node.name, operation) }
-        answer(reply) { Self.outcome(of: operation, on: node, before) }
+        let finish = { self.answer(reply) { Self.outcome(of: operation, on: node, before) } }
+        guard let timeToReady else { return finish() }
+        cluster.waiters.once(
+            { ![.stopping, .starting].contains(node.lifecycle.state) },
+            orAfter: timeToReady,
+            then: finish
+        )
     }
 
     /// Returns the result of a request, or nil while it is in progress.
@@ -130,7 +137,10 @@ extension ControlServer {
         if power, !cluster.setup.plan.observesConnections {
             throw APIError(.conflict, "power cuts need `power_cuts: true` or `wire: all` in cluster.yaml")
         }
-        try Reset(cluster: cluster, timeToForm: timeToForm, allowsSlowDisks: disks, allowsPowerCuts: power) {
+        let size = try request.count("nodes")
+        if size != nil { _ = try requireCopy() }
+        try Reset(cluster: cluster, size: size, timeToForm: timeToForm, allowsSlowDisks: disks, allowsPowerCuts: power)
+        {
             reply($0.map(\.json))
         }.begin()
     }

@@ -156,6 +156,9 @@ final class ControlServer: ConnectionDelegate {
         case .disk: try setDisk(of: try findNode(name), request, reply)
         case .cutPower: try cutPower(request, reply)
         case .writeBack: try writeBack(request, reply)
+        case .join, .leave: try advanceHooks(of: try findNode(name), joining: operation == .join, reply)
+        case .wipe: try wipe(try findNode(name), reply)
+        case .setCommand: try setCommand(try request.otherCommand(), reply)
         case .reset: try reset(request, reply)
         case .events, .messages:
             let rate = client == nil ? PageListener.messagesPerSecond : .max

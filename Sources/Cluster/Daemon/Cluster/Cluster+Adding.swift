@@ -42,6 +42,13 @@ extension Cluster {
         return NodeNames(starting.map(\.name), skipped: skipped, takenBack: takenBack.map(\.name))
     }
 
+    /// The policy of a new node, and of one that is reset.
+    var lifecyclePolicy: LifecyclePolicy {
+        var policy = setup.plan.lifecycle
+        if !options.killsUnresponsiveNodes { policy.health = nil }
+        return policy
+    }
+
     /// Checks that the cluster can run the hook `adding`, which needs nodes that are members already.
     private func checkMembers(_ request: AddNodes) throws(APIError) {
         guard case .more = request.amount, setup.plan.hooks.commands[.adding] != nil, !hooks.hasMembers,
@@ -92,7 +99,7 @@ extension Cluster {
                     if let files { try folders.prepare(settings.name, files) } else {
                         outcome.kept[number] ?? .original
                     }
-                let lifecycle = NodeLifecycle(policy: setup.plan.lifecycle)
+                let lifecycle = NodeLifecycle(policy: lifecyclePolicy)
                 let node = Node(self, settings, isPrivateByRequest: !isPublic, folder: folder, lifecycle)
                 node.updated = try outcome.clones[number]?.complete() ?? []
                 new.append(node)

@@ -262,6 +262,8 @@ final class Cluster {
 
     /// Returns a node's settings with their placeholders replaced.
     func settings(of node: Node) throws(TemplateError) -> NodeSettings {
-        try setup.plan.filled(node.settings, among: nodes(visibleTo: node))
+        var settings = node.settings
+        if let other = copy?.otherCommand, other.nodes.contains(node.name) { settings.program = other.program }
+        return try setup.plan.filled(settings, among: nodes(visibleTo: node))
     }
 }

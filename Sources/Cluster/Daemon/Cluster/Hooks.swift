@@ -9,6 +9,11 @@ import Supervision
 /// A node becomes a member of the cluster when its hook has succeeded. The first nodes share one run of the hook `ready`. Each
 /// later node has its own run of `added`. If cluster.yaml lacks the hook, a node becomes a member as soon as it is ready.
 final class Hooks {
+    enum Departure: Equatable {
+        case running, complete
+        case failed(String)
+    }
+
     private struct Job {
         let hook: HookPlan.Name
         let node: Node
@@ -133,6 +138,37 @@ final class Hooks {
         for job in exchange(&jobs, with: []) { job.done(reason) }
     }
 
+    // MARK: Hooks under faults
+
+    /// Returns how far an added node has come, and runs its failed hooks again.
+    func advanceJoin(of node: Node) -> HookProgress {
+        let failure = failures[node.name] ?? (node.exitedAt == nil ? node.failure : nil)
+        let progress = progress(of: node, isComplete: node.membership == .member, failure: failure)
+        if failure != nil { retry() }
+        if node.failure != nil { node.handle { $0.startRequested(at: cluster.loop.now) } }
+        return progress
+    }
+
+    /// Runs the hook `removed` unless it is running or has succeeded, and returns how far it has come.
+    func advanceLeave(of node: Node) -> HookProgress {
+        let failure: String? = if case .failed(let problem) = node.departure { problem } else { nil }
+        if node.departure == nil || failure != nil {
+            node.departure = .running
+            remove(node) { node.departure = $0.map(Departure.failed) ?? .complete }
+        }
+        return progress(of: node, isComplete: node.departure == .complete, failure: failure)
+    }
+
+    private func progress(of node: Node, isComplete: Bool, failure: String?) -> HookProgress {
+        let hasStarted = node.process != nil || node.exitedAt != nil
+        return HookProgress(
+            isComplete: isComplete,
+            hasStarted: hasStarted,
+            isHookRunning: running != nil,
+            failure: failure
+        )
+    }
+
     // MARK: Running
 
     private func run(_ hook: HookPlan.Name, in node: Node, _ done: @escaping (String?) -> Void) {
@@ -157,7 +193,7 @@ final class Hooks {
     /// Returns nil if there is nothing to run. Decided only now, because an earlier job may have changed the node.
     private func wantedCommand(of job: Job) -> [String]? {
         // The other nodes have never heard of a new node. They do know a prepared one, even if it never got ready.
-        if job.hook == .removed, job.node.membership == .new { return nil }
+        if job.hook == .removed, job.node.membership == .new || job.node.departure == .complete { return nil }
         return plan.commands[job.hook]
     }
 

@@ -76,7 +76,8 @@ struct InitHook {
         for index in all.indices {
             if let id = found[all[index].number]?.id { all[index].id = .known(id) }
         }
-        if let new = nodes.first(where: { found[$0.number]?.stage == .printed }) {
+        // When a node joins a running copy, the changes are those of a life, and must not outlast it.
+        if !cluster.hooks.hasMembers, let new = nodes.first(where: { found[$0.number]?.stage == .printed }) {
             try onDisk(new, cluster.copy?.keepChanges())
         }
         for (node, settings) in zip(cluster.nodes, all) {
@@ -85,7 +86,7 @@ struct InitHook {
             let paths = template.template.pathsWithIDs(values)
             let files = try template.render(values)
             if stage == .reset {
-                try onDisk(node, cluster.folders.renew(node.name, files, keepsInitRecord: true))
+                try onDisk(node, cluster.folders.renew(node.name, files) { $0 == NodeTemplate.initRecord })
                 try onDisk(node, record(of: node).restoreFiles())
             }
             if stage != .complete {

@@ -16,6 +16,8 @@ struct Reset {
     private static let maxQuoteLength = 200
 
     let cluster: Cluster
+    /// The number of nodes before any have joined or left; nil to keep the present ones.
+    let size: Int?
     /// How long to wait for the mesh once the nodes are ready.
     let timeToForm: Duration
     /// Whether the new processes can be given a slow disk, for which their syncs have to be intercepted.
@@ -84,6 +86,7 @@ struct Reset {
         if let node = cluster.nodes.first(where: { !$0.lifecycle.isAtRest }) {
             throw APIError(.conflict, "\(node.name) has not exited, or another request has started it")
         }
+        if let size { try onDisk(restoreMembers(upTo: size)) }
         try checkFolders()
         cluster.followFiles(allowsPowerCuts)
         try onDisk(cluster.copy?.restore())
@@ -97,6 +100,24 @@ struct Reset {
                 try onDisk(cluster.folders.renew(node.name, files))
             }
             node.resetHistory()
+        }
+    }
+
+    /// Deletes the nodes that have joined, and takes back those that have left their folders, which hold their ids.
+    private func restoreMembers(upTo size: Int) throws(SystemCallError) {
+        for node in cluster.nodes where node.number > size { node.handle { $0.removeRequested(at: cluster.loop.now) } }
+        for name in try Directory.list(cluster.layout.directory) where cluster.node(name) == nil {
+            guard let number = NodeName.number(ofName: name),
+                let folder = try FolderIdentity.read(in: cluster.layout.nodePath(name))
+            else { continue }
+            if number > size {
+                _ = try cluster.folders.delete(name, folder)
+            } else {
+                let lifecycle = NodeLifecycle(policy: cluster.lifecyclePolicy)
+                cluster.insert(
+                    Node(cluster, cluster.setup.plan.node(number), isPrivateByRequest: false, folder: folder, lifecycle)
+                )
+            }
         }
     }
 

@@ -8,13 +8,16 @@ struct SupervisionOptions {
     let probeWaitsForIdle: Bool
     /// Whether `start: in turn` also applies to restarts. If so, a dead node delays the restart of later nodes.
     let restartsInTurn: Bool
+    /// Whether a single node of a copy gets its stop signal instead of a kill. It may save its data before an upgrade.
+    let passesStopSignals: Bool
 
     /// The options with which every daemon starts.
     static let standard = SupervisionOptions(
         savesEachChange: true,
         killsUnresponsiveNodes: true,
         probeWaitsForIdle: true,
-        restartsInTurn: true
+        restartsInTurn: true,
+        passesStopSignals: false
     )
 
     /// The options of a temporary copy from its first reset on. A hunt resets its copy before each life, lives have to
@@ -23,6 +26,7 @@ struct SupervisionOptions {
         savesEachChange: false,
         killsUnresponsiveNodes: false,
         probeWaitsForIdle: false,
-        restartsInTurn: false
+        restartsInTurn: false,
+        passesStopSignals: true
     )
 }

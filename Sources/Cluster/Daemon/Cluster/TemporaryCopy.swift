@@ -1,5 +1,6 @@
 import Basics
 import ClusterFiles
+import ControlAPI
 import Posix
 
 /// Cleans up after each life of a copy for `hunt` or `check`, so that the next life starts afresh and no shared memory
@@ -11,6 +12,7 @@ import Posix
 final class TemporaryCopy {
     let root: TemporaryRoot
     let enclosure: Enclosure
+    var otherCommand: OtherCommand?
     private var baseline: CopyBaseline
     /// The shared memory that was there when the life began.
     private var foreign = SharedMemory.all()

@@ -39,9 +39,11 @@ struct NodeFolders {
     }
 
     /// Replaces everything in a node's folder with `files`. The id stays, so the folder is known as ours at every moment.
-    func renew(_ name: String, _ files: [NodeFile], keepsInitRecord: Bool = false) throws(SystemCallError) {
+    func renew(_ name: String, _ files: [NodeFile], keeping isKept: (String) -> Bool = { _ in false })
+        throws(SystemCallError)
+    {
         let path = layout.nodePath(name)
-        try Tree.empty(path) { $0 == FolderIdentity.fileName || keepsInitRecord && $0 == NodeTemplate.initRecord }
+        try Tree.empty(path) { $0 == FolderIdentity.fileName || isKept($0) }
         try fill(path, with: files)
     }
 

@@ -60,6 +60,8 @@ extension Node {
     /// - Throws: if a placeholder cannot be replaced.
     private func spawnRequest() throws(TemplateError) -> SpawnRequest {
         let settings = try cluster.settings(of: self)
+        let isUsual = settings.program.key == self.settings.program.key
+        let program = isUsual ? program : WorkerProgram.asConfigured(settings, in: cluster.setup.template)
         let marker = cluster.layout.marker(of: name)
         var request = SpawnRequest(
             command: program.command,
@@ -167,7 +169,9 @@ extension Node {
 
     func signalGroup(_ signal: Signal, _ id: SpawnID) {
         guard let process, process.spawn == id else { return }
-        let substitute = process.isReaped ? nil : cluster.copy?.substitute(for: signal, to: process.pid)
+        let isOrderly =
+            signal != .kill && cluster.options.passesStopSignals && !cluster.isResetting && cluster.shutdown == nil
+        let substitute = process.isReaped || isOrderly ? nil : cluster.copy?.substitute(for: signal, to: process.pid)
         process.signalGroup(substitute ?? signal)
         if signal == .pause { disk.completeStop { getpgid($0) == process.pid } }
     }

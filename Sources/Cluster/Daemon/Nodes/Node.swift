@@ -18,7 +18,7 @@ final class Node {
     let folder: FolderIdentity
     /// The program of new processes; searched again when `up` or `add` selects the node.
     lazy var program = WorkerProgram.asConfigured(
-        (try? cluster.settings(of: self)) ?? settings,
+        (try? cluster.setup.plan.filled(settings, among: cluster.nodes(visibleTo: self))) ?? settings,
         in: cluster.setup.template
     )
     private(set) var lifecycle: NodeLifecycle
@@ -61,6 +61,8 @@ final class Node {
     var outdated: [String] = []
     /// How far the node has joined the cluster, according to the hooks.
     var membership = Membership.new
+    /// How far the hook `removed` has come, if it was begun ahead of the removal.
+    var departure: Hooks.Departure?
     /// Whether the folder stays when the node is removed.
     var keepsFolder = false
     /// Set if the folder of the removed node could not be deleted: its path and the reason.
@@ -114,11 +116,13 @@ final class Node {
 
     /// Forgets the restarts, exits and membership of a stopped node, as if it had never run.
     func resetHistory() {
-        var policy = lifecycle.policy
-        if !cluster.options.killsUnresponsiveNodes { policy.health = nil }
-        lifecycle = NodeLifecycle(policy: policy, record: LifecycleRecord(lastSpawn: lifecycle.record.lastSpawn))
+        lifecycle = NodeLifecycle(
+            policy: cluster.lifecyclePolicy,
+            record: LifecycleRecord(lastSpawn: lifecycle.record.lastSpawn)
+        )
         (exitedAt, hung, lastHung, missedDeadline, explanation) = (nil, nil, nil, nil, nil)
         (updated, outdated, membership) = ([], [], .new)
+        departure = nil
         disk.reset()
     }
 

@@ -40,6 +40,8 @@ package struct Coverage: Sendable {
     private var outages: [Duration] = []
     private var leaderChanges = 0
     private var restarts = 0
+    private var excusedWrites = 0
+    private var hookFailure: String?
     private var cutsWithLosses = 0
     private var typesAtFaults: Set<String> = []
     private var crashedLives = 0
@@ -80,6 +82,8 @@ package struct Coverage: Sendable {
             outages = Array((outages + [outage]).sorted(by: >).prefix(2))
         }
         restarts += history.restarts
+        excusedWrites += history.excused.count
+        hookFailure = history.hookFailure ?? hookFailure
         cutsWithLosses += effective.count { !$0.losses.isEmpty }
         leaderChanges += history.leaderChanges.count
         if typesAtFaults.count < Self.maxTypes {
@@ -108,7 +112,9 @@ package struct Coverage: Sendable {
         let never = unchecked.sorted { $0.key < $1.key }.map(\.value).filter { $0.lives == checkedLives }
             .map { Doubt("\($0.name) was not checked: \($0.reason)") }
         guard let profile else { return never }
-        let all = never + [untouched(profile) ?? unwritten, crashing, hurried(profile)].compactMap(\.self)
+        let all =
+            never
+            + [untouched(profile) ?? unwritten, crashing, hurried(profile), unchanged(profile)].compactMap(\.self)
         let needed = Self.minFaults[min(Set(profile.kinds).count, Self.minFaults.count - 1)]
         guard all.isEmpty, faultCount < needed else { return all }
         let reason = "only \(ReadableText.count(faultCount, "fault")) had an effect"
@@ -127,6 +133,15 @@ package struct Coverage: Sendable {
             "no fault has touched any traffic between the nodes",
             advice: "See what the nodes send each other with: supervisor up && supervisor messages\n"
                 + "If they are meant to send nothing, add `faults: [\(kinds.joined(separator: ", "))]` to hunt.yaml"
+        )
+    }
+
+    /// The user has asked for each lasting kind of fault by name, so other faults do not make up for it.
+    private func unchanged(_ profile: Profile) -> Doubt? {
+        guard let kind = profile.kinds.first(where: { $0.isLasting && faults[$0] == nil }) else { return nil }
+        return Doubt(
+            "no \(kind.noun) was completed",
+            advice: hookFailure.map { "Mend this: \($0)" } ?? "Hunt for longer, with --seconds"
         )
     }
 
@@ -182,6 +197,9 @@ package struct Coverage: Sendable {
             faults[.power].map {
                 "files have lost unsynchronised data in \(cutsWithLosses) of \(ReadableText.count($0, "power cut"))"
             },
+            excusedWrites == 0
+                ? nil
+                : "allowed to be lost: \(ReadableText.count(excusedWrites, "write")) that only removed or wiped nodes may have had",
             idle == 0 ? nil : "not counted: \(ReadableText.count(idle, "fault")) that had no effect",
             untouchedTypes.isEmpty
                 ? nil : "types of message at which no fault has begun yet: \(ReadableText.few(untouchedTypes))",

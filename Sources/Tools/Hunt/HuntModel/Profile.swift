@@ -28,6 +28,9 @@ package struct Profile: Sendable {
     package var reads = false
     /// The `life` of hunt.yaml.
     package var life: Duration?
+    /// Whether the hook `removed` tells the others that a node leaves.
+    package var announcesLeaves = false
+    package var oldVersion: OldVersion?
     package var strategies = Set(Strategy.allCases)
     /// The time that the nodes get to agree. It grows if they turn out to be slow, unless the user has chosen it.
     package private(set) var settle: Duration

@@ -9,7 +9,7 @@ package struct Settling: Sendable {
     }
 
     private let checkers: [any Checker]
-    private let nodes: Int
+    package var nodes: Int
     package var waits: Waits
     /// What the nodes held at the previous look, and how long after healing that was first seen.
     private var holdings: [String: [String]] = [:]

@@ -7,6 +7,7 @@ package struct Trial: Sendable {
     /// Whether all moves of the races have happened in any life.
     private var wereMovesComplete = false
     private var hadEffect = false
+    private var hasLastingFaults = false
 
     package init(lives: Int = 0, breaches: Int = 0) {
         self.lives = lives
@@ -20,12 +21,17 @@ package struct Trial: Sendable {
         if isBroken { breaches += 1 }
         if history.omittedFaults.isEmpty { wereFaultsComplete = true }
         if history.faults.allSatisfy({ $0.race?.isComplete != false }) { wereMovesComplete = true }
+        hasLastingFaults = (history.omittedFaults + history.faults.map(\.kind)).contains(where: \.isLasting)
         let isFaultless = history.faults.isEmpty && history.omittedFaults.isEmpty
         if isFaultless || history.faults.contains(where: \.hadEffect) { hadEffect = true }
     }
 
     /// Why no life has played the whole story; nil if one has.
     package var gap: String? {
+        if !wereFaultsComplete, hasLastingFaults {
+            return
+                "a fault never happened; it may lack its node or its message, or it would have taken the majority away"
+        }
         if !wereFaultsComplete { return "a fault never happened; does the program still send its message?" }
         if !wereMovesComplete {
             return "a race never got through its moves; does the program still send their messages?"

@@ -37,6 +37,11 @@ extension Hunt {
         var setup = setup
         (setup.cluster.nodes, setup.clusterCount) = (story.nodes, min(setup.clusterCount, lives))
         setup.kinds = story.faults.map(\.kind)
+        if story.startsOld || story.mixesVersions {
+            let saved = story.oldCommand == "" ? nil : story.oldCommand
+            setup.oldVersion = try setup.findOldVersion(typed: invocation.arguments[Self.from] ?? saved)
+            if setup.oldVersion == nil { throw Failure(.configuration, "\(file.path) \(HuntSetup.lackOfOldVersion)") }
+        }
         try Hunter.with(setup, line) { hunter throws(Failure) in
             let obstacles = hunter.profile.obstacles
             for fault in story.faults {

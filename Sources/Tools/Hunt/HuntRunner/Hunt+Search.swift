@@ -6,6 +6,9 @@ import Workload
 
 /// Searches for a story that breaks a promise.
 extension Hunt {
+    /// Each of two versions is first hunted alone, for an eighth of the search or at most so long.
+    private static let maxTimeAlone: Duration = .seconds(15)
+
     func search() throws(Failure) {
         let seconds = try invocation.arguments.number(Self.seconds, in: 1...1_000_000, of: invocation.verb) ?? 120
         report.seed = setup.seed
@@ -22,15 +25,33 @@ extension Hunt {
                 throw Failure(.configuration, lines.joined(separator: "\n"))
             }
             var generator = StoryGenerator(seed: setup.seed)
-            while let (life, evidence) = try firstBreach(hunter, &generator, until: .seconds(seconds)) {
-                if try follow(life, evidence, hunter) { break }
-                report.coverage.count(life.history)
+            let limit = Duration.seconds(seconds)
+            var phases: [(alone: ProgramVersion?, end: Duration)] = [(nil, limit)]
+            if setup.oldVersion != nil {
+                let share = min(limit / 8, Self.maxTimeAlone)
+                phases = [(.old, share), (.new, share * 2)] + phases
+            }
+            for (version, end) in phases {
+                if phases.count > 1 {
+                    line.note(version.map { "hunting the \($0) version alone" } ?? "upgrading the nodes one by one")
+                }
+                // Each phase gets a life, even if slow ones have used up its time.
+                var isFirst = true
+                let next = { [setup] (elapsed: Duration) -> Attempt? in
+                    guard exchange(&isFirst, with: false) || elapsed < end else { return nil }
+                    if setup.oldVersion == nil { return generator.next(for: hunter.profile, within: end - elapsed) }
+                    return generator.next(for: hunter.profile, alone: version, within: end - elapsed)
+                }
+                while let (life, evidence) = try firstBreach(hunter, of: limit, next) {
+                    if try follow(life, evidence, hunter) { return }
+                    report.coverage.count(life.history)
+                }
             }
         }
     }
 
-    /// Searches until the report's duration reaches a limit, and the lives that have begun by then have ended.
-    private func firstBreach(_ hunter: Hunter, _ generator: inout StoryGenerator, until limit: Duration) throws(Failure)
+    /// Searches until `next` returns nil for the report's duration, and the lives that have begun by then have ended.
+    private func firstBreach(_ hunter: Hunter, of limit: Duration, _ next: (Duration) -> Attempt?) throws(Failure)
         -> (Life, Evidence)?
     {
         let start = MonotonicClock.now()
@@ -40,8 +61,7 @@ extension Hunt {
         var tempo = hunter.profile.tempo
         line.show { [unowned self] in report.progress(after: elapsed(), of: limit) }
         try hunter.run { _ in
-            found == nil && elapsed() < limit
-                ? generator.next(for: hunter.profile, within: limit - elapsed()) : nil
+            found == nil ? next(elapsed()) : nil
         } wants: { _ in
             found == nil
         } ended: { life throws(Failure) in

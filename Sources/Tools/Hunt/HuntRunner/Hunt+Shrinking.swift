@@ -27,6 +27,11 @@ extension Hunt {
             return false
         }
         if report.stories[0].story.faults.isEmpty { report.notes.append("the promise breaks even without any fault") }
+        if case let story = report.stories[0].story, setup.oldVersion != nil, !story.mixesVersions {
+            report.notes.append(
+                "the \(story.startsOld ? "old" : "new") version breaks the promise alone, without any upgrade"
+            )
+        }
         return true
     }
 

@@ -45,6 +45,8 @@ extension Verb {
         examples: [
             ("hunt", "search for two minutes"),
             ("hunt --seconds 600 --faults kill,cut", "longer, with two kinds of fault"),
+            ("hunt --faults usual,join,leave", "while nodes come and go"),
+            ("hunt --from 'python3 ../old.py'", "during a rolling upgrade"),
             ("hunt again 1", "does hunt/1.story still break the promise?"),
             ("hunt judge history.json", "is this history linearizable?"),
         ],
@@ -58,6 +60,7 @@ final class Hunt {
     static let seed = CommandOption("seed", value: "N", "what faults and writes are drawn from (random)")
     static let faults = CommandOption("faults", value: "KINDS", "only these faults, such as kill,cut or usual,power")
     static let nodes = CommandOption("nodes", value: "N", "the size of the cluster (as in cluster.yaml)")
+    static let from = CommandOption("from", value: "COMMAND", "upgrade the nodes from this old program")
     static let times = CommandOption("times", value: "N", "with again: how often to run each story (10)")
     static let slow = CommandOption("slow", "with again: show the story step by step on a page")
     static let clusters = CommandOption("clusters", value: "N", "how many run side by side (as many as fit)")
@@ -65,7 +68,7 @@ final class Hunt {
     static let junit = CommandOption("junit", value: "FILE", "also write the result as JUnit XML")
     fileprivate static let searchOptions = [seconds, seed, faults, nodes]
     fileprivate static let againOptions = [times, slow]
-    fileprivate static let runOptions = [clusters, TemporaryMesh.copy]
+    fileprivate static let runOptions = [from, clusters, TemporaryMesh.copy]
 
     var setup: HuntSetup
     var invocation: Invocation { setup.invocation }

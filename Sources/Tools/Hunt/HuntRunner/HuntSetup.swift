@@ -18,6 +18,7 @@ struct HuntSetup {
     var plan: HuntPlan
     let seed: UInt64
     var kinds: [Fault.Kind]
+    var oldVersion: OldVersion?
     /// How many lives run side by side whatever the load.
     var clusterCount: Int
     /// Whether `--clusters` forbids more.
@@ -65,6 +66,14 @@ struct HuntSetup {
             let known = Strategy.allCases.map(\.rawValue).joined(separator: ",")
             throw Failure(.usage, "SUPERVISOR_HUNT_WITHOUT takes some of \(known), not \"\(word)\"")
         }
+        // `--faults` without an upgrade switches the `from` of hunt.yaml off.
+        let named = kinds.first(where: \.changesVersion)
+        guard arguments.operands.isEmpty, named != nil || arguments.has(Hunt.from) || !arguments.has(Hunt.faults) else {
+            return
+        }
+        oldVersion = try findOldVersion(typed: arguments[Hunt.from])
+        if let named, oldVersion == nil { throw Failure(.configuration, "the fault \(named) \(Self.lackOfOldVersion)") }
+        if oldVersion != nil, !kinds.contains(.upgrade) { kinds.append(.upgrade) }
     }
 
     /// The profile of a program that has not run yet.
@@ -77,6 +86,8 @@ struct HuntSetup {
         profile.compares = plan.traits.canCompare
         profile.reads = plan.keep.needs.readsDuringFaults
         profile.life = plan.life
+        profile.announcesLeaves = cluster.hooks.commands[.removed] != nil
+        profile.oldVersion = oldVersion
         profile.strategies.subtract(omittedStrategies ?? [])
         return profile
     }

@@ -11,15 +11,17 @@ import Workload
 
 /// A temporary copy of the user's cluster, which lives one life after the other.
 final class HuntedCluster {
-    /// The calls on files that are intercepted in a life. A signal can interrupt such calls, so only faults that need
-    /// them get them.
+    /// How the nodes of a life are started. A signal can interrupt intercepted calls on files, so these are intercepted
+    /// only for faults that need it.
     struct Preparation: Equatable {
         let interceptsSyncs: Bool
         let tracksWrites: Bool
+        let startsOld: Bool
 
-        init(for faults: [Fault]) {
-            interceptsSyncs = faults.contains { $0.kind.needs.contains(.interceptedSyncs) }
-            tracksWrites = faults.contains(where: \.kind.losesWrites)
+        init(for story: Story) {
+            startsOld = story.startsOld
+            interceptsSyncs = story.faults.contains { $0.kind.needs.contains(.interceptedSyncs) }
+            tracksWrites = story.faults.contains(where: \.kind.losesWrites)
         }
     }
 
@@ -90,14 +92,14 @@ final class HuntedCluster {
         _ = try daemon.start().addNodes(AddNodes(.upTo(nodes.count)))
     }
 
-    /// Starts the nodes anew, with empty folders, and prepared for these faults.
-    func reset(_ profile: Profile, for faults: [Fault], done: @escaping (Result<ResetResult, Failure>) -> Void) {
+    /// Starts the nodes anew, with empty folders, and prepared for a story.
+    func reset(_ profile: Profile, for story: Story, done: @escaping (Result<ResetResult, Failure>) -> Void) {
         self.profile = profile
         client.countsRepeats = !profile.habits.contains(.repeatsValues)
         client.missingKeyAnswer = profile.missingKeyAnswer
         isResting = false
         let formation = profile.formsLinks ? Self.formationTime : .zero
-        let preparation = Preparation(for: faults)
+        let preparation = Preparation(for: story)
         client.syncObserver = nil
         if preparation.tracksWrites {
             client.syncObserver = { [control] path, done in
@@ -107,12 +109,19 @@ final class HuntedCluster {
         }
         let call = APICall(
             .reset,
-            ["formed": formation.seconds, "disks": preparation.interceptsSyncs, "power": preparation.tracksWrites]
+            [
+                "formed": formation.seconds, "disks": preparation.interceptsSyncs, "power": preparation.tracksWrites,
+                "nodes": nodes.count,
+            ]
         )
+        let roster = Roster(profile, startsOld: story.startsOld)
+        var versions: Result<[UInt8], Failure>?
+        if let call = roster.versionCall { control.send(call) { versions = $0 } }
         control.send(call) { [unowned self] answer in
             let result = Result { () throws(Failure) in
+                _ = try versions?.get()
                 let bytes = try answer.get()
-                try reporting(client.learnIDs())
+                try reporting(client.follow(roster))
                 return try ControlClient.read(ResetResult(parsing: bytes))
             }
             if case .success(let reset) = result { eventCursor = reset.eventCursor }
@@ -123,7 +132,7 @@ final class HuntedCluster {
     /// Kills the nodes of a cluster that no life uses, so that their heartbeats do not slow the others down.
     func rest() {
         if exchange(&isResting, with: true) { return }
-        for node in nodes {
+        for node in client.members {
             // The daemon refuses if the node is dead already, and the next reset reports any other failure.
             control.send(APICall(.kill, on: NodeName.name(of: node), ["for": Fault.secondsDead])) { _ in }
         }
@@ -234,12 +243,14 @@ final class HuntedCluster {
         switch need {
         case .links:
             guard wireObstacle == nil, nodes.count > 1 else { return wireObstacle ?? "one node has no links" }
-            let network = ActiveFault.network(under: [.slightDelay], nodes: nodes.count)
+            let network = ActiveFault.network(under: [.slightDelay], nodes: nodes)
             return try refusal(of: APICall(.setFaults, body: network.json.bytes()))
         case .interceptedSyncs, .trackedWrites: return wireObstacle ?? mesh.obstacle
         case .clocks: return try refusal(of: APICall(.clock, on: "node-1", ["seconds": 0]))
-        // The profile and the kind check these without a daemon.
-        case .datagrams, .nodes: return nil
+        case .changingMembers:
+            return mesh.plan.carrier.hasConnections ? mesh.obstacle : "Maelstrom's nodes are fixed at their start"
+        // The profile, the kind and the setup check these without a daemon.
+        case .datagrams, .nodes, .oldVersion: return nil
         }
     }
 

@@ -59,7 +59,7 @@ final class Life {
             nodes: profile.nodes,
             attempt.isProbe ? profile.shortWaits : profile.waits
         )
-        cluster.reset(profile, for: story.faults) { [unowned self] in proceed(after: $0, to: wasReset) }
+        cluster.reset(profile, for: story) { [unowned self] in proceed(after: $0, to: wasReset) }
     }
 
     /// Lets the cluster go on starting, but keeps the story from beginning. Returns false if it has begun.
@@ -70,7 +70,7 @@ final class Life {
 
     /// Returns whether the nodes were started as another story needs them.
     func isPrepared(for other: Story) -> Bool {
-        HuntedCluster.Preparation(for: story.faults) == HuntedCluster.Preparation(for: other.faults)
+        HuntedCluster.Preparation(for: story) == HuntedCluster.Preparation(for: other)
     }
 
     /// Gives a suspended life another story.
@@ -107,7 +107,8 @@ final class Life {
         do {
             try step(try previous.get())
         } catch {
-            result = .failure(error)
+            let subject = story.startsOld && start == nil ? "with the old version, " : ""
+            result = .failure(Failure(error.exitCode, subject + error.message, advice: error.advice))
         }
     }
 
@@ -142,7 +143,8 @@ final class Life {
         (observation.history, leader) = played
         member.phase = .settling
         observation.history.healed = MonotonicClock.now() - origin
-        takeNextStep()
+        settling.nodes = cluster.client.members.count
+        if history.hookFailure == nil { takeNextStep() } else { follow(.decided) }
     }
 
     // MARK: After the story
@@ -171,8 +173,7 @@ final class Life {
             }
         }
         guard keep.needs.finalReads else { return looked() }
-        let keys = Set(story.requests.map(\.key) + [ClientRequest.key(1)]).sorted()
-        cluster.client.readEverywhere(keys, since: origin) { [unowned self] reads in
+        cluster.client.readEverywhere(story.keys, since: origin) { [unowned self] reads in
             observation.history.after = reads
             looked()
         }
@@ -184,10 +185,11 @@ final class Life {
     }
 
     private func write() {
-        let first = (leader - 1 + writes) % cluster.nodes.count + 1
+        let members = cluster.client.members
+        let first = members[((members.firstIndex(of: leader) ?? 0) + writes) % members.count]
         let value = OwnWrite.afterHealing.value(writes)
         writes += 1
-        cluster.client.call(.write(value), key: ClientRequest.key(1), trying: [first] + cluster.nodes, since: origin) {
+        cluster.client.call(.write(value), key: ClientRequest.key(1), trying: [first] + members, since: origin) {
             [unowned self] write in
             observation.history.after.removeAll { !$0.isRead && $0.node == write.node }
             observation.history.after.append(write)
@@ -206,14 +208,22 @@ final class Life {
     }
 
     private func forbiddenEvent() throws(Failure) -> ForbiddenEvent? {
-        try watch?.event(since: origin) { () throws(Failure) in try cluster.crashes(origin: storyStart) }
+        try watch?.event(since: origin) { () throws(Failure) in try crashes() }
+    }
+
+    private func crashes() throws(Failure) -> [History.Crash] {
+        try cluster.crashes(origin: storyStart).filter { !history.isDeparture($0) }
     }
 
     private func verdict() throws(Failure) -> Breach? {
         if cluster.plan.needsMessages { observation.messages = try messages() }
-        observation.history.crashes = try cluster.crashes(origin: storyStart).filter { $0.at >= .zero }
+        observation.history.crashes = try crashes().filter { $0.at >= .zero }
         observation.history.forbidden = try forbiddenEvent()
         observation.unreadLog = watch?.unreadLog
+        if let failure = history.hookFailure, history.forbidden == nil {
+            verdicts = cluster.plan.checkers.map { _ in .unknown("even after healing, \(failure)") }
+            return nil
+        }
         let (all, breach) = settling.verdicts(on: observation)
         verdicts = all
         let sent = breach?.messages.last.flatMap { Timestamp.microseconds(in: $0.time) }

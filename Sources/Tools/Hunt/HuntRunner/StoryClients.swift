@@ -26,12 +26,12 @@ final class StoryClients {
         answered: @escaping (ClientRequest) -> Void
     ) {
         (self.cluster, self.start, self.answered) = (cluster, start, answered)
-        view = ClientView(of: cluster.nodes, after: warmUp, cluster.plan.keep.needs)
+        view = ClientView(after: warmUp, cluster.plan.keep.needs)
     }
 
-    func ask(_ request: ClientRequest) {
+    func ask(_ request: ClientRequest, _ roster: Roster) {
         unanswered += 1
-        send(view.firstAttempt(at: request), since: MonotonicClock.now())
+        send(view.firstAttempt(at: request, roster), since: MonotonicClock.now())
     }
 
     private func send(_ attempt: ClientView.Try, since began: Instant) {

@@ -15,6 +15,8 @@ final class StoryPlayer {
     /// How long after the story's end a fault still waits for its message.
     private static let lastChance: Milliseconds = 50
     private static let maxUnnotedDelay: Duration = .milliseconds(20)
+    /// A call takes longer if it waits for a node to stop or to get ready. The other faults go on meanwhile.
+    private static let maxUnnotedCall: Duration = .milliseconds(200)
 
     /// Faults are named by their place in the ``script``.
     private enum Step {
@@ -30,6 +32,7 @@ final class StoryPlayer {
     private enum Wait: Equatable {
         case answer(to: ClientRequest)
         case message(until: Instant)
+        case memberChange
     }
 
     typealias Done = (Result<(history: History, leader: Int), Failure>) -> Void
@@ -50,7 +53,11 @@ final class StoryPlayer {
     private var race: (index: Int, player: RacePlayer, restart: Int?)?
     private let warmUp: WarmUp.Start
     private lazy var clients = StoryClients(in: cluster, after: warmUp, since: start) { [unowned self] in answered($0) }
-    private lazy var faults = FaultLedger(nodes: cluster.nodes.count, traffic: cluster.profile.traffic)
+    private lazy var faults = FaultLedger(cluster.profile, startsOld: story.startsOld)
+    private lazy var hookTimer = DeadlineTimer(cluster.loop) { [unowned self] in followHooks() }
+    /// The joins and leaves that wait for an earlier one.
+    private var postponed: [Step] = []
+    private var removals: [Removal] = []
     private var elapsed: Duration { MonotonicClock.now() - start }
     private var leader: Int { clients.leader }
 
@@ -81,7 +88,9 @@ final class StoryPlayer {
             guard deadline <= MonotonicClock.now() else { return timer.set(to: deadline) }
             stopWaiting()
         }
-        while unconfirmed == 0, awaited == nil, let (time, step) = agenda.first {
+        while unconfirmed == 0 {
+            if let node = faults.removed.take() { return readOthers(than: node) }
+            guard awaited == nil, let (time, step) = agenda.first else { break }
             let due = clock.since + .milliseconds(time - clock.time)
             let now = MonotonicClock.now()
             guard due <= now else { return timer.set(to: due) }
@@ -103,10 +112,12 @@ final class StoryPlayer {
                 if race?.restart == index { race?.player.restarted() }
             }
         }
-        guard agenda.isEmpty, unconfirmed == 0, clients.unanswered == 0 else { return }
+        guard agenda.isEmpty, unconfirmed == 0, clients.unanswered == 0, faults.change == nil else { return }
         var history = warmUp.history
         history.calls = clients.calls
         faults.enter(script, in: &history)
+        if cluster.profile.oldVersion != nil { history.version = story.startsOld ? .old : .new }
+        history.excused = Set(removals.flatMap { $0.excuses(in: history, cluster.plan.keep.needs.writes) })
         cluster.notesOnPower.formUnion(faults.notes)
         done.take()?(.success((history, leader)))
     }
@@ -115,7 +126,7 @@ final class StoryPlayer {
 
     private func ask(_ request: ClientRequest) {
         if request.isAwaited { awaited = .answer(to: request) }
-        clients.ask(request)
+        clients.ask(request, faults.roster)
     }
 
     private func answered(_ request: ClientRequest) {
@@ -133,7 +144,8 @@ final class StoryPlayer {
     // MARK: Messages
 
     private func arm(_ index: Int, _ trigger: Fault.Trigger) {
-        let sender = trigger.from.map { NodeName.name(of: $0.number(leader: leader)) }
+        let sender = trigger.from?.number(leader: leader, newcomer: faults.roster.newcomer)
+        guard sender.map(faults.roster.present.contains) != false else { return }
         let call = APICall(
             .setTrap,
             on: trap(of: index),
@@ -157,7 +169,10 @@ final class StoryPlayer {
             let message = try ControlClient.read(HeldMessage(parsing: bytes))
             takeAtOnce(.begin(index, message), inPlaceOf: disarming)
         } catch {
-            done.take()?(.failure(error))
+            // A trap is set aside from the other calls, so its sender may have left just before.
+            let mayHaveLeft =
+                script[index].trigger?.from != nil && !cluster.nodes.allSatisfy(faults.roster.present.contains)
+            if !mayHaveLeft { done.take()?(.failure(error)) }
         }
     }
 
@@ -213,12 +228,56 @@ final class StoryPlayer {
         faults.note(record, ofRace: index)
     }
 
+    // MARK: Members
+
+    /// Polls the join or leave in progress until it has ended.
+    private func followHooks() {
+        guard let change = faults.change else { return }
+        unconfirmed += 1
+        cluster.control.send(change.call) { [unowned self] answer in
+            do throws(Failure) {
+                let bytes = try answer.get()
+                carryOut(faults.progressed(try ControlClient.read(HookProgress(parsing: bytes)), at: elapsed))
+                try reporting(cluster.client.follow(faults.roster))
+            } catch {
+                return done.take()?(.failure(error)) ?? ()
+            }
+            if faults.change == nil {
+                if awaited == .memberChange { stopWaiting() }
+                for step in exchange(&postponed, with: []) { plan(step, at: clock.time) }
+            } else {
+                hookTimer.set(after: Waits.pause(afterWaiting: elapsed - change.began))
+            }
+            unconfirmed -= 1
+            advance()
+        }
+    }
+
+    /// Finds out what the cluster holds without a node. The story's clock stands still meanwhile.
+    private func readOthers(than node: Int) {
+        let time = elapsed
+        let others = cluster.plan.traits.canRead ? faults.roster.readers.filter { $0 != node } : []
+        unconfirmed += 1
+        cluster.client.readEverywhere(story.keys, among: others, since: start) { [unowned self] reads in
+            removals.append(Removal(at: time, reads: reads))
+            confirmed(after: time)
+        }
+    }
+
     // MARK: Faults
 
     private func begin(_ index: Int, at message: HeldMessage?) {
         let planned = script[index]
-        carryOut(faults.begin(ActiveFault(planned, leader: leader, message: message), numbered: index, at: elapsed))
+        if planned.kind.changesMembers, faults.change != nil {
+            postponed.append(.begin(index, message))
+            // The earlier change may depend on the held message.
+            if message != nil { release(index) }
+            return
+        }
+        let active = ActiveFault(planned, leader: leader, newcomer: faults.roster.newcomer, message: message)
+        carryOut(faults.begin(active, numbered: index, at: elapsed))
         plan(.end(index), at: clock.time + planned.length)
+        if faults.change?.number == index { followHooks() }
         if let order = planned.race, let fault = faults[index] { begin(order, index, of: fault) }
         if message != nil, !planned.kind.holdsMessage { release(index) }
     }
@@ -227,6 +286,8 @@ final class StoryPlayer {
         carryOut(faults.end(index, at: elapsed))
         if script[index].kind.holdsMessage { release(index) }
         if race?.index == index { endRace() }
+        // The story waits for the hooks, unless another fault may keep them from succeeding.
+        if faults.change?.number == index, faults.activeCount == 1 { awaited = .memberChange }
     }
 
     private func carryOut(_ orders: [FaultLedger.Order]) {
@@ -236,7 +297,7 @@ final class StoryPlayer {
     /// Sends a call to the daemon, and stops the story's clock until the answer.
     private func send(_ call: APICall, for order: FaultLedger.Order? = nil) {
         unconfirmed += 1
-        cluster.control.send(call) { [unowned self] result in
+        cluster.control.send(call) { [unowned self, sent = elapsed] result in
             do throws(Failure) {
                 let answer = try result.get()
                 if let order { try ControlClient.read(faults.answered(order, with: answer)) }
@@ -244,10 +305,17 @@ final class StoryPlayer {
                 let canGoOn = if let order, error.exitCode == .failed { faults.refused(order) } else { false }
                 guard canGoOn else { return done.take()?(.failure(error)) ?? () }
             }
-            unconfirmed -= 1
-            clock.since = MonotonicClock.now()
-            advance()
+            confirmed(after: sent)
         }
+    }
+
+    /// Lets the story's clock go on, which has stood still since this time.
+    private func confirmed(after sent: Duration) {
+        let wait = elapsed - max(sent, clock.since - start)
+        if wait > Self.maxUnnotedCall { faults.extend(by: wait) }
+        unconfirmed -= 1
+        clock.since = MonotonicClock.now()
+        advance()
     }
 }
 

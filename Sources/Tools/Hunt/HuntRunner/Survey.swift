@@ -24,7 +24,8 @@ struct Survey {
         findings = SurveyFindings(known, cluster.plan.keep.needs, cluster.plan.traits)
         (self.cluster, self.loop) = (cluster, loop)
         defer { cluster.cancel() }
-        findings.profile.formsLinks = try loop.wait { cluster.reset(known, for: [], done: $0) }.get().isFormed
+        findings.profile.formsLinks = try loop.wait { cluster.reset(known, for: Story(nodes: known.nodes), done: $0) }
+            .get().isFormed
         var warmUp: WarmUp?
         let first = try loop.wait { warmUp = WarmUp(cluster, known.waits, habits: Self.allHabits, done: $0) }
             .get()

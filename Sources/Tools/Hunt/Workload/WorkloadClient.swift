@@ -21,7 +21,10 @@ import WireCalls
 /// Each `done` is called once, in a later turn of the loop, and within the request's timeout.
 package final class WorkloadClient {
     let plan: HuntPlan
+    /// All nodes that this life has had.
     private(set) var nodes: [NodeSettings]
+    /// The numbers of those that have joined and not left.
+    package private(set) var members: [Int]
     let layout: Layout
     private let enclosure: Enclosure?
     let transport: Transport
@@ -50,6 +53,7 @@ package final class WorkloadClient {
         self.enclosure = enclosure
         self.plan = plan
         self.nodes = nodes
+        members = nodes.map(\.number)
         self.layout = layout
         self.transport = transport
     }
@@ -59,8 +63,18 @@ package final class WorkloadClient {
     /// What the commands have met outside the copy.
     package var remarks: [String] { book.remarks.map(\.text) }
 
-    /// Reads the ids that the hook `init` has printed. They outlast resets, so each is read once.
-    package func learnIDs() throws(SystemCallError) {
+    private var memberSettings: [NodeSettings] { members.map(settings) }
+
+    /// Takes over who is in the cluster, and reads the ids that the hook `init` has printed since the last call.
+    package func follow(_ roster: Roster) throws(SystemCallError) {
+        members = roster.members
+        // The newcomers of the previous life are gone, with their ids.
+        if roster.newcomer == nil { nodes.removeAll { $0.number > roster.founders } }
+        for node in roster.present.filter({ $0 > nodes.count }).map(plan.cluster.node) {
+            nodes.append(node)
+            try loopback.reserve(node.listeningPorts)
+            book.apply(.added(node: node.number, ports: node.listeningPorts))
+        }
         for (index, node) in nodes.enumerated() where node.awaitsID {
             if let found = try InitRecord(in: layout.nodePath(node.name)).read() { nodes[index].id = .known(found.id) }
         }
@@ -110,15 +124,18 @@ package final class WorkloadClient {
         attempt(order, refusal: nil)
     }
 
-    /// Sends requests to all nodes at the same time, and returns the calls by node.
+    /// Sends requests to all members, or to the given ones, at the same time, and returns the calls by node.
     ///
     /// Each node gets its requests in turn, because a queue of them would outlast their timeout. It gets no more after one
     /// that has failed.
     package func callEverywhere(
         _ requests: (_ node: Int) -> [(ClientOperation, key: String)],
+        among chosen: [Int]? = nil,
         since origin: Instant,
         done: @escaping ([Call]) -> Void
     ) {
+        let nodes = chosen ?? members
+        if nodes.isEmpty { return done([]) }
         var calls = nodes.map { _ in [Call]() }
         var busy = nodes.count
         func send(_ rest: ArraySlice<(ClientOperation, key: String)>, to index: Int) {
@@ -127,18 +144,23 @@ package final class WorkloadClient {
                 if busy == 0 { done(calls.flatMap(\.self)) }
                 return
             }
-            call(operation, key: key, trying: [nodes[index].number], since: origin) {
+            call(operation, key: key, trying: [nodes[index]], since: origin) {
                 calls[index].append($0)
                 send($0.isAcknowledged || $0.answer.isMissingKey ? rest.dropFirst() : [], to: index)
             }
         }
-        for (index, node) in nodes.enumerated() { send(requests(node.number)[...], to: index) }
+        for (index, node) in nodes.enumerated() { send(requests(node)[...], to: index) }
     }
 
     /// Reads keys at every node, and returns the calls by node, then by key.
-    package func readEverywhere(_ keys: [String], since origin: Instant, done: @escaping ([Call]) -> Void) {
+    package func readEverywhere(
+        _ keys: [String],
+        among chosen: [Int]? = nil,
+        since origin: Instant,
+        done: @escaping ([Call]) -> Void
+    ) {
         let keys = plan.traits.readsKeys ? keys : [ClientRequest.key(1)]
-        callEverywhere({ _ in keys.map { (.read, $0) } }, since: origin, done: done)
+        callEverywhere({ _ in keys.map { (.read, $0) } }, among: chosen, since: origin, done: done)
     }
 
     /// Returns the request of a call in one line, so that a user can try it by hand.
@@ -155,9 +177,10 @@ package final class WorkloadClient {
             } catch {
                 return exchange.finish(NodeAnswer(.unknown, "\(error)"))
             }
-            let ports = nodes.map { String($0.port(named: plan.traits.portOfReads)) }.joined(separator: " ")
+            let ports = memberSettings.map { String($0.port(named: plan.traits.portOfReads)) }.joined(separator: " ")
             let variables = [
-                "HUNT_HISTORY": path, "HUNT_PORTS": ports, "HUNT_HOSTS": nodes.map(\.host).joined(separator: " "),
+                "HUNT_HISTORY": path, "HUNT_PORTS": ports,
+                "HUNT_HOSTS": memberSettings.map(\.host).joined(separator: " "),
             ]
             run(command, variables, on: nil, timeout: WorkloadLimits.checkTime, exchange) { result in
                 // With 126 and 127 a shell says that it could not run the program.
@@ -192,7 +215,7 @@ package final class WorkloadClient {
     func run(_ command: [String], as request: RequestPlan, at node: NodeSettings, _ exchange: Exchange) {
         var variables: [String: String]
         do {
-            variables = try plan.cluster.filled(node, among: nodes).environment
+            variables = try plan.cluster.filled(node, among: memberSettings).environment
         } catch {
             return exchange.fail("\(error)")
         }

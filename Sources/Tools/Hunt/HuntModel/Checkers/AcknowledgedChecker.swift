@@ -1,7 +1,7 @@
 import Basics
 
 /// Checks durability. Every node must hold each acknowledged write once, and no refused or invented value. An
-/// unanswered write may be present or absent.
+/// unanswered write may be present or absent, and an excused one may be absent from all nodes.
 struct AcknowledgedChecker: Checker {
     let name = "acknowledged"
     let promise = "every acknowledged write reaches every node"
@@ -25,7 +25,8 @@ struct AcknowledgedChecker: Checker {
             guard let value = write.value else { return nil }
             let fine = [value] + successors(of: write.key, since: write.began, in: history)
             let lacking = holdings[write.key, default: []].filter { $0.values.isDisjoint(with: fine) }.map(\.read)
-            return lacking.isEmpty ? nil : (write, value, lacking)
+            let isExcused = history.excused.contains(value) && lacking.count == holdings[write.key]?.count
+            return lacking.isEmpty || isExcused ? nil : (write, value, lacking)
         }
         guard let (write, value, lacking) = lost.first else { return nil }
         let verb = lacking.count == 1 ? "lacks" : "lack"
@@ -53,8 +54,10 @@ struct AcknowledgedChecker: Checker {
         guard let value = history.initial else { return nil }
         let key = ClientRequest.key(1)
         let fine = Set([value] + successors(of: key, since: .zero, in: history))
-        let lacking = reads.holders.compactMap { $0.read(of: key) }.first { fine.isDisjoint(with: $0.answer.values) }
-        return lacking.map {
+        let all = reads.holders.compactMap { $0.read(of: key) }
+        let lacking = all.filter { fine.isDisjoint(with: $0.answer.values) }
+        if history.excused.contains(value), lacking.count == all.count { return nil }
+        return lacking.first.map {
             let text = "\($0.node) has lost \(value), which it had at the beginning"
             return Breach(of: name, .convergence, text, witnesses: [$0], values: [value])
         }

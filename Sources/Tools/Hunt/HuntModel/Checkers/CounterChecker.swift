@@ -23,10 +23,12 @@ struct CounterChecker: Checker {
             let earlier = read.key == ClientRequest.key(1) ? history.earlier : []
             let amounts =
                 writes.map { ($0.value ?? "", $0.isAcknowledged) } + earlier.map { ($0, $0 == history.initial) }
-            guard let reason = Sums(of: amounts).reason(against: count) else { continue }
+            let owed = amounts.map { value, isCertain in (value, isCertain && !history.excused.contains(value)) }
+            guard let reason = Sums(of: owed).reason(against: count) else { continue }
             let text = "\(read.node) counts \(count), although \(reason)"
             let start = earlier.isEmpty ? "" : ", with what was there before"
-            return .broken(Breach(of: name, .convergence, text + start, witnesses: writes + [read]))
+            let spared = history.excused.isEmpty ? "" : ", and without those that only a removed node may have had"
+            return .broken(Breach(of: name, .convergence, text + start + spared, witnesses: writes + [read]))
         }
         return reads.withoutBreach
     }

@@ -11,7 +11,6 @@ package struct ClientView: Sendable {
         package let order: [Int]
     }
 
-    private let nodes: ClosedRange<Int>
     private let needs: CheckerNeeds
     private var formerLeader: Int?
     /// The latest value of each key that a client has written or read.
@@ -20,14 +19,18 @@ package struct ClientView: Sendable {
     package private(set) var leader: Int
     package private(set) var calls: [Call] = []
 
-    package init(of nodes: ClosedRange<Int>, after start: FirstWrite.Start, _ needs: CheckerNeeds) {
-        (self.nodes, self.needs, leader) = (nodes, needs, start.leader)
+    package init(after start: FirstWrite.Start, _ needs: CheckerNeeds) {
+        self.needs = needs
+        leader = start.leader
         latest[ClientRequest.key(1)] = start.history.initial
     }
 
-    package func firstAttempt(at step: ClientRequest) -> Try {
-        let node = step.node.number(leader: leader, before: formerLeader)
-        var order = step.value == nil ? [node] : [node, leader] + nodes
+    /// A request for a node that has left, or has not yet joined, goes to the newest member.
+    package func firstAttempt(at step: ClientRequest, _ roster: Roster) -> Try {
+        let nodes = step.value == nil ? roster.readers : roster.members
+        let named = step.node.number(leader: leader, before: formerLeader, newcomer: roster.newcomer)
+        let node = nodes.contains(named) ? named : nodes[nodes.count - 1]
+        var order = step.value == nil ? [node] : [node, leader].filter(nodes.contains) + nodes
         if let search = step.leaderSearch {
             let others = nodes.filter { $0 != leader || !search.wantsNew }
             order = Array(others.drop { $0 != node } + others.prefix { $0 != node })

@@ -12,6 +12,7 @@ extension StoryDraw {
         requests: ClosedRange<Int>
     ) {
         var faults = (0..<count).map { _ in fault(within: span) }
+        involveNewcomer(in: &faults)
         var times = (0..<number(in: requests)).map { _ in number(in: 0...span) }
         // Bugs hide at the edges of a fault.
         for fault in faults {
@@ -34,7 +35,8 @@ extension StoryDraw {
             awaited += failover(at: fault.at + 2, within: timeout)
         }
         var requests = times.sorted().map { request(at: $0) }
-        requests += rivals(of: requests) + awaited + faults.flatMap { staleReads(during: $0) }
+        requests +=
+            rivals(of: requests) + awaited + faults.flatMap { staleReads(during: $0) + self.requests(around: $0) }
         faults += faults.flatMap(otherSenders)
         add(requests, faults, to: &story, at: start)
     }
@@ -61,7 +63,7 @@ extension StoryDraw {
     }
 
     /// Returns a request whose value, if it has one, is still to be numbered.
-    private mutating func request(at time: Milliseconds) -> ClientRequest {
+    mutating func request(at time: Milliseconds) -> ClientRequest {
         let value = profile.reads && pick([true, false]) ? nil : "v"
         let node = profile.hasLeader && value != nil && pick([true, false]) ? .leader : pick(profile.roles)
         let key = profile.hasKeyForEachWrite ? 1 : number(in: 1...profile.keys)

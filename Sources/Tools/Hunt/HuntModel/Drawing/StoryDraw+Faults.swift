@@ -34,6 +34,7 @@ extension StoryDraw {
         fault.roles = Array(cast.prefix(pick(kind.targets.counts(among: maxNodes))))
         // Half of these faults hit all nodes, because a surviving node usually restores the data that the others lose.
         if kind.targets == .nodesOrAll, fault.roles.count == profile.nodes || pick([true, false]) { fault.roles = [] }
+        if kind == .join { fault.length = max(fault.length, profile.tempo) }
         if kind.losesWrites { fault.at += Self.minPowerCutTime }
         if let amount = kind.amount { fault.amount = pick(amount.choices(span, profile)) }
         return fault

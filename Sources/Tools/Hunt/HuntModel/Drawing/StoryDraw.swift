@@ -12,12 +12,16 @@ struct StoryDraw {
     /// A series may take so long to play and to check, so none begins closer to the end of a search.
     static let maxSeriesTime: Duration = .seconds(20)
 
-    let profile: Profile
+    /// The profile without the faults that only a rollout has.
+    private(set) var profile: Profile
+    let allowsDowngrades: Bool
     var random: SeededGenerator
     private(set) var used: Set<Strategy> = []
 
     init(_ profile: Profile, seed: String) {
         self.profile = profile
+        self.profile.wantedKinds.removeAll(where: \.changesVersion)
+        allowsDowngrades = profile.kinds.contains(.downgrade)
         random = SeededGenerator(seed: seed.stableHash)
     }
 
@@ -35,7 +39,13 @@ struct StoryDraw {
         let drawn = maxFaults == 1 ? 1 : number(in: 1...maxFaults)
         let count = drawn > 1 && use(.mixtures) ? drawn : 1
         var story = Story(nodes: profile.nodes)
-        addEpisode(to: &story, at: 0, span: span, faults: count, requests: profile.reads ? 12...30 : 4...16)
+        addEpisode(
+            to: &story,
+            at: 0,
+            span: span,
+            faults: profile.kinds.isEmpty ? 0 : count,
+            requests: profile.reads ? 12...30 : 4...16
+        )
         return story
     }
 
@@ -81,7 +91,7 @@ struct StoryDraw {
     private var kindOfAbsence: Fault.Kind? { [.cut, .silence, .pause, .kill].first(where: profile.kinds.contains) }
 
     /// The shortest episode that leaves its requests enough time. A client may start a JVM for each.
-    private var minSpan: Milliseconds { min(Profile.tempo(within: profile.requestTime * 10), 2_500) }
+    var minSpan: Milliseconds { min(Profile.tempo(within: profile.requestTime * 10), 2_500) }
 
     mutating func number(in range: ClosedRange<Int>) -> Int { Int.random(in: range, using: &random) }
     mutating func pick<Value>(_ values: [Value]) -> Value { values[number(in: 0...values.count - 1)] }

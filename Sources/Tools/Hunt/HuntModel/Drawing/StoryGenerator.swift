@@ -20,9 +20,25 @@ package struct StoryGenerator: Sendable {
     /// The absences that are still to be tried.
     private var absences = Self.absences[...]
     private var hasDrawnAbsence = false
+    private var rollouts: [ProgramVersion?: Int] = [:]
 
     package init(seed: UInt64) {
         self.seed = seed
+    }
+
+    /// Returns the next story of a hunt with two versions. A version alone gets the usual stories, and also rollouts
+    /// that merely restart the nodes.
+    ///
+    /// - Parameter version: the one to try alone; nil to mix them.
+    package mutating func next(for profile: Profile, alone version: ProgramVersion?, within time: Duration) -> Attempt {
+        rollouts[version, default: 0] += 1
+        let count = rollouts[version, default: 0]
+        var draw = StoryDraw(profile, seed: "\(seed) rollout \(count)")
+        let rollout = draw.rollout(maxFaults: count <= Self.singleFaultLives ? 1 : 2)
+        guard let version else { return Attempt(rollout, for: .search) }
+        let isUsual = count.isMultiple(of: 2) && !draw.profile.kinds.isEmpty
+        let attempt = isUsual ? next(for: profile, within: time) : Attempt(rollout, for: .search)
+        return Attempt(attempt.story.alone(version, profile), for: .search, by: attempt.strategies)
     }
 
     /// - Parameter time: how long the search goes on.

@@ -13,12 +13,21 @@ package struct ActiveFault: Equatable, Sendable {
     package var traffic = Traffic.connections
     /// How much longer than planned the fault has lasted, because the story has waited or was late.
     package var overtime = Duration.zero
+    /// The nodes that run the old version once this fault has happened; nil in a hunt with one version.
+    var oldNodes: [Int]?
+    private var isSubstitute = false
 
-    package init(_ fault: Fault, leader: Int, message: HeldMessage? = nil) {
+    package init(_ fault: Fault, leader: Int, newcomer: Int? = nil, message: HeldMessage? = nil) {
         self.fault = fault
         self.message = message
         let roles = fault.kind.needsTrigger ? [.sender, .receiver] : fault.roles
-        nodes = roles.map { $0.number(leader: leader, message: message) }
+        nodes = roles.map { $0.number(leader: leader, newcomer: newcomer, message: message) }
+    }
+
+    /// Moves the fault to a node that does not have the planned role.
+    mutating func substitute(_ node: Int) {
+        nodes = [node]
+        isSubstitute = true
     }
 
     package var kind: Fault.Kind { fault.kind }
@@ -34,7 +43,7 @@ package struct ActiveFault: Equatable, Sendable {
 
     func concerns(from: Int, to: Int) -> Bool {
         switch kind.effect {
-        case .nodes, .hold, .race: false
+        case .nodes, .hold, .race, .members: false
         case .partition: nodes.contains(from) != nodes.contains(to)
         case .tear: nodes.contains(from) && nodes.contains(to)
         case .block, .impair: nodes.isEmpty || nodes == [from, to]
@@ -42,19 +51,19 @@ package struct ActiveFault: Equatable, Sendable {
     }
 
     /// Returns the state of all links under these faults together.
-    package static func network(under active: [ActiveFault], nodes: Int) -> Faults {
+    package static func network(under active: [ActiveFault], nodes: some Collection<Int>) -> Faults {
         var network = Faults()
         network.revision = nil
         // The page draws partitions, so the first cut is set as one. `divide` fails if the cut names all nodes, and
         // such a cut separates nothing.
         for cut in active {
             guard case .partition(let silently) = cut.kind.effect else { continue }
-            let sides = [true, false].map { side in (1...nodes).filter { cut.nodes.contains($0) == side } }
+            let sides = [true, false].map { side in nodes.filter { cut.nodes.contains($0) == side } }
             try? network.divide(into: sides.map { $0.map(nodeName) }, silently: silently)
             break
         }
-        for from in 1...nodes {
-            for to in 1...nodes where from != to && !network.isCut(nodeName(from), nodeName(to)) {
+        for from in nodes {
+            for to in nodes where from != to && !network.isCut(nodeName(from), nodeName(to)) {
                 let faults = active.filter { $0.concerns(from: from, to: to) }.map(\.fault)
                 // Only a link from a node to itself would be refused.
                 if !faults.isEmpty { try? apply(faults, from: nodeName(from), to: nodeName(to), in: &network) }
@@ -71,7 +80,7 @@ package struct ActiveFault: Equatable, Sendable {
             case .partition(let silently): return try network.takeDown(from, to, silently: silently)
             case .tear: return try network.takeDown(from, to, silently: false)
             case .impair(_, let add): add(&link, fault)
-            case .block, .nodes, .hold, .race: break
+            case .block, .nodes, .hold, .race, .members: break
             }
         }
         if faults.contains(where: \.kind.blocksDirection) {
@@ -96,7 +105,7 @@ extension ActiveFault {
 
     /// The nodes with their roles, as in "the leader node-1 and node-3".
     var who: String {
-        if fault.roles.isEmpty { return nodes.count == 1 ? node : "all nodes" }
+        if fault.roles.isEmpty || isSubstitute { return nodes.count == 1 ? node : "all nodes" }
         return ReadableText.list(zip(nodes, fault.roles).map { ($1 == .leader ? "the leader " : "") + nodeName($0) })
     }
 
@@ -104,6 +113,13 @@ extension ActiveFault {
     var linksRecover: String { "messages \(way) pass as usual again" }
     var subject: String { message.map { "\(nodeName($0.from))'s \($0.name) to \(nodeName($0.to))" } ?? "a message" }
     var datagrams: String { traffic == .messages ? "messages" : "datagrams" }
+
+    var version: ProgramVersion? { oldNodes.map { $0.contains(nodes[0]) ? .old : .new } }
+
+    var versions: String {
+        guard let oldNodes, !oldNodes.isEmpty else { return "now all nodes have the new version" }
+        return "now \(ReadableText.few(oldNodes.map(nodeName))) \(oldNodes.count == 1 ? "has" : "have") the old version"
+    }
 
     var length: String {
         let time = .milliseconds(fault.length) + overtime

@@ -16,6 +16,8 @@ extension Fault {
         case hold
         /// Leaves the links to a ``RaceDirector``.
         case race
+        /// Changes who is in the cluster. A ``MemberChange`` follows the hooks, and decides when the fault ends.
+        case members(MemberChange.Direction)
 
         /// The word in a history, by which the page of a finding draws the fault.
         var name: String {
@@ -27,13 +29,14 @@ extension Fault {
             case .impair: "impair"
             case .hold: "hold"
             case .race: "race"
+            case .members(let direction): direction.rawValue
             }
         }
 
         /// The contact that the wire reports for affected traffic; nil unless the fault is a state of links.
         var contact: FaultContact.Effect? {
             switch self {
-            case .nodes, .hold, .race: nil
+            case .nodes, .hold, .race, .members: nil
             case .partition, .tear: .cut
             case .block: .loss
             case .impair(let contact, _): contact
@@ -65,6 +68,12 @@ extension Fault {
             case lostData
         }
 
+        /// The state in which a node starts again.
+        enum Comeback: Equatable {
+            case unchanged, empty
+            case version(ProgramVersion)
+        }
+
         /// The other active faults.
         struct Overlap {
             /// The nodes that they keep without a process.
@@ -75,7 +84,20 @@ extension Fault {
 
         let process: Process
         let evidence: Evidence
+        /// If set, the story waits until the node is ready again, as an operator would.
+        var comeback: Comeback?
         let begin: Calls
         let end: Calls
+
+        /// Returns the effect of an orderly stop.
+        static func stop(comeback: Comeback) -> Self {
+            Self(
+                process: .killed,
+                evidence: .acceptance,
+                comeback: comeback,
+                begin: { fault, _ in [APICall(.stop, on: fault.node)] },
+                end: { _, _ in [] }
+            )
+        }
     }
 }

@@ -5,13 +5,14 @@
 //     Fault          a step of a story: a kind with its time, roles and amount
 //     ActiveFault    a fault that has begun, with nodes in place of roles
 //     FaultLedger    decides what to ask of the daemon when faults begin, overlap and end
+//     Roster         knows the members and their versions, and refuses faults that no program could survive
 
 extension Fault {
     /// The definition of a kind of fault. No member has a default, so the compiler names those that a new kind lacks.
     package struct Kind: CaseIterable, Sendable {
         package static let allCases: [Kind] = [
             .kill, .pause, .cut, .silence, .oneway, .tear, .hold, .delay, .packetLoss, .messageLoss, .disk, .clock,
-            .duplicate, .reorder, .power, .race,
+            .duplicate, .reorder, .power, .race, .restart, .join, .leave, .wipe, .upgrade, .downgrade,
         ]
 
         /// The word in stories, `--faults` and hunt.yaml.
@@ -42,10 +43,15 @@ extension Fault {
         case interceptedSyncs
         /// A record of the writes to files that are not yet synchronised.
         case trackedWrites
+        /// Nodes that can come, go and lose their data.
+        case changingMembers
+        /// The command of `--from`.
+        case oldVersion
     }
 
     /// The nodes that a story names after the fault.
     enum Targets {
+        case nobody
         case node
         /// One side of a partition.
         case group
@@ -68,7 +74,7 @@ extension Fault {
             case .nodesOrAll: Array(0...nodes)
             case .direction: [2]
             case .directionOrAll: [0, 2]
-            case .message: [0]
+            case .message, .nobody: [0]
             case .race: [0, 1]
             }
         }
@@ -132,14 +138,19 @@ extension Fault.Kind {
     var needsTrigger: Bool { targets == .message }
 
     var nodeEffect: Fault.NodeEffect? { if case .nodes(let effect) = effect { effect } else { nil } }
-    package var isOfNode: Bool { nodeEffect != nil }
+    package var isOfNode: Bool { nodeEffect != nil || changesMembers }
+    var direction: MemberChange.Direction? { if case .members(let direction) = effect { direction } else { nil } }
+    package var changesMembers: Bool { direction != nil }
+    package var changesVersion: Bool { needs.contains(.oldVersion) }
+    /// Whether the cluster stays changed when the fault has ended.
+    package var isLasting: Bool { changesVersion || needs.contains(.changingMembers) }
     package var kills: Bool { nodeEffect?.process == .killed }
     package var tearsMessage: Bool { if case .tear = effect { true } else { false } }
     package var holdsMessage: Bool { if case .hold = effect { true } else { false } }
     var blocksDirection: Bool { if case .block = effect { true } else { false } }
 
     /// Whether the fault can keep a write from a node that is known in advance.
-    var canDelayWrites: Bool { nodeEffect?.process != .altered && targets != .race }
+    var canDelayWrites: Bool { nodeEffect?.process != .altered && targets != .race && !changesMembers }
 
     /// Whether the others lose sight of a node, so that their timeouts run.
     var isOutage: Bool { if case .partition = effect { true } else { kills || nodeEffect?.process == .paused } }

@@ -1,3 +1,4 @@
+import Basics
 import ControlAPI
 
 /// Chooses the API calls that begin and end each fault, and records the fault's effect.
@@ -7,7 +8,7 @@ import ControlAPI
 package struct FaultLedger: Sendable {
     package struct Order: Sendable {
         fileprivate enum Subject {
-            case links
+            case links, members
             case nodes(Fault.NodeEffect.Evidence)
         }
 
@@ -19,8 +20,14 @@ package struct FaultLedger: Sendable {
         fileprivate var replaced: [Int] = []
     }
 
-    private let nodes: Int
-    private let traffic: Traffic
+    private let profile: Profile
+    package private(set) var roster: Roster
+    /// The join or leave in progress. Only one happens at a time.
+    package private(set) var change: MemberChange?
+    /// The node whose data the latest orders take away. The caller then makes a ``Removal``, and clears this.
+    package var removed: Int?
+    /// The error of a hook that has kept failing without faults.
+    private var hookFailure: String?
     private var records: [Int: History.PastFault] = [:]
     /// The numbers of the active faults, the latest last.
     private var active: [Int] = []
@@ -28,9 +35,9 @@ package struct FaultLedger: Sendable {
     /// The files that power cuts have spared, a sentence each.
     package private(set) var notes: Set<String> = []
 
-    package init(nodes: Int, traffic: Traffic) {
-        self.nodes = nodes
-        self.traffic = traffic
+    package init(_ profile: Profile, startsOld: Bool = false) {
+        self.profile = profile
+        roster = Roster(profile, startsOld: startsOld)
     }
 
     package var activeCount: Int { active.count }
@@ -41,9 +48,10 @@ package struct FaultLedger: Sendable {
     // MARK: Beginning and ending
 
     package mutating func begin(_ fault: ActiveFault, numbered number: Int, at now: Duration) -> [Order] {
-        var fault = fault
-        fault.traffic = traffic
-        if fault.kind.targets == .nodesOrAll, fault.nodes.isEmpty { fault.nodes = Array(1...nodes) }
+        let disturbsRace = fault.kind.changesMembers && !numbers { $0.kind.targets == .race }.isEmpty
+        guard !disturbsRace, var fault = roster.admit(fault) else { return [] }
+        fault.traffic = profile.traffic
+        if fault.kind.nodeEffect?.comeback == .empty { removed = fault.nodes[0] }
         if fault.kind.kills {
             let pauses = numbers {
                 $0.kind.nodeEffect?.process == .paused && $0.nodes.contains(where: fault.nodes.contains)
@@ -60,17 +68,20 @@ package struct FaultLedger: Sendable {
         let orders = nodeOrders(\.begin, of: fault, begun: number, replacing: twins(of: fault))
         records[number] = History.PastFault(fault, time: now...now, hadEffect: isCertain)
         active.append(number)
-        return orders + linkOrders(after: fault, replacing: before)
+        change = fault.kind.direction.map { MemberChange($0, of: fault.nodes[0], numbered: number, at: now) } ?? change
+        return orders + memberOrders(beginning: fault) + linkOrders(after: fault, replacing: before)
     }
 
-    /// Ends a fault, unless a refusal or a kill has ended it already.
+    /// Ends a fault, unless a refusal or a kill has ended it already. A join or a leave ends with its hooks instead.
     package mutating func end(_ number: Int, at now: Duration) -> [Order] {
-        guard let fault = self[number] else { return [] }
+        guard let fault = self[number], !fault.kind.changesMembers else { return [] }
         retire(number, at: now)
-        let revived = fault.kind.kills ? Set(fault.nodes).subtracting(dead).sorted() : []
+        change?.disturb(at: now)
+        let revived = fault.kind.kills ? Set(fault.nodes).subtracting(dead).intersection(roster.present).sorted() : []
         restarts += revived.count
         return nodeOrders(\.end, of: fault, begun: nil, replacing: twins(of: fault) + [number])
-            + revived.flatMap(restartOrders) + linkOrders(after: fault, replacing: active + [number])
+            + revived.flatMap { restartOrders(of: $0, after: fault) }
+            + linkOrders(after: fault, replacing: active + [number])
     }
 
     /// Notes that the active faults last longer than planned.
@@ -83,6 +94,31 @@ package struct FaultLedger: Sendable {
         if let began = records[number]?.time.lowerBound { records[number]?.time = began...now }
     }
 
+    // MARK: Members
+
+    /// Takes the answer to the call of the ``change``, and ends that change if its hooks are done.
+    package mutating func progressed(_ progress: HookProgress, at now: Duration) -> [Order] {
+        if activeCount > 1 { change?.disturb(at: now) }
+        if progress.hasStarted { roster.isNewcomerHeld = false }
+        guard let outcome = change?.saw(progress, at: now, profile.waits), let ended = change.take() else { return [] }
+        retire(ended.number, at: now)
+        if case .failed(let reason) = outcome { hookFailure = reason }
+        guard hookFailure == nil, progress.hasStarted else { return [] }
+        records[ended.number]?.hadEffect = true
+        records[ended.number]?.isStuck = outcome == .stuck
+        roster.completeChange()
+        guard ended.direction == .leave else { return [] }
+        removed = ended.node
+        // The folder stays for its log and its id, and so that no newcomer gets the number.
+        return [Order(call: APICall(.removeNode, on: nodeName(ended.node), ["keep": true]), subject: .members)]
+    }
+
+    private func memberOrders(beginning fault: ActiveFault) -> [Order] {
+        let addition = fault.kind.direction == .join ? APICall(.addNodes) : nil
+        guard addition != nil || fault.kind.changesVersion else { return [] }
+        return [roster.versionCall, addition].compactMap(\.self).map { Order(call: $0, subject: .members) }
+    }
+
     // MARK: Effects
 
     package mutating func answered(_ order: Order, with answer: [UInt8]) throws(DocumentError) {
@@ -93,7 +129,7 @@ package struct FaultLedger: Sendable {
                 guard let fault = records[number]?.active, contacts.contains(where: fault.explains) else { continue }
                 records[number]?.hadEffect = true
             }
-        case .nodes(.acceptance): break
+        case .nodes(.acceptance), .members: break
         case .nodes(.counter(let member)):
             guard try FieldReader(parsing: answer).integer(member) > 0 else { return }
             for number in order.replaced { records[number]?.hadEffect = true }
@@ -113,7 +149,7 @@ package struct FaultLedger: Sendable {
         }
         return switch order.subject {
         case .nodes(.acceptance), .nodes(.counter): true
-        case .nodes(.lostData), .links: false
+        case .nodes(.lostData), .links, .members: false
         }
     }
 
@@ -125,6 +161,7 @@ package struct FaultLedger: Sendable {
     /// Enters the faults into a history once all have ended. Their places in `planned` are their numbers.
     package func enter(_ planned: [Fault], in history: inout History) {
         history.restarts = restarts
+        history.hookFailure = hookFailure
         history.faults = planned.indices.compactMap { records[$0] }.sorted { $0.time.upperBound < $1.time.upperBound }
         history.omittedFaults = planned.indices.filter { records[$0] == nil }.map { planned[$0].kind }
     }
@@ -147,7 +184,9 @@ package struct FaultLedger: Sendable {
         begun: Int?,
         replacing replaced: [Int]
     ) -> [Order] {
-        guard let effect = fault.kind.nodeEffect else { return [] }
+        guard let effect = fault.kind.nodeEffect, fault.nodes.contains(where: roster.present.contains) else {
+            return []
+        }
         if effect.process == .altered, dead.isSuperset(of: fault.nodes) { return [] }
         let overlap = Fault.NodeEffect.Overlap(dead: dead, twin: twins(of: fault).last.flatMap { self[$0]?.fault })
         return calls(effect)(fault, overlap).map {
@@ -156,8 +195,11 @@ package struct FaultLedger: Sendable {
     }
 
     /// Returns the orders that start a node, and give its new process the settings of the active faults.
-    private func restartOrders(of node: Int) -> [Order] {
-        var calls = [APICall(.start, on: nodeName(node))]
+    private func restartOrders(of node: Int, after ended: ActiveFault) -> [Order] {
+        // Under other faults the node may never get ready.
+        let timeToReady = active.isEmpty ? profile.waits.recovery : profile.startTime
+        let waits = ended.kind.nodeEffect?.comeback != nil
+        var calls = [APICall(.start, on: nodeName(node), ["ready": waits ? timeToReady.seconds : nil])]
         for number in numbers(where: { $0.kind.nodeEffect?.process == .altered && $0.nodes.contains(node) }) {
             guard let fault = self[number], twins(of: fault).last == number else { continue }
             calls += fault.kind.nodeEffect?.begin(fault, .init(dead: dead, twin: nil)) ?? []
@@ -166,8 +208,10 @@ package struct FaultLedger: Sendable {
     }
 
     private func linkOrders(after fault: ActiveFault, replacing replaced: [Int]) -> [Order] {
-        guard fault.kind.effect.contact != nil else { return [] }
-        let network = ActiveFault.network(under: active.sorted().compactMap { self[$0] }, nodes: nodes)
+        // The active faults also apply to the links of a newcomer.
+        let addsLinks = fault.kind.direction == .join && !numbers { $0.kind.effect.contact != nil }.isEmpty
+        guard fault.kind.effect.contact != nil || addsLinks else { return [] }
+        let network = ActiveFault.network(under: active.sorted().compactMap { self[$0] }, nodes: roster.present)
         return [Order(call: APICall(.setFaults, body: network.json.bytes()), subject: .links, replaced: replaced)]
     }
 }

@@ -26,6 +26,8 @@ extension History {
             "healed": .optional(healed, JSONValue.microseconds), "after": documents(after),
         ]
         members["forbidden"] = forbidden?.json
+        members["version"] = version.map { .string($0.rawValue) }
+        if !excused.isEmpty { members["excused"] = .strings(excused.sorted()) }
         members["breach"] = breach?.json
         return .object(members)
     }
@@ -36,6 +38,7 @@ extension History {
     package init(_ fields: FieldReader, writes: CheckerNeeds.Writes) throws(DocumentError) {
         self.init()
         earlier = Set(try fields.optional("earlier", fields.values) ?? [])
+        excused = Set(try fields.optional("excused", fields.values) ?? [])
         // Releases before 0.6.0 wrote no such member.
         initial = try fields.optional("initial", fields.value) ?? (earlier.count == 1 ? earlier.first : nil)
         if let initial { earlier.insert(initial) }

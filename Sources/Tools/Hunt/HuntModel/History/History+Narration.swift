@@ -15,13 +15,15 @@ extension History {
         let calls = calls.filter { $0.outcome != .refused || witnesses.contains($0) }.sorted { $0.began < $1.began }
         let starts = calls.map(\.began) + faults.map(\.time.lowerBound)
         let lastStart = max(starts.max() ?? .zero, forbidden?.at ?? .zero)
-        var sentences: [Sentence] = faults.flatMap { fault in
+        var sentences: [Sentence] = version.map { [(.zero, "all nodes run the \($0) version")] } ?? []
+        sentences += faults.flatMap { fault in
             ([fault.active.beginning] + fault.sentencesOnLosses).map { (fault.time.lowerBound, $0) }
                 + moves(of: fault)
         }
         // An end is worth a sentence only if something follows it, and no fault like it goes on.
         let ends = faults.filter { fault in
             let end = fault.time.upperBound
+            if fault.kind.changesMembers { return true }
             // The sentence about a restart has already said that the node starts again.
             return end < lastStart && !fault.active.fault.isRestartInRace
                 && !faults.contains {
@@ -29,7 +31,7 @@ extension History {
                         && $0.time.contains(end) && $0.time.upperBound > end
                 }
         }
-        sentences += ends.map { ($0.time.upperBound, $0.active.ending) }
+        sentences += ends.map { ($0.time.upperBound, $0.ending) }
         var told: Set<[String]> = []
         sentences += crashes.filter { told.insert([$0.node, $0.reason]).inserted }.map {
             ($0.at, "\($0.node) crashes: \($0.reason)")
@@ -99,7 +101,8 @@ extension History {
         let preceding = faults.first { $0.active.fault == breach.precedingFault }
         let last = excerpt.calls.last?.time ?? preceding?.time ?? (healed ?? .zero)...(healed ?? .zero)
         func distance(_ fault: PastFault) -> Duration {
-            max(.zero, fault.time.lowerBound - last.upperBound, last.lowerBound - fault.time.upperBound)
+            fault.kind.isLasting
+                ? .zero : max(.zero, fault.time.lowerBound - last.upperBound, last.lowerBound - fault.time.upperBound)
         }
         excerpt.faults = Array(
             faults.filter(\.hadEffect).sorted { distance($0) < distance($1) }.prefix(Self.maxExcerpted)
@@ -172,6 +175,11 @@ extension Call {
 
 extension History.PastFault {
     private static let maxToldLosses = 4
+
+    fileprivate var ending: String {
+        kind.changesMembers && (isStuck || !hadEffect)
+            ? "\(active.node) does not finish its \(kind.name)" : active.ending
+    }
 
     fileprivate var sentencesOnLosses: [String] {
         if kind.losesWrites, losses.isEmpty { return ["no file loses anything"] }

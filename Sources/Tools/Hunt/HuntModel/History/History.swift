@@ -11,6 +11,8 @@ package struct History: Sendable {
         /// What a power cut has taken from the files.
         package var losses: [FileLoss] = []
         package var race: RaceRecord?
+        /// Whether the hunt has given up waiting for a newcomer to get ready.
+        var isStuck = false
 
         package init(_ active: ActiveFault, time: ClosedRange<Duration>, hadEffect: Bool) {
             self.active = active
@@ -60,6 +62,12 @@ package struct History: Sendable {
     package var forbidden: ForbiddenEvent?
     /// How often the story has started a node again.
     package var restarts = 0
+    /// The version of all nodes when the story began; nil in a hunt with one version.
+    package var version: ProgramVersion?
+    /// The values of the writes that may have been lost in a ``Removal``.
+    package var excused: Set<String> = []
+    /// Why a join or a leave has failed even after healing. Nobody knows the members then, so the life has no verdict.
+    package var hookFailure: String?
 
     /// When all faults were over, and all requests of the story were answered.
     package var healed: Duration?
@@ -79,6 +87,11 @@ package struct History: Sendable {
         let writes = (calls + after).filter { !$0.isRead && $0.isAcknowledged }.sorted { $0.ended < $1.ended }
         let before = [firstLeader] + writes.map(\.node)
         return zip(before, writes).filter { $0 != nil && $0 != $1.node }.map(\.1.ended)
+    }
+
+    /// Returns whether an exit is that of a leaving node. Many programs exit once they are removed.
+    package func isDeparture(_ crash: Crash) -> Bool {
+        faults.contains { $0.kind == .leave && $0.active.node == crash.node && $0.time.lowerBound <= crash.at }
     }
 
     /// Returns a value of a register in words.

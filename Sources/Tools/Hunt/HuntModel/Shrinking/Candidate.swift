@@ -5,7 +5,8 @@ package struct Candidate: Sendable {
 
     package let story: Story
     package let strategies: Set<Strategy>
-    /// Orders stories by how hard they are to follow. A fault counts as two steps, and its details break ties.
+    /// Orders stories by how hard they are to follow. A fault counts as two steps, a mix of versions as one, and details
+    /// break ties.
     let size: (steps: Int, details: Int)
     /// A story is widened only once, or its variants would take all the time.
     private let isWidened: Bool
@@ -20,7 +21,9 @@ package struct Candidate: Sendable {
         self.isWidened = isWidened
         self.story = story
         self.strategies = strategies
-        size = (story.stepCount + story.faults.count, story.faults.flatMap(\.simpler).count)
+        size = (
+            story.stepCount + story.faults.count + (story.mixesVersions ? 1 : 0), story.faults.flatMap(\.simpler).count
+        )
     }
 
     /// Whether the story has broken the promise in each probe, and in all repetitions but one.
@@ -48,7 +51,7 @@ package struct Candidate: Sendable {
     /// Returns guesses at the short story, the likeliest first.
     func guesses(_ profile: Profile) -> [Candidate] {
         guard let breach = first?.breach else { return [] }
-        var witnesses = derive(story.guesses(from: breach), by: .witnesses)
+        var witnesses = derive(story.lastingGuesses(from: breach) + story.guesses(from: breach), by: .witnesses)
         if breach.property == .safety, !profile.hasLeader {
             witnesses =
                 witnesses.flatMap { $0.derive([$0.story.inTurn(tempo: profile.tempo)], by: .inTurn) } + witnesses
@@ -65,6 +68,8 @@ package struct Candidate: Sendable {
             // Where messages show the breach, an election is the likeliest cause, whatever has started it.
             derive(breach.messages.isEmpty ? [] : StoryDraw(profile, seed: "").elections, by: .usualRaces),
             witnesses,
+            // The mix is to blame only if neither version breaks the promise alone.
+            (story.mixesVersions ? [.new, .old] : []).map { Candidate(story.alone($0, profile), by: strategies) },
             witnesses.first?.widenings(profile) ?? [],
             widest?.widenings(profile) ?? [],
         ]
@@ -91,6 +96,8 @@ package struct Candidate: Sendable {
     }
 
     func derive(_ stories: [Story], by strategy: Strategy) -> [Candidate] {
-        stories.filter(\.isWorthTrying).map { Candidate($0, by: strategies.union([strategy]), isWidened: isWidened) }
+        stories.filter(\.isWorthTrying).map { $0.changed { $0.oldCommand = story.oldCommand } }.map {
+            Candidate($0, by: strategies.union([strategy]), isWidened: isWidened)
+        }
     }
 }

@@ -240,9 +240,9 @@ package struct Shrinker: Sendable {
 
     private mutating func drawFreshStories() {
         var draw = StoryDraw(profile, seed: "fresh \(candidates.count)")
-        fresh += enter(
-            candidates[0].derive((0..<Self.batch).map { _ in draw.episode(maxFaults: 2) }, by: .fresh)
-        )
+        let isMixed = candidates[0].story.mixesVersions
+        let stories = (0..<Self.batch).map { _ in isMixed ? draw.rollout(maxFaults: 1) : draw.episode(maxFaults: 2) }
+        fresh += enter(candidates[0].derive(stories, by: .fresh))
     }
 
     /// Returns the places of candidates, and adds those that are new. Leaves out what needs a strategy that is off.

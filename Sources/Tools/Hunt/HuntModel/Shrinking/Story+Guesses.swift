@@ -27,6 +27,22 @@ extension Story {
         return (bold + [Story(nodes: nodes, requests: witnesses, faults: suspects)] + afterOthers).map(\.hurried)
     }
 
+    /// Returns guesses that keep the lasting faults, which matter however long before the breach they have happened.
+    func lastingGuesses(from breach: Breach) -> [Story] {
+        let lasting = faults.filter(\.kind.isLasting)
+        if lasting.isEmpty { return [] }
+        let witnesses = witnesses(of: breach)
+        let others = changed { $0.faults.removeAll(where: \.kind.isLasting) }.suspects(near: witnesses)
+        let singles = lasting.suffix(Self.maxSuspects).map { [$0] }
+        let roundTrips = lasting.filter { $0.kind == .downgrade }.map { back in
+            lasting.filter { $0.roles == back.roles }
+        }
+        let groups = singles + roundTrips + [lasting] + others.map { lasting + [$0] }
+        return [witnesses, requests].flatMap { kept in
+            groups.map { Story(nodes: nodes, requests: kept, faults: $0).hurried }
+        }
+    }
+
     /// Returns guesses that name an order where this story has hit a moment by luck. Either a fault begins at the message
     /// that the first witness causes, or the witness comes while the next message is held.
     func orderedGuesses(from breach: Breach, _ profile: Profile) -> [Story] {

@@ -12,6 +12,16 @@ extension Story {
 
     var inRounds: Story { changed { $0.rounds = Self.steadyRounds } }
 
+    /// Returns the story with one version on all nodes, and with restarts in place of upgrades and downgrades.
+    func alone(_ version: ProgramVersion, _ profile: Profile) -> Story {
+        changed { story in
+            story.oldCommand = version == .old ? profile.oldVersion?.typed : nil
+            for (index, fault) in faults.enumerated() where fault.kind.changesVersion {
+                story.faults[index].kind = .restart
+            }
+        }
+    }
+
     func pausingAfterFirstFault(for time: Milliseconds) -> Story {
         guard let first = faults.first else { return self }
         return retimed { $0 > first.at ? $0 + time : $0 }

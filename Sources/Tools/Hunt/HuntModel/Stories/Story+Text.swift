@@ -10,6 +10,8 @@ package struct StoryError: Error, Equatable, Sendable {
 /// The text of a story, as docs/reference/hunt.md describes it. Users commit such files, so the form is a promise.
 extension Story {
     package static let nodeCounts = 1...50
+    /// Further joins of a life are left out.
+    package static let maxJoins = 10
     private static let maxRounds = 20
     private static let maxSteps = 1_000
     /// Each fault that waits for a message takes one of the 256 connections that a daemon allows a client.
@@ -25,7 +27,8 @@ extension Story {
         let head =
             comments.map { "# " + ReadableText.onOneLine($0) } + ["nodes \(nodes)"]
             + (rounds > 1 ? ["rounds \(rounds)"] : [])
-        return (head + lines).map { $0 + "\n" }.joined()
+        let version = oldCommand.map { ["version old" + ($0.isEmpty ? "" : ": \($0)")] } ?? []
+        return (head + version + lines).map { $0 + "\n" }.joined()
     }
 
     package init(parsing text: String) throws(StoryError) {
@@ -41,11 +44,16 @@ extension Story {
             try second.end()
             lines.removeFirst()
         }
+        if var line = lines.first, line.skip("version") {
+            try readVersion(&line)
+            lines.removeFirst()
+        }
         for var line in lines {
             guard stepCount < Self.maxSteps / rounds else {
                 throw line.mistake("a story has at most \(Self.maxSteps) steps" + inAllRounds)
             }
             line.nodes = nodes
+            line.joins = faults.count { $0.kind == .join }
             try read(&line)
             try line.end()
             let limit = Self.maxTriggers - (faults.contains { $0.race != nil } ? Race.reservedTraps : 0)
@@ -59,6 +67,18 @@ extension Story {
                 throw line.mistake("with \(rounds) rounds, the highest value is v\((Self.maxValue + 1) / rounds - 1)")
             }
         }
+        if !startsOld, faults.first(where: \.kind.changesVersion)?.kind == .upgrade { oldCommand = "" }
+    }
+
+    /// Reads `old`, or `old:` and a command, in which `#` begins no comment.
+    private mutating func readVersion(_ line: inout StoryLine) throws(StoryError) {
+        if line.skip("old:") {
+            oldCommand = String(line.text.drop { $0 != ":" }.dropFirst().drop(while: \.isWhitespace))
+            return
+        }
+        guard line.skip("old") else { throw line.expected("\"old\", or \"old:\" and a command") }
+        oldCommand = ""
+        try line.end()
     }
 
     private var inAllRounds: String { rounds > 1 ? " in all its rounds" : "" }
@@ -123,7 +143,7 @@ extension Fault {
         if let form = kind.amount, form.option == nil || amount != 0 {
             words += [form.option ?? "by", "\(amount)\(form.unit.rawValue)"]
         }
-        words += ["for", "\(length)ms"]
+        words += [kind.changesMembers ? "over" : "for", "\(length)ms"]
         guard let trigger else { return words + (race?.words ?? []) }
         return words + ["on", "\(trigger.nth)", trigger.type ?? "*"] + (trigger.from.map { ["from", $0.word] } ?? [])
             + (trigger.timeout.map { ["and", "wait", "\($0)ms"] } ?? [])
@@ -144,8 +164,14 @@ extension Fault {
         }
         while let role = line.role(ofMessage: true) { roles.append(role) }
         amount = try kind.amount?.read(from: &line) ?? 0
-        guard line.skip("for") else { throw line.expected("one of the \(line.nodes) nodes, or \"for\"") }
-        length = try line.milliseconds(in: 1...Story.times.upperBound)
+        let word = kind.changesMembers ? "over" : "for"
+        if line.skip(word) {
+            length = try line.milliseconds(in: 1...Story.times.upperBound)
+        } else if kind.isLasting || kind == .restart, line.words.isEmpty || line.words.first == "on" {
+            length = 1
+        } else {
+            throw line.expected("one of the \(line.nodes + line.joins) nodes, or \"\(word)\"")
+        }
         guard kind.targets.counts(among: line.nodes).contains(roles.count) else {
             throw line.mistake("\(kind.name) cannot name \(ReadableText.count(roles.count, "node"))")
         }
@@ -197,6 +223,7 @@ extension Role {
         case .leader: "leader"
         case .formerLeader: "former-leader"
         case .follower(let place): "follower-\(place)"
+        case .newcomer: "newcomer"
         case .sender: "sender"
         case .receiver: "receiver"
         }

@@ -3,6 +3,8 @@ package struct Story: Hashable, Sendable {
     package var nodes: Int
     /// How often a life plays the steps. The program's random timers can spoil one race, but rarely several in a row.
     package var rounds = 1
+    /// If set, all nodes begin with the old version. This is the text of `--from`, or empty if hunt.yaml has the command.
+    package var oldCommand: String?
     /// Both are ordered by time.
     package var requests: [ClientRequest] { didSet { requests.sort { $0.at < $1.at } } }
     package var faults: [Fault] { didSet { faults.sort { $0.at < $1.at } } }
@@ -13,6 +15,10 @@ package struct Story: Hashable, Sendable {
         self.faults = faults.sorted { $0.at < $1.at }
     }
 
+    package var startsOld: Bool { oldCommand != nil }
+    package var mixesVersions: Bool { faults.contains(where: \.kind.changesVersion) }
+    /// The keys of the requests, and that of the first write.
+    package var keys: [String] { Set(requests.map(\.key) + [ClientRequest.key(1)]).sorted() }
     package var writeCount: Int { requests.count { $0.value != nil } }
 
     /// When the last request is made or the last fault ends, if no fault has to wait for its message.
@@ -44,7 +50,10 @@ package struct Story: Hashable, Sendable {
             }
             return request
         }
-        return Story(nodes: nodes, requests: requests + [write] + renamed, faults: faults + later.faults)
+        return changed {
+            $0.requests += [write] + renamed
+            $0.faults += later.faults
+        }
     }
 
     var highestValue: Int { requests.compactMap(\.number).max() ?? 0 }
@@ -126,17 +135,22 @@ package enum Role: Hashable, Sendable {
     case formerLeader
     /// One of the others, counted from 1.
     case follower(Int)
+    /// The node that has begun to join last.
+    case newcomer
     /// The ends of the message at which a fault begins.
     case sender
     case receiver
 
-    /// Returns the number of the node.
-    package func number(leader: Int, before former: Int? = nil, message: HeldMessage? = nil) -> Int {
+    /// Returns the number of the node; 0 for the newcomer while there is none.
+    package func number(leader: Int, before former: Int? = nil, newcomer: Int? = nil, message: HeldMessage? = nil)
+        -> Int
+    {
         switch (self, message) {
         case (.node(let number), _): number
         case (.leader, _): leader
         case (.formerLeader, _): former ?? leader
         case (.follower(let place), _): place < leader ? place : place + 1
+        case (.newcomer, _): newcomer ?? 0
         case (.sender, let message?): message.from
         case (.receiver, let message?): message.to
         case (.sender, nil), (.receiver, nil): preconditionFailure("only a fault with a trigger has a message")

@@ -5,16 +5,22 @@ struct StoryLine {
     let number: Int
     var words: ArraySlice<Substring>
     var nodes = 1
+    /// The number of joins in earlier lines.
+    var joins = 0
+    /// The whole line, with any comment.
+    let text: Substring
 
     init(number: Int, _ text: Substring) {
         self.number = number
+        self.text = text
         words = text.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace)[...]
     }
 
     mutating func skip(_ word: String) -> Bool { words.first == word[...] && words.popFirst() != nil }
 
     mutating func role(ofMessage: Bool) -> Role? {
-        let roles = Role.all(nodes: nodes, hasLeader: false) + Role.all(nodes: nodes, hasLeader: true)
+        let roles =
+            Role.all(nodes: nodes + joins, hasLeader: false) + Role.all(nodes: nodes, hasLeader: true) + [.newcomer]
         return (roles + (ofMessage ? [.sender, .receiver] : [])).first { skip($0.word) }
     }
 

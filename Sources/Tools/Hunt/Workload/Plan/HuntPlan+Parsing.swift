@@ -64,6 +64,13 @@ extension HuntPlan {
         }
     }
 
+    /// Reads the words of `--from` like the key `from`, so that variables and placeholders mean the same in both.
+    package static func oldCommand(of words: [String], for cluster: ClusterPlan) throws(ConfigErrors) -> [String] {
+        let document: JSONValue = ["from": .strings(words)]
+        return try parse(document.bytes(), file: "--from", for: cluster, variables: CurrentProcess.environment())
+            .oldCommand ?? words
+    }
+
     static func parse(_ bytes: [UInt8], file: String, for cluster: ClusterPlan, variables: [String: String] = [:])
         throws(ConfigErrors) -> HuntPlan
     {

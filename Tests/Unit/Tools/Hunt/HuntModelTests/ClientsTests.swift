@@ -60,9 +60,10 @@ private func failure(_ operation: ClientOperation, _ text: String) -> Call {
 
 @Suite struct ClientViewTests {
     @Test func aSearchGoesOnUntilAnotherNodeLeads() throws {
-        var view = ClientView(of: 1...3, after: FirstWrite.Start(), CheckerNeeds())
+        var view = ClientView(after: FirstWrite.Start(), CheckerNeeds())
         var attempt = view.firstAttempt(
-            at: ClientRequest(at: 0, value: "v1", seeking: .init(wantsNew: true, timeout: 9))
+            at: ClientRequest(at: 0, value: "v1", seeking: .init(wantsNew: true, timeout: 9)),
+            Roster(Profile(nodes: 3, settle: .zero))
         )
         func goesOn(after outcome: Outcome, at node: Int, waited: Duration = .zero) -> Bool {
             let next = view.answered(attempt, with: call(0...1, write: "v1", outcome, at: node), waited: waited)

@@ -4,7 +4,7 @@ import Testing
 @testable import HuntModel
 
 @Suite struct FaultLedgerTests {
-    private var ledger = FaultLedger(nodes: 2, traffic: .connections)
+    private var ledger = FaultLedger(Profile(nodes: 2, settle: .seconds(1)))
     private var planned: [Fault] = []
 
     /// Begins a fault with the next number, counted from 0.

@@ -34,12 +34,13 @@ import Testing
     }
 
     @Test(arguments: [2, 3, 5]) func everyDrawnStoryIsReadBackFromItsText(nodes: Int) throws {
+        let kinds = Fault.Kind.allCases.filter { !$0.changesVersion && $0.obstacle(among: nodes) == nil }
         let drawn = stories(nodes: nodes) {
-            ($0.wantedKinds, $0.keys, $0.reads, $0.hasLeader) = (Fault.Kind.allCases, 3, nodes == 2, nodes > 2)
+            ($0.wantedKinds, $0.keys, $0.reads, $0.hasLeader) = (kinds, 3, nodes == 2, nodes > 2)
             ($0.compares, $0.startTime, $0.traffic) = (nodes == 3, nodes == 2 ? .seconds(1) : .zero, .datagrams)
         }
         for story in drawn { #expect(try Story(parsing: story.text(comments: ["one\ntwo"])) == story) }
-        #expect(Set(drawn.flatMap(\.faults).map(\.kind)) == Set(Fault.Kind.allCases))
+        #expect(Set(drawn.flatMap(\.faults).map(\.kind)) == Set(kinds))
     }
 
     @Test func theSeedDecidesAndSingleFaultsComeFirst() {
@@ -219,7 +220,7 @@ import Testing
             parsing:
                 "nodes 3\n0ms cut follower-2 for 9ms\n0ms delay by 7ms for 9ms\n0ms oneway leader follower-1 for 9ms"
         )
-        let network = ActiveFault.network(under: story.faults.map { ActiveFault($0, leader: 2) }, nodes: 3)
+        let network = ActiveFault.network(under: story.faults.map { ActiveFault($0, leader: 2) }, nodes: 1...3)
         #expect(network.isCut("node-1", "node-3") && network.isCut("node-2", "node-3"))
         let (forth, back) = (
             network.impairment(from: "node-2", to: "node-1"), network.impairment(from: "node-1", to: "node-2")

@@ -1,0 +1,52 @@
+import ControlAPI
+
+/// A join or a leave in progress. Its hooks may fail while other faults last, so they run until they succeed, or until
+/// the cluster has had its time to recover.
+package struct MemberChange: Sendable {
+    enum Direction: String { case join, leave }
+
+    enum Outcome: Equatable {
+        case complete
+        /// No hook fails, but a node does not get ready. The checkers will name that node.
+        case stuck
+        /// Nobody knows whether the program counts the node as a member.
+        case failed(String)
+    }
+
+    /// The first failure after healing may be that of a hook which had begun under a fault.
+    private static let minFailures = 2
+
+    /// The number of its fault.
+    package let number: Int
+    package let began: Duration
+    let node: Int
+    let direction: Direction
+    /// The last time at which another fault was active.
+    private var disturbed: Duration
+    private var failures = 0
+
+    init(_ direction: Direction, of node: Int, numbered number: Int, at now: Duration) {
+        self.number = number
+        self.node = node
+        self.direction = direction
+        began = now
+        disturbed = now
+    }
+
+    /// The call that asks for the progress, and runs failed hooks again.
+    package var call: APICall { APICall(direction == .join ? .join : .leave, on: nodeName(node)) }
+
+    mutating func disturb(at now: Duration) {
+        disturbed = now
+        failures = 0
+    }
+
+    /// Returns nil while the change goes on.
+    mutating func saw(_ progress: HookProgress, at now: Duration, _ waits: Waits) -> Outcome? {
+        if progress.isComplete { return .complete }
+        if progress.failure != nil { failures += 1 }
+        guard now - disturbed > waits.recovery else { return nil }
+        guard let failure = progress.failure else { return progress.isHookRunning ? nil : .stuck }
+        return failures < Self.minFailures ? nil : .failed(failure)
+    }
+}

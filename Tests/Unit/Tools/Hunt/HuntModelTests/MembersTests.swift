@@ -1,0 +1,127 @@
+import ControlAPI
+import Testing
+
+@testable import HuntModel
+
+@Suite struct MembersTests {
+    private func profile(nodes: Int = 3, hasHook: Bool = false) -> Profile {
+        var profile = Profile(nodes: nodes, settle: .seconds(5))
+        profile.announcesLeaves = hasHook
+        profile.oldVersion = OldVersion(["old"], typed: "old '#1'", exceptions: [])
+        return profile
+    }
+
+    private func faults(_ steps: String, nodes: Int = 3) throws -> [Fault] {
+        try Story(parsing: "nodes \(nodes)\n0ms " + steps.replacing(", ", with: "\n0ms ")).faults
+    }
+
+    private func progress(isComplete: Bool = false, failure: String? = nil) -> HookProgress {
+        HookProgress(isComplete: isComplete, hasStarted: true, isHookRunning: false, failure: failure)
+    }
+
+    @Test(arguments: [
+        (3, false, "leave node-1, leave node-2", [1, 0]),
+        (5, false, "leave node-1, leave node-2, leave node-3", [1, 2, 0]),
+        (5, true, "leave node-1, leave node-2, leave node-3, leave node-4", [1, 2, 3, 0]),
+        (3, false, "join, leave node-1, leave node-2", [4, 1, 0]),
+        (3, true, "join, leave node-1, join, leave newcomer, join", [4, 1, 5, 5, 6]),
+        (3, true, "wipe node-1, wipe node-2, wipe node-1, leave node-2, join", [1, 0, 1, 0, 0]),
+        (2, false, "wipe node-2, wipe node-1", [2, 0]),
+        (3, true, "kill newcomer for 1s, leave node-3, cut node-3 for 1s", [0, 3, 0]),
+        (3, true, "upgrade node-2, upgrade node-2, upgrade node-2, upgrade node-2, downgrade node-3", [2, 1, 3, 0, 3]),
+    ])
+    func aFaultGetsItsNodeUnlessItWouldTakeTheMajority(nodes: Int, hasHook: Bool, steps: String, affected: [Int]) throws
+    {
+        var roster = Roster(profile(nodes: nodes, hasHook: hasHook), startsOld: true)
+        let admitted = try faults(steps, nodes: nodes).map { fault in
+            let active = roster.admit(ActiveFault(fault, leader: 1, newcomer: roster.newcomer))
+            roster.completeChange()
+            return active?.nodes.first ?? 0
+        }
+        #expect(admitted == affected)
+    }
+
+    @Test func aHookMayFailUntilTheClusterHasHadTimeToRecover() throws {
+        var ledger = FaultLedger(profile())
+        let planned = try faults("leave node-3, cut node-1 for 1s")
+        for (number, fault) in planned.enumerated() {
+            _ = ledger.begin(ActiveFault(fault, leader: 1), numbered: number, at: .zero)
+        }
+        #expect(ledger.roster.members == [1, 2, 3] && ledger.roster.readers == [1, 2])
+        for second in 1...20 { _ = ledger.progressed(progress(failure: "no quorum"), at: .seconds(second)) }
+        _ = ledger.end(1, at: .seconds(20))
+        _ = ledger.progressed(progress(failure: "timed out"), at: .seconds(30))
+        var mended = ledger
+        let orders = mended.progressed(progress(isComplete: true), at: .seconds(31))
+        #expect(orders.map(\.call.target) == ["/v1/nodes/node-3?keep=true"] && mended.roster.members == [1, 2])
+        _ = ledger.progressed(progress(failure: "no such member"), at: .seconds(31))
+        var history = History()
+        ledger.enter(planned, in: &history)
+        #expect(history.hookFailure == "no such member" && ledger.change == nil)
+    }
+
+    private func reads(_ answers: [[String]?], at time: Int) -> [Call] {
+        answers.enumerated().map { index, values in
+            let answer = NodeAnswer(values == nil ? .unknown : .acknowledged, "", values: values ?? [])
+            return Call(
+                .read,
+                key: "k1",
+                node: nodeName(index + 1),
+                time: .milliseconds(time) ... .milliseconds(time),
+                answer
+            )
+        }
+    }
+
+    /// Clients write v1 and v2, then a node is removed. The other two show something then, and something in the end.
+    private func isAccused(_ checker: any Checker, shown: [[String]?], final: [[String]]) throws -> Bool {
+        var life = history([call(1...2, write: "v1"), call(3...4, write: "v2")])
+        life.excused = Set(
+            Removal(at: .milliseconds(5), reads: reads(shown, at: 6)).excuses(in: life, checker.needs.writes)
+        )
+        life.after = reads(final, at: 9)
+        let saved = try History(
+            FieldReader(parsing: life.json(keep: checker.name).bytes()),
+            writes: checker.needs.writes
+        )
+        return checker.verdict(on: Observation(saved)).breach != nil
+    }
+
+    @Test func aSetOwesWhatAllOthersShowedAndWhatAnyStillHas() throws {
+        let both = ["v1", "v2"]
+        #expect(try !isAccused(AcknowledgedChecker(), shown: [["v1"], both], final: [["v1"], ["v1"]]))
+        #expect(try !isAccused(AcknowledgedChecker(), shown: [nil, both], final: [[], []]))
+        #expect(try isAccused(AcknowledgedChecker(), shown: [both, both], final: [["v1"], ["v1"]]))
+        #expect(try isAccused(AcknowledgedChecker(), shown: [["v1"], both], final: [["v1"], both]))
+    }
+
+    @Test func aCounterOwesTheLeastThatTheOthersShowed() throws {
+        #expect(try !isAccused(CounterChecker(), shown: [["1"], ["2"]], final: [["1"], ["1"]]))
+        #expect(try isAccused(CounterChecker(), shown: [["1"], ["2"]], final: [["0"], ["0"]]))
+    }
+
+    @Test func aRegisterOwesItsLatestValueIfAllOthersShowedIt() throws {
+        #expect(try !isAccused(LinearizabilityChecker(), shown: [["v1"], ["v1"]], final: [["v1"], ["v1"]]))
+        #expect(try isAccused(LinearizabilityChecker(), shown: [["v2"], ["v2"]], final: [["v1"], ["v1"]]))
+    }
+
+    @Test(arguments: [1, 3, 50]) func rolloutsAreReadBackAndOnlyTheyMixVersions(nodes: Int) throws {
+        var profile = profile(nodes: nodes)
+        profile.wantedKinds = [.kill, .join, .upgrade, .downgrade]
+        var generator = StoryGenerator(seed: 1)
+        for version in [ProgramVersion.old, .new, nil] {
+            for _ in 1...4 {
+                let story = generator.next(for: profile, alone: version, within: .seconds(60)).story
+                #expect(story.mixesVersions == (version == nil) && story.startsOld == (version != .new))
+                #expect(try Story(parsing: story.text(comments: [])) == story)
+            }
+        }
+    }
+
+    @Test func anOldCommandIsSplitAsByAShell() {
+        #expect(
+            OldVersion.words(in: #" sh  -c 'a "b"' c\ d "" "e\"\n""#) == ["sh", "-c", #"a "b""#, "c d", "", #"e"\n"#]
+        )
+        #expect(OldVersion.words(in: "sh 'a") == nil)
+    }
+}

@@ -32,10 +32,10 @@ private struct Script {
     }
 
     /// - Parameter steps: as they are answered. A read is asked without its value.
-    mutating func transaction(_ steps: JSONValue, isFinal: Bool = false) throws {
+    mutating func transaction(_ steps: JSONValue, node: String = "n0", isFinal: Bool = false) throws {
         let asked = (steps.array ?? []).map { $0.array?[0] == "r" ? ["r", $0.array?[1] ?? nil, nil] : $0 }
         let request = Request(operation: isFinal ? .read : .write("txn"), body: ["type": "txn", "txn": .array(asked)])
-        try call(request, [["type": "txn_ok", "txn": steps]], isFinal: isFinal)
+        try call(request, [["type": "txn_ok", "txn": steps]], node: node, isFinal: isFinal)
     }
 
     mutating func send(_ message: Int, offset: Int) throws {
@@ -182,6 +182,23 @@ private struct Script {
         try script.transaction([["r", 1, 7], ["w", 1, 8]])
         try script.transaction([["r", 1, 8], ["w", 1, 7]])
         #expect(script.workload.checker.verdict(on: Observation(script.history)) == .ambiguous(value: "7", key: "1"))
+    }
+
+    @Test(arguments: [nil, 7] as [JSONValue])
+    func aWrittenKeyKeepsAValueAtSomeNode(atOtherNode: JSONValue) throws {
+        var script = Script(.transactions)
+        try script.transaction([["w", 1, 7], ["r", 1, 7]])
+        try script.transaction([["r", 1, nil]], isFinal: true)
+        try script.transaction([["r", 1, atOtherNode]], node: "n1", isFinal: true)
+        let loss = "no node has a value at key 1, where n0 had acknowledged 7"
+        #expect(script.breach?.text == (atOtherNode == .null ? loss : nil))
+    }
+
+    @Test func readsThatFindNothingProveNothing() throws {
+        var script = Script(.transactions)
+        try script.transaction([["r", 1, nil], ["w", 1, 7]])
+        let verdict = script.workload.checker.verdict(on: Observation(script.history))
+        #expect(verdict == .unknown("no read has returned a value"))
     }
 
     private func anomaly(_ transactions: [JSONValue], final: JSONValue? = nil, _ isolation: MaelstromPlan.Isolation)

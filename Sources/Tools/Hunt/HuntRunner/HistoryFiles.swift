@@ -111,7 +111,7 @@ struct HistoryFiles {
         // A forbidden event ends a life before the nodes have settled, so its final reads prove nothing.
         let verdict =
             history.forbidden != nil
-            ? NeverChecker().verdict(on: observation) : own.breach == nil && ofWrites != .kept ? ofWrites : own
+            ? Checkers.never.verdict(on: observation) : own.breach == nil && ofWrites != .kept ? ofWrites : own
         return Judged(name: name, checker: checker, calls: history.calls.count + history.after.count, verdict: verdict)
     }
 

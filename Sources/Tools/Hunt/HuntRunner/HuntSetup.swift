@@ -108,7 +108,8 @@ struct HuntSetup {
         let command = ReadableText.onOneLine(program.command.joined(separator: " "))
         let subject = program.isBuiltIn ? "the built-in node" : command.count > 50 ? cluster.name : command
         return "hunting in \(ReadableText.count(cluster.nodes, "node")) of \(subject), with seed \(seed)\n"
-            + "the promise: \(plan.keep.promise)" + (plan.never.map { "; and \($0.checker.promise)" } ?? "")
+            + "the promise: \(plan.keep.promise)"
+            + plan.checkers.filter { $0.name == Checkers.never.name }.map { "; and \($0.promise)" }.joined()
             + (plan.legend.map { "\n\($0)" } ?? "")
     }
 }

@@ -59,6 +59,8 @@ package enum Checkers {
     /// The checkers for a saved history. Some need the bodies that only one of Maelstrom's workloads records.
     package static let all: [any Checker] =
         named + [EchoChecker(), LogChecker(), IsolationChecker(.readUncommitted), IsolationChecker(.readCommitted)]
+    /// The checker for the forbidden event in a saved history.
+    package static let never: any Checker = NeverChecker()
     /// The checker that every life has to pass last, whatever `keep` says.
     package static let afterHealing: any Checker = WritesChecker()
 }

@@ -175,7 +175,10 @@ extension HuntPlan {
         }
         never = NeverRules(in: file)
         // The last breach counts. This one cuts the wait short, so the other checkers may have looked too early.
-        if let never { furtherCheckers.append(never.checker) }
+        if let never {
+            let expressions = never.expressions.map(\.text)
+            furtherCheckers.append(NeverChecker(expressions: expressions, forbidsCrashes: never.forbidsCrashes))
+        }
     }
 
     private mutating func readFaults(_ file: ConfigSection) {

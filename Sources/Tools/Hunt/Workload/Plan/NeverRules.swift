@@ -1,6 +1,5 @@
 import Basics
 import ClusterConfig
-import HuntModel
 import Posix
 import YAML
 
@@ -50,10 +49,6 @@ package struct NeverRules {
         } catch {
             report("is not a regular expression: \(error.reason)")
         }
-    }
-
-    package var checker: NeverChecker {
-        NeverChecker(expressions: expressions.map(\.text), forbidsCrashes: forbidsCrashes)
     }
 
     /// Returns the line without its colours if it is forbidden, otherwise nil.

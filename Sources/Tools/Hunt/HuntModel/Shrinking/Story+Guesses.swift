@@ -38,7 +38,14 @@ extension Story {
             lasting.filter { $0.roles == back.roles }
         }
         let groups = singles + roundTrips + [lasting] + others.map { lasting + [$0] }
-        return [witnesses, requests].flatMap { kept in
+        // The first of many lost writes lies at the edge of a join, so it is also tried halfway to the end.
+        let later = witnesses.map { witness in
+            var moved = witness
+            let change = lasting.first { $0.kind.changesMembers && ($0.at...$0.at + $0.length).contains(witness.at) }
+            if let change { moved.at = (witness.at + change.at + change.length) / 2 }
+            return moved
+        }
+        return [later, witnesses, requests.filter(\.isAwaited), requests].flatMap { kept in
             groups.map { Story(nodes: nodes, requests: kept, faults: $0).hurried }
         }
     }

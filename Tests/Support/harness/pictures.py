@@ -10,6 +10,7 @@ from __future__ import annotations
 import base64
 import html
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -17,7 +18,7 @@ import urllib.request
 from contextlib import closing
 from pathlib import Path
 
-from cluster import REPOSITORY, Cluster
+from cluster import REPOSITORY, SUPPORT, Cluster
 from eventually import eventually
 from lesson import lesson_in, sentence, start
 from tab import PROJECTOR, Tab, tab
@@ -37,7 +38,10 @@ SPARSE = "mesh:\n  topology: partial\n  degree: 3\n"
 
 
 def main() -> None:
-    scenes = {"wave": take_wave, "mesh": take_mesh, "program": take_program, "finding": take_finding, "lesson": take_lesson}
+    scenes = {
+        "wave": take_wave, "mesh": take_mesh, "program": take_program, "finding": take_finding, "upgrade": take_upgrade,
+        "lesson": take_lesson,
+    }
     if unknown := set(sys.argv[1:]) - set(scenes):
         sys.exit(f"there is no scene {unknown.pop()}; choose from {', '.join(scenes)}")
     for name in sys.argv[1:] or scenes:
@@ -155,13 +159,26 @@ def terminal_page(screen: str) -> str:
 def take_finding(page: Tab, cluster: Cluster) -> None:
     """Plays the story that step 5 of the guide tells. A new search could find another, which the text would not fit."""
     init_example(cluster)
+    save_finding(page, cluster, "finding", "0ms kill follower-1 for 20ms\n5ms write v9 at follower-1", "node-2 lacks v9")
+
+
+def take_upgrade(page: Tab, cluster: Cluster) -> None:
+    """The finding of the guide on upgrades."""
+    shutil.copytree(SUPPORT / "programs/gossip", cluster.directory, dirs_exist_ok=True)
+    file = cluster.directory / "cluster.yaml"
+    file.write_text(file.read_text().replace("${BUG:-none}", "renames-field"))
+    steps = "version old: perl ../node.pl --old\n0ms upgrade node-1\n5ms write v7 at node-1"
+    save_finding(page, cluster, "upgrade", steps, "node-2 and node-3 lack v7")
+
+
+def save_finding(page: Tab, cluster: Cluster, name: str, steps: str, breach: str) -> None:
     (cluster.directory / "hunt").mkdir()
-    (cluster.directory / "hunt/1.story").write_text("nodes 3\n0ms kill follower-1 for 20ms\n5ms write v9 at follower-1\n")
+    (cluster.directory / "hunt/1.story").write_text(f"nodes 3\n{steps}\n")
     result = cluster.run("hunt", "again", 1)
-    assert "node-2 lacks v9" in result.stdout, result.stdout + result.stderr
+    assert breach in result.stdout, result.stdout + result.stderr
     page.open((cluster.directory / "hunt/1.html").as_uri() + "?theme=light", SIZE)
     page.rest(2)
-    save(page, "finding")
+    save(page, name)
 
 
 def take_lesson(page: Tab, cluster: Cluster) -> None:

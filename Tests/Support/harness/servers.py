@@ -172,13 +172,25 @@ PLANTED = [
         )
     ),
 ]
+#: These have no known anomaly, and have to pass.
+CONTROLS = [
+    Server("etcd-churn", ("etcd", "etcdctl"), source=REPOSITORY / "Examples/etcd", options=("--faults", "usual,join,leave")),
+    *(
+        Server(name, (old,), source=source, options=("--from", old, "--faults", "usual,downgrade"))
+        for name, source, old in (
+            ("etcd-upgrade", REPOSITORY / "Examples/etcd", INSTALLED["OLD_ETCD"]),
+            ("built-in-upgrade", SUPPORT / "programs/built-in", str(REPOSITORY / ".build/earlier/node-worker")),
+        )
+    ),
+]
 PROGRAMS = {program.name: program for program in SERVERS + PLANTED}
 
 
 def program(word: str) -> Server:
     """Returns the program with this name, or the one in FOLDER or FOLDER:BUG."""
-    if word in PROGRAMS:
-        return PROGRAMS[word]
+    for server in SERVERS + PLANTED + CONTROLS:
+        if server.name == word:
+            return server
     folder, _, bug = word.partition(":")
     if not Path(folder).is_dir():
         raise ValueError(word)

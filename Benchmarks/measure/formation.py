@@ -62,3 +62,19 @@ def status(nodes: int, runs: int) -> Figure:
             mesh.run("status", "--json")
             samples.append((time.perf_counter() - start) * 1000)
     return Figure(f"`status --json` as a whole process, {nodes} nodes", SupervisorMesh.program, "ms", tuple(samples))
+
+
+def temporary(nodes: int, runs: int) -> list[Figure]:
+    """Milliseconds of `run -- true`, and of `up` and `down`, in turns. The difference is what the temporary copy costs."""
+    ways = {"`up` and `down`": [f"up {nodes}", "down"], "`run -- true`": [f"run {nodes} -- true"]}
+    samples: dict[str, list[float]] = {what: [] for what in ways}
+    with SupervisorMesh(nodes) as mesh:
+        mesh.end()
+        for _ in range(runs):
+            for what, commands in ways.items():
+                start = time.perf_counter()
+                for command in commands:
+                    mesh.run(*command.split())
+                samples[what].append((time.perf_counter() - start) * 1000)
+        mesh.form()  # leaving the block takes the mesh down
+    return [Figure(f"{what}, {nodes} nodes", SupervisorMesh.program, "ms", tuple(samples[what])) for what in ways]

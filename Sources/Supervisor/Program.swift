@@ -1,6 +1,7 @@
 import Basics
 import Bench
 import Check
+import ClusterFiles
 import CommandKit
 import HuntRunner
 import Inspect
@@ -12,6 +13,7 @@ import Posix
 //
 //     Cluster/, Nodes/, Faults/   the verbs that change the cluster, single nodes, and links
 //     Init/, Export/, Lesson/     the verbs that write files
+//     Run/                        the verb that gives a command a temporary cluster
 //     Help/                       help texts and shell completions, both made from the verbs' declarations
 //     HiddenVerbs                 the daemon and its other processes, which run from this executable
 //
@@ -59,7 +61,8 @@ enum Program {
         }
         try verb.check(arguments)
         let deadline = try arguments.duration(.timeout, of: verb).map { start + $0 }
-        let invocation = Invocation(verb: verb, arguments: arguments, console: console, deadline: deadline)
+        var invocation = Invocation(verb: verb, arguments: arguments, console: console, deadline: deadline)
+        if !verb.worksOnProject { invocation.copyOfRun = CurrentProcess.environment()[TemporaryRoot.clusterVariable] }
         if verb.destroys { try invocation.refuseIgnoredParts() }
         try verb.run(invocation)
         return .done
@@ -97,7 +100,7 @@ extension Verb {
         ("Watch it", [.ui, .top, .logs, .events, .messages, .record, .lesson]),
         ("Work with nodes", [.send, .exec, .attach, .start, .stop, .restart, .restore]),
         ("Break it", [.kill, .pause, .resume, .partition, .link, .heal]),
-        ("Test and measure", [.checkNode, .hunt, .maelstrom, .bench, .simulate]),
+        ("Test and measure", [.runCommand, .checkNode, .hunt, .maelstrom, .bench, .simulate]),
         ("Other verbs", [.export, .completions, .help, .version]),
     ]
 
@@ -105,6 +108,11 @@ extension Verb {
         groups.flatMap(\.verbs) + [
             .daemon, .rotateLog, .syncFolders, .copyTerminal, .wire, .testInterception, .guardTerminal,
         ]
+
+    /// Whether the verb starts from the user's files, also in a command of `run`.
+    fileprivate var worksOnProject: Bool {
+        [Verb.runCommand, .hunt, .checkNode, .config, .export, .simulate, .maelstrom].contains { $0.name == name }
+    }
 
     /// Whether the verb deletes, replaces or stops something in the user's cluster.
     fileprivate var destroys: Bool {

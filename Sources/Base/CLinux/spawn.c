@@ -117,3 +117,13 @@ int linux_continue_in_background(int exit_code) {
     if (copy > 0) _exit(exit_code);
     return copy < 0 ? -1 : daemon(1, 0);
 }
+
+pid_t linux_fork(int death_signal, int adopts_orphans) {
+    pid_t parent = getpid(), child = fork();
+    if (child != 0) return child;
+    // Neither call can fail with valid arguments.
+    prctl(PR_SET_CHILD_SUBREAPER, adopts_orphans, 0, 0, 0);
+    prctl(PR_SET_PDEATHSIG, death_signal, 0, 0, 0);
+    if (getppid() != parent) raise(death_signal);
+    return 0;
+}

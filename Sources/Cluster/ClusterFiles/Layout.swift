@@ -9,7 +9,7 @@ import Posix
 //     Ownership/   tells the cluster's folders and processes from others, and returns root's files to their owner
 //     Sockets/     decides where the control socket lies
 //     Logs/        reads, follows and rotates the nodes' logs
-//     Copy/        makes the temporary copy for `hunt` and `check`
+//     Copy/        makes the temporary copy for `hunt`, `check` and `run`
 
 /// The paths of a cluster's files.
 package struct Layout: Equatable, Sendable {
@@ -63,6 +63,8 @@ package struct Layout: Equatable, Sendable {
 
     /// A file with the path of the control socket, if the directory's file system has no sockets.
     var socketNotePath: String { "\(stateFolder)/control.path" }
+    /// The folder in which `run` keeps the logs of failures.
+    package static let failedRunsName = "failed-runs"
     /// The hidden verb that runs the wire process.
     package static let wireVerb = "wire"
 

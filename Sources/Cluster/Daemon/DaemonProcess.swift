@@ -83,8 +83,9 @@ private struct RunningDaemon {
     init(_ layout: Layout, isForStopping: Bool) throws(APIError) {
         var record = try StateMigration(layout: layout).load()
         var setup = isForStopping ? try ClusterSetup.forStopping(layout) : try ClusterSetup.load(layout)
-        // A temporary copy has a loopback of its own, so its addresses are in nobody's way.
-        let needsHosts = setup.plan.hosts == .separate && setup.canStart && (try? TemporaryRoot(around: layout)) == nil
+        // The copy of `hunt` or `check` has a loopback of its own, so its addresses are in nobody's way.
+        let needsHosts =
+            setup.plan.hosts == .separate && setup.canStart && (try? TemporaryRoot(around: layout))?.isForRun != false
         hosts = needsHosts ? try HostClaim(layout, recorded: record?.hosts) : nil
         setup.plan.hostBlock = hosts?.block ?? record?.hosts ?? setup.plan.hostBlock
         let need = record.map { DescriptorNeed($0.nodes.count, of: setup.plan) }

@@ -157,7 +157,7 @@ enum Up {
     }
 
     /// Throws if the directory is the folder of a node that the user has written, and not that of a cluster.
-    private static func refuseNodeFolder(_ layout: Layout) throws(Failure) {
+    static func refuseNodeFolder(_ layout: Layout) throws(Failure) {
         guard OriginalNode.isNodeFolder(layout), let slash = layout.directory.lastIndex(of: "/") else { return }
         throw Failure(
             .failed,

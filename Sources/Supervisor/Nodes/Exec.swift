@@ -1,3 +1,4 @@
+import ClusterFiles
 import CommandKit
 import ControlAPI
 import Posix
@@ -44,7 +45,8 @@ enum Exec {
             environment: node.variables,
             workingDirectory: node.directory
         )
-        let view = NodeView(of: name, in: try client.status(), syncs: syncObserver(invocation, in: node.directory))
+        let syncs = syncObserver(invocation, in: node.directory)
+        let view = NodeView(of: name, in: try client.status(), try reporting(copy(at: client.layout)), syncs: syncs)
         let error: SpawnError
         switch try reporting(view?.run(request)) {
         case .success(let code): CurrentProcess.exit(code)
@@ -61,9 +63,13 @@ enum Exec {
         case nil: error = request.replaceCurrentProcess()
         }
         invocation.console.report(Failure(.failed, "cannot run the command in \(name): \(error)"))
-        // The exit codes of a shell (POSIX, "2.8.2 Exit Status for Commands").
-        if case .commandNotFound = error { CurrentProcess.exit(127) }
-        CurrentProcess.exit(126)
+        CurrentProcess.exit(error.exitCode)
+    }
+
+    /// Returns the loopback of a temporary copy; nil if the cluster uses the machine's.
+    private static func copy(at layout: Layout) throws(SystemCallError) -> Loopback.Copy? {
+        guard let root = try TemporaryRoot(around: layout) else { return nil }
+        return Loopback.Copy(in: try Enclosure(describedIn: root.path), directory: layout.directory)
     }
 
     /// Returns nil if the cluster has no power cuts. Reporting a sync of the folder tests that, and changes nothing.

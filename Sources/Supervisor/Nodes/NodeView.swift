@@ -9,7 +9,8 @@ import WireCalls
 /// Runs a command with the network of a node that has a host of its own: `localhost` is that node, and the names of the
 /// others resolve. Without this, `exec 1 redis-cli` would talk to the machine's own Redis.
 ///
-/// In a cluster with power cuts, the view also passes on the command's syncs.
+/// In the copy of `run`, the view translates ports as for the nodes. In a cluster with power cuts, it also passes on
+/// the command's syncs.
 struct NodeView {
     private let node: Int
     private let book: AddressBook
@@ -18,13 +19,14 @@ struct NodeView {
     var hasOwnHost: Bool { !book.loopback.isPlain }
 
     /// Returns nil if none of the command's calls has to be intercepted.
-    init?(of name: String, in status: ClusterStatus, syncs: CommandCalls.SyncObserver?) {
+    init?(of name: String, in status: ClusterStatus, _ copy: Loopback.Copy?, syncs: CommandCalls.SyncObserver?) {
         guard let own = status.nodes.first(where: { $0.name == name }) else { return nil }
         node = own.number
         self.syncs = syncs
-        guard case .ipv4(let address, _) = SocketAddress(literal: own.host, port: 0) else {
-            if syncs == nil { return nil }
-            book = AddressBook(Loopback())
+        guard let host = SocketAddress(literal: own.host, port: 0), !host.isLocalhost, case .ipv4(let address, _) = host
+        else {
+            if syncs == nil, copy == nil { return nil }
+            book = AddressBook(Loopback(copy: copy))
             return
         }
         book = AddressBook(Loopback(hosts: HostBlock(base: address)))

@@ -36,6 +36,13 @@ package enum UI {
     /// Returns the URL with its key, or throws why the cluster has no page.
     package static func url(of address: PageAddress, _ layout: Layout) throws(Failure) -> String {
         guard let url = address.url else {
+            if layout.directory == CurrentProcess.environment()[TemporaryRoot.clusterVariable] {
+                throw Failure(
+                    .failed,
+                    "the cluster of `run` has no live page",
+                    advice: "Save one with: supervisor record run.html"
+                )
+            }
             throw Failure(
                 .failed,
                 "this cluster has no page: \(address.note ?? "")",

@@ -30,6 +30,11 @@ import Testing
         }
     }
 
+    @Test func theOptionsOfRunEndAtItsCommand() throws {
+        #expect(try parse("run", "5", "-q", "--", "ls", "-q").arguments.operands == ["5", "ls", "-q"])
+        #expect(try parse("run", "npm", "--", "-q").arguments.operands == ["npm", "--", "-q"])
+    }
+
     @Test func valuesComeInFourSpellings() throws {
         #expect(try parse("logs", "-n", "5").arguments[Logs.lines] == "5")
         #expect(try parse("logs", "-n5").arguments[Logs.lines] == "5")

@@ -28,6 +28,9 @@ int linux_tcp_user(const struct sockaddr *own, const struct sockaddr *other, uid
 /// Exits with this code, and returns 0 in a copy of the process that has no terminal and no standard streams; or -1 and errno.
 int linux_continue_in_background(int exit_code);
 
+/// fork(2), with a child that gets a signal when its parent exits, and that may be a subreaper (prctl(2)).
+pid_t linux_fork(int death_signal, int adopts_orphans);
+
 /// SIOCOUTQ: the bytes of a stream socket that its peer has not acknowledged, or -1 and errno.
 int linux_unacknowledged_bytes(int socket);
 

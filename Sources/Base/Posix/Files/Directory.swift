@@ -17,7 +17,12 @@ package enum Directory {
         while parent.last == "/" { parent.removeLast() }
         guard !parent.isEmpty, try FileInfo.ifExists(at: String(parent)) == nil else { return }
         try createParents(of: String(parent))
-        try create(String(parent))
+        do {
+            try create(String(parent))
+        } catch {
+            // Another process may have been faster.
+            guard error.isExistingPath else { throw error }
+        }
     }
 
     /// Returns the path of an entry, without a double slash in the root folder.

@@ -142,6 +142,11 @@ extension SpawnRequest {
         }
     }
 
+    /// Throws if the command is missing or may not be executed.
+    package func checkExecutable() throws(SpawnError) {
+        _ = try ExecutableSearch(workingDirectory: absoluteWorkingDirectory(), environment: environment).find(command)
+    }
+
     private var variables: [String] { environment.map { "\($0.key)=\($0.value)" }.sorted() }
 
     private struct StartedProcess: ~Copyable {
@@ -286,6 +291,9 @@ package enum SpawnError: Error, Equatable, Sendable {
     case invalidText(String)
     /// Another system call failed.
     case system(SystemCallError)
+
+    /// The exit code of a shell for this error (POSIX, "2.8.2 Exit Status for Commands").
+    package var exitCode: Int32 { if case .commandNotFound = self { 127 } else { 126 } }
 
     fileprivate init(_ error: SystemCallError, starting executable: String) {
         self =

@@ -30,13 +30,19 @@ extension CopyContents {
         items.removeAll { vanished.contains($0.path) }
     }
 
-    /// Creates everything below `target`, with the files of a snapshot.
-    package func write(to target: String, from snapshot: String) throws(SystemCallError) {
+    /// Creates everything below `target`, with the files of a snapshot, or else the user's.
+    package func write(to target: String, from snapshot: String?) throws(SystemCallError) {
         try createAncestors(in: target, linkingSiblings: true)
         for (path, item) in items {
             switch item {
             case .folder: try Directory.create(target + path, mode: 0o700)
-            case .file: try File.copy(snapshot + path, to: target + path)
+            case .file:
+                do {
+                    try File.copy((snapshot ?? "") + path, to: target + path)
+                } catch let error where error.isNoSuchPath && snapshot == nil {
+                    // The user's programs may delete a file at any time.
+                    continue
+                }
             case .link(let destination): try Directory.createLink(target + path, to: destination)
             }
         }

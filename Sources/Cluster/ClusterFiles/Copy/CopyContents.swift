@@ -210,8 +210,8 @@ package struct CopyContents: Sendable {
         items.append((path, .link(to: up + "." + target)))
     }
 
-    /// Whether a name in the cluster's directory is that of a node's folder, or of the daemon's.
+    /// Whether a name in the cluster's directory is that of a node's folder, the daemon's, or that of failed runs.
     static func isClustersOwn(_ name: String) -> Bool {
-        name == ".supervisor" || NodeName.number(ofName: name) != nil
+        name == ".supervisor" || name == Layout.failedRunsName || NodeName.number(ofName: name) != nil
     }
 }

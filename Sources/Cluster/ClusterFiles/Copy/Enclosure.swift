@@ -2,7 +2,7 @@ import ControlAPI
 import JSON
 import Posix
 
-// `hunt` and `check` run the user's program in a copy, which must neither change the original nor outlive the command.
+// `hunt`, `check` and `run` start the program in a copy, which must neither change the original nor outlive the command.
 //
 //     CopyContents   decides which of the user's files are copied, and which are only linked; UserData knows their kinds
 //     Enclosure      starts each process of the copy behind a write barrier, with paths that lead into the copy
@@ -12,7 +12,7 @@ import Posix
 // A temporary folder holds it all. `mesh/home/ada/raft` in it is the copy of /home/ada/raft, and `snapshot/home/ada/raft`
 // has the same files, which nothing changes.
 
-/// Keeps the processes of a copy from writing to the user's files. `hunt` or `check` creates the enclosure and saves
+/// Keeps the processes of a copy from writing to the user's files. The command creates the enclosure and saves
 /// its description; the copy's daemon builds the same enclosure from that file.
 package struct Enclosure: Sendable {
     private static let fileName = "enclosure.json"

@@ -5,6 +5,9 @@ import Posix
 /// A command that is killed cannot clean up. So a file in the folder names its process, and the daemon watches that. If
 /// the command is killed before it has started the daemon, the next such command deletes the folder.
 package struct TemporaryRoot {
+    /// The variable in which `run` passes the directory of its cluster to other verbs.
+    package static let clusterVariable = "SUPERVISOR_CLUSTER"
+
     private static let prefix = "supervisor-"
     private static let ownerFile = ".supervisor-owner"
     /// A link whose target is the command's ``namespace``. It exists until a daemon looks after the folder.
@@ -16,6 +19,14 @@ package struct TemporaryRoot {
     }
 
     package let path: String
+
+    /// Whether the cluster is that of `run`, whose clients are the user's programs.
+    package var isForRun: Bool { isFor("run") }
+
+    /// Whether nodes get their stop signal, so that they can write a profile or their coverage. Others are killed.
+    package var stopsGracefully: Bool { isForRun || isFor("maelstrom") }
+
+    private func isFor(_ purpose: String) -> Bool { File.split(path).name.hasPrefix("\(Self.prefix)\(purpose)-") }
 
     /// Creates a folder in TMPDIR that belongs to this process.
     package init(for purpose: String) throws(SystemCallError) {

@@ -34,6 +34,9 @@ package struct SocketPlace {
     /// The control socket, as seen from the folder of a node.
     package var pathInNodes: String { controlPath(from: "../.supervisor") ?? layout.socketPath }
 
+    /// An absolute path of the control socket that is short enough to connect to, if there is one.
+    package var pathForClients: String { ownOutsidePath ?? layout.socketPath }
+
     /// The socket of the wire process, absolute or relative to the cluster's directory.
     package var wirePath: String { noted.map { $0.dropLast("sock".count) + "wire" } ?? ".supervisor/wire.sock" }
 

@@ -119,6 +119,9 @@ final class Cluster {
         pageCache = follows ? PageCache(layout, within: copy?.root.path ?? layout.directory, loop) : nil
     }
 
+    /// Whether this is a copy that a hunt or a check drives, and not the user's own command.
+    var hasLives: Bool { copy?.root.isForRun == false }
+
     /// Returns the node with this name or number.
     func node(_ name: String) -> Node? {
         guard let number = NodeName.number(in: name) else { return nil }
@@ -184,6 +187,8 @@ final class Cluster {
         events.record(.supervisor, message: "the supervisor is running")
         logRotator.startWatching(layout.daemonLogPath)
         if setup.canStart { DaemonLog.noting(folderWatch.begin) }
+        // The page of a failed `run` needs the messages, which built-in nodes report only while there is a reader.
+        if copy?.root.isForRun == true { messages.readerJoined(rate: .max) {} }
     }
 
     /// Reports a problem of the whole cluster, as an event and in the daemon's log.

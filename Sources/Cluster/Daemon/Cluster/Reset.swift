@@ -32,7 +32,7 @@ struct Reset {
         try checkFolders()
         let template = try cluster.currentTemplate()
         cluster.isResetting = true
-        cluster.options = cluster.copy == nil ? .standard : .hunt
+        cluster.options = cluster.hasLives ? .hunt : .standard
         cluster.interception.nodes.allowsSlowDisks = allowsSlowDisks
         guard cluster.hooks.initHook.isAwaited else { return stop(beforeRenewingFrom: template) }
         // A hunt resets its copy right after it has made it. The hook `init` is to run once, so it is not interrupted.
@@ -51,7 +51,7 @@ struct Reset {
             node.disk.reset()
             node.handle { $0.stopRequested(at: cluster.loop.now) }
             // In a copy, TemporaryCopy turns the stop signal into a kill unless the node needs it.
-            if cluster.copy == nil { node.handle { $0.killRequested(at: cluster.loop.now) } }
+            if !cluster.hasLives { node.handle { $0.killRequested(at: cluster.loop.now) } }
         }
         let limit = Self.timeout + cluster.setup.plan.lifecycle.stop.timeout
         wait(limit, for: { cluster.nodes.allSatisfy(\.lifecycle.isAtRest) }) {

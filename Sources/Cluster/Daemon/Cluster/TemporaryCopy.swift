@@ -9,11 +9,13 @@ import Posix
 /// The daemon kills the nodes of a copy, because a graceful stop would slow each life. Shared memory outlives a killed
 /// process, so this class records which objects a node holds, and removes them after the kill. If a new object has no
 /// known holder, the node gets its stop signal instead and can remove the object itself.
+///
+/// The copies of `run` and `maelstrom test` have only one life, so their nodes always get the stop signal.
 final class TemporaryCopy {
     let root: TemporaryRoot
     let enclosure: Enclosure
     var otherCommand: OtherCommand?
-    private var baseline: CopyBaseline
+    private var baseline: CopyBaseline?
     /// The shared memory that was there when the life began.
     private var foreign = SharedMemory.all()
     /// The newer shared memory that nodes held when they were killed.
@@ -28,7 +30,7 @@ final class TemporaryCopy {
         guard let root = try TemporaryRoot(around: layout) else { return nil }
         self.root = root
         enclosure = try Enclosure(describedIn: root.path)
-        baseline = try CopyBaseline(of: enclosure, layout)
+        baseline = root.isForRun ? nil : try CopyBaseline(of: enclosure, layout)
     }
 
     /// Returns the signal that the processes of a node get instead of `signal`.
@@ -36,8 +38,9 @@ final class TemporaryCopy {
         if signal == .pause || signal == .resume { return signal }
         if signal == .kill, asked.contains(leader) { ignoresSignal = true }
         let new = SharedMemory.all().subtracting(foreign)
-        if new.isEmpty { return .kill }
+        if new.isEmpty { return root.stopsGracefully ? signal : .kill }
         held.formUnion(SharedMemory.held(among: new, by: ProcessTree.members(under: leader)))
+        if root.stopsGracefully { return signal }
         if signal == .kill || ignoresSignal || new.isSubset(of: held) { return .kill }
         asked.insert(leader)
         return signal
@@ -51,12 +54,12 @@ final class TemporaryCopy {
 
     /// Lets what the hook `init` has written outside the nodes' folders, such as a common certificate, outlast each life.
     func keepChanges() throws(SystemCallError) {
-        try baseline.keepChanges(copyingTo: "\(root.path)/initialised")
+        try baseline?.keepChanges(copyingTo: "\(root.path)/initialised")
     }
 
     /// Undoes what a life has left outside the nodes' folders. No process of the copy may run.
     func restore() throws(SystemCallError) {
         try removeSharedMemory()
-        try baseline.restore()
+        try baseline?.restore()
     }
 }

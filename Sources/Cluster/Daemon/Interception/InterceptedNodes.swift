@@ -38,7 +38,7 @@ final class InterceptedNodes {
     /// Whether the daemon intercepts the syncs of new processes. Interception lets a signal interrupt `fsync`, so a
     /// temporary copy enables it only when a reset asks for it.
     var interceptsSyncs: Bool {
-        cluster.pageCache != nil || cluster.setup.plan.wire == .all && allowsSlowDisks ?? (cluster.copy == nil)
+        cluster.pageCache != nil || cluster.setup.plan.wire == .all && allowsSlowDisks ?? !cluster.hasLives
     }
 
     /// Spawns a node's process with the filter on its system calls.

@@ -26,6 +26,7 @@ extension Node {
         status.address = settings.isPublic ? settings.address : nil
         for port in settings.namedPorts { status.ports[port.name] = port.port }
         driver.describe(in: &status)
+        if cluster.copy?.root.isForRun == true { useActualAddresses(in: &status) }
         if settings.awaitsID, lifecycle.state == .starting, process == nil {
             status.reason = "waits for the hook `init`"
         }
@@ -43,6 +44,23 @@ extension Node {
         status.cpuSeconds = livePID.flatMap { cluster.census.processorTime(of: name, $0) }?.seconds
         status.memoryBytes = livePID == nil ? nil : memory?.bytes
         return status
+    }
+
+    /// Replaces host and ports by those that a client dials whose calls are not intercepted.
+    private func useActualAddresses(in status: inout NodeStatus) {
+        func addresses(_ port: Int) -> [SocketAddress] {
+            cluster.loopback.actualAddresses(of: number, port: UInt16(clamping: port))
+        }
+        func actual(_ port: Int) -> Int { addresses(port).first?.port.map(Int.init) ?? port }
+        // Some clients try only one address of `localhost`, and a program may listen only on the other.
+        let candidates = addresses(settings.port)
+        let served = candidates.first { (try? TCPSocket.inode(serving: $0, .tcp)) != nil }
+        status.host = (served ?? candidates.first)?.host ?? status.host
+        status.port = actual(settings.port)
+        status.ports = status.ports.mapValues(actual)
+        if settings.isPublic, status.port != settings.port {
+            status.address = "\(settings.usesWebSocket ? "ws" : "http")://\(status.host):\(status.port)"
+        }
     }
 
     /// Why the node has failed; nil if it has not.

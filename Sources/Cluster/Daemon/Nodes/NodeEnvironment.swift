@@ -9,7 +9,7 @@ struct NodeEnvironment {
         "PORT", "BIND", "ADVERTISE", "KNOWN_PEERS", "PUBLIC", "WEBSOCKET", "TOPOLOGY", "DEGREE", "DURABILITY",
         "NODE_ID",
         "MY_PUBLIC_KEY", "LOG_LEVEL", "ALLOWED_ORIGINS", "ALLOWED_HOSTS", "SUPERVISOR_SOCKET", "SUPERVISOR_FAULTS",
-        ProcessMarker.variable,
+        ProcessMarker.variable, TemporaryRoot.clusterVariable,
     ]
 
     /// What a node's driver contributes.

@@ -29,7 +29,7 @@ package struct ArgumentParser {
                 for operand in rest { try parser.takeOperand(operand) }
                 break
             }
-            if parser.hasReachedCommand {
+            if parser.beginsCommand(word) {
                 parser.arguments.operands += [word] + rest
                 break
             }
@@ -63,7 +63,11 @@ package struct ArgumentParser {
         }
     }
 
-    private var hasReachedCommand: Bool { verb?.takesCommand == true && !arguments.operands.isEmpty }
+    private func beginsCommand(_ word: String) -> Bool {
+        guard let verb, verb.takesCommand else { return false }
+        guard verb.takesCountAndCommand else { return !arguments.operands.isEmpty }
+        return Int(word) == nil && word.first.map(Self.dashes.contains) != true
+    }
 
     private mutating func takeOperand(_ word: String) throws(Failure) {
         if verb == nil {

@@ -10,6 +10,8 @@ package struct Invocation: Sendable {
     package let console: Console
     /// When the whole command times out; nil without `--timeout`.
     package var deadline: Instant?
+    /// The directory of the temporary cluster, if a command of `run` has started this process.
+    package var copyOfRun: String?
 
     package init(verb: Verb, arguments: ParsedArguments, console: Console, deadline: Instant? = nil) {
         self.verb = verb
@@ -30,15 +32,28 @@ package struct Invocation: Sendable {
     /// Whether standard output gets JSON instead of text.
     package var wantsJSON: Bool { arguments.has(.json) }
 
-    /// Returns the paths of the cluster that the user means: in the directory, or next to it.
+    /// Returns the paths of the cluster that the user means: that of `run`, or else the one in or next to the directory.
     package func layout() throws(Failure) -> Layout {
-        ClusterSearch(from: try exactLayout()).layout(looksDown: !arguments.has(.directory))
+        if let copyOfRun, !copyOfRun.isEmpty, !arguments.has(.directory) {
+            // Falling back to the working directory would let a late `down` hit the user's own cluster.
+            guard let directory = try? Directory.canonicalPath(copyOfRun) else {
+                throw Failure(
+                    .noCluster,
+                    "the temporary cluster in \(copyOfRun) is gone",
+                    advice: "Name another with -C DIR, or unset \(TemporaryRoot.clusterVariable)"
+                )
+            }
+            return Layout(directory: directory)
+        }
+        return ClusterSearch(from: try exactLayout()).layout(looksDown: !arguments.has(.directory))
     }
 
     /// Returns ``layout()``, and tells the user if the cluster is in another directory.
     package func announcedLayout() throws(Failure) -> Layout {
         let found = try layout()
-        if found != (try exactLayout()) { console.note("using the cluster in \(found.directory)") }
+        if found.directory != copyOfRun, found != (try exactLayout()) {
+            console.note("using the cluster in \(found.directory)")
+        }
         return found
     }
 

@@ -60,6 +60,9 @@ package struct Verb: Sendable {
     /// Whether the words after the first operand are a command, whose options are not ours.
     package var takesCommand: Bool { operands.hasSuffix("COMMAND…") }
 
+    /// Whether that first operand is a number, which may be missing.
+    var takesCountAndCommand: Bool { takesCommand && operands.hasPrefix("[N]") }
+
     /// The words that may stand as the first operand, such as `again`. Placeholders are in capitals.
     package var literalOperands: [String] {
         operands.split { !$0.isLetter && $0 != "." }.filter { $0.allSatisfy(\.isLowercase) }.map(String.init)
@@ -87,7 +90,7 @@ package struct Verb: Sendable {
         "dashboard": "ui", "delay": "link", "delete": "remove", "destroy": "down", "exit": "down", "fix": "heal",
         "freeze": "pause", "info": "status", "inspect": "status", "isolate": "partition", "launch": "up",
         "list": "status", "ls": "status", "nodes": "status", "open": "ui", "quit": "down", "reload": "restart",
-        "repair": "heal", "run": "up", "scale": "up", "show": "status", "shutdown": "down", "split": "partition",
+        "repair": "heal", "scale": "up", "show": "status", "shutdown": "down", "split": "partition",
         "sh": "exec", "shell": "exec", "ssh": "exec", "submit": "send", "suspend": "pause", "tail": "logs",
         "unpause": "resume", "watch": "top",
         // Faults of the hunt.

@@ -7,10 +7,12 @@ package final class PortClaim {
     package private(set) var basePort = 0
     private var blocks: [PortBlock] = []
 
-    /// Finds a base port with which all ports of the plan's nodes are free.
-    package convenience init(for plan: ClusterPlan) throws(Failure) {
-        let ports = (1...plan.nodes).map(plan.node).flatMap { [$0.port] + $0.namedPorts.map(\.port) }
-        try self.init(offsets: ports.map { $0 - plan.basePort })
+    /// Finds a base port that is free, as are all ports of the plan's nodes with it.
+    ///
+    /// - Parameter spare: for how many further nodes there have to be ports.
+    package convenience init(for plan: ClusterPlan, spare: Int = 0) throws(Failure) {
+        let ports = (1...plan.nodes + spare).map(plan.node).flatMap { [$0.port] + $0.namedPorts.map(\.port) }
+        try self.init(offsets: [0] + ports.map { $0 - plan.basePort })
     }
 
     /// Finds a base port from which the ports at these distances are free.

@@ -21,7 +21,7 @@ extension TemporaryMesh {
             "\($0) is outside the cluster's directory, so the program uses the real one; "
                 + "if it writes there, add: --copy \(ReadableText.forShell($0))"
         }
-        guard enclosure.barrier == nil else { return outside }
+        guard enclosure.barrier == nil, !contents.originals.isEmpty else { return outside }
         let linked = contents.linked.isEmpty ? "" : ", or to \(ReadableText.few(contents.linked)), which is not copied,"
         return outside + [
             "your files are not protected: this system offers neither mount namespaces nor the Landlock of Linux 5.19\n"

@@ -11,7 +11,7 @@ import WireCalls
 /// A mesh in a temporary directory, to try a program without touching the user's cluster.
 /// ``Enclosure`` has the map of the parts that keep it apart.
 package struct TemporaryMesh {
-    private enum Purpose: String { case check, hunt, maelstrom }
+    private enum Purpose: String { case check, hunt, maelstrom, run }
 
     /// The first node's port and known peers in the user's own cluster.
     package struct Original: Equatable, Sendable {
@@ -22,6 +22,8 @@ package struct TemporaryMesh {
 
     /// How many nodes `check` runs.
     package static let nodeCount = 3
+    /// For how many nodes that its command may add `run` claims free ports.
+    private static let spareNodes = 16
     private static let maxAttempts = 200
     private static let pauseInMicroseconds: UInt32 = 5_000
     private static let knownPeersFile = "known-peers.json"
@@ -40,6 +42,8 @@ package struct TemporaryMesh {
     package let loopback: Loopback
     /// Why the copy has no loopback of its own, and so has moved to free ports; nil if it has one.
     package let obstacle: String?
+    /// Whether the nodes' sockets are at other ports than the nodes believe.
+    package private(set) var translatesPorts = false
     /// The user's files that the directory has.
     private(set) var contents: CopyContents
     package private(set) var original: Original
@@ -91,6 +95,21 @@ package struct TemporaryMesh {
         try self.init(own, .hunt, from: plan, in: layout, contents, snapshot: first?.enclosure.snapshot)
     }
 
+    /// Creates the directory for `run`: the user's cluster with all its policies, but without its pools.
+    ///
+    /// - Parameter onFreePorts: whether the user says that the program takes all ports from cluster.yaml.
+    package init(forCommand plan: ClusterPlan, in layout: Layout, copyingWhole wholes: [String], onFreePorts: Bool)
+        throws(Failure)
+    {
+        // Built-in nodes read only their own folders, so a large project costs them nothing.
+        let needsFiles = plan.runsOwnPrograms || !plan.commands.isEmpty || !wholes.isEmpty
+        let room = try Self.room(forCopies: 1)
+        let contents =
+            needsFiles
+            ? CopyContents(of: layout, plan, copyingWhole: wholes, into: room) : CopyContents(nothingOf: layout)
+        try self.init(plan, .run, from: plan, in: layout, contents, onFreePorts: onFreePorts || Self.canMove(plan))
+    }
+
     /// Creates the directory for a plan that needs none of the user's files, and no interception; nothing runs in it yet.
     package init(running plan: ClusterPlan) throws(Failure) {
         (purpose, obstacle, loopback, ports) = (.maelstrom, nil, Loopback(), try PortClaim(for: plan))
@@ -117,7 +136,8 @@ package struct TemporaryMesh {
         from plan: ClusterPlan,
         in layout: Layout,
         _ contents: CopyContents,
-        snapshot: String? = nil
+        snapshot: String? = nil,
+        onFreePorts: Bool = false
     ) throws(Failure) {
         self.purpose = purpose
         self.contents = contents
@@ -126,10 +146,15 @@ package struct TemporaryMesh {
             throw Failure(.configuration, "`hosts: separate` needs the wire, which cannot run here: \(obstacle)")
         }
         var own = own
-        // A copy that cannot translate ports ignores fixed ones, which would collide with the cluster and other copies.
-        if obstacle != nil { for number in own.overrides.keys { own.overrides[number]?.port = nil } }
-        ports = try obstacle == nil ? PortClaim(offsets: [0]) : PortClaim(for: own)
-        let closedPort = obstacle == nil ? UInt16(ports.basePort) : nil
+        let moves = obstacle != nil || onFreePorts && plan.hosts == .shared
+        // Separate hosts of `run` get addresses of their own from the daemon, so any client can use their real ports.
+        let hasLoopback = obstacle == nil && (purpose != .run || plan.hosts == .shared)
+        translatesPorts = hasLoopback && !moves
+        // A copy on free ports ignores fixed ones, which would collide with the cluster and other copies.
+        if moves { for number in own.overrides.keys { own.overrides[number]?.port = nil } }
+        let spare = purpose == .run && moves ? Self.spareNodes : 0
+        ports = try moves ? PortClaim(for: own, spare: spare) : PortClaim(offsets: [0])
+        let closedPort = hasLoopback ? UInt16(ports.basePort) : nil
         let root = try reporting(TemporaryRoot(for: purpose.rawValue))
         self.root = root
         do {
@@ -141,15 +166,18 @@ package struct TemporaryMesh {
         self.layout = Layout(directory: enclosure.mirror + (layout.directory == "/" ? "" : layout.directory))
         // Name the template node-1 if it is the user's own node, because that name decides whether symbolic links stay
         // links.
-        let template = "\(root.path)/\(plan.original == nil ? "template" : "node-1")"
-        self.plan = Self.plan(for: own, basePort: obstacle == nil ? own.basePort : ports.basePort, template: template)
+        own.template = "\(root.path)/\(plan.original == nil ? "template" : "node-1")"
+        own.pagePort = nil
+        if moves { own.basePort = ports.basePort }
+        self.plan = purpose == .run ? own : Self.restartingAtOnce(own)
         loopback = Loopback(
             hosts: own.separateHosts,
             copy: Loopback.Copy(in: enclosure, directory: self.layout.directory)
         )
         original = Original(port: plan.node(1).port, knownPeers: nil)
         do {
-            try reporting(loopback.reserve((1...own.nodes).flatMap { own.node($0).listeningPorts }))
+            let listening = (1...own.nodes + spare).flatMap { own.node($0).listeningPorts }
+            try reporting(moves ? loopback.keep(Set(listening)) : loopback.reserve(listening))
             try copyFiles(of: layout, like: snapshot)
             try reporting(File.create(self.layout.configFile, with: Array(self.plan.yaml.utf8)))
             try copyTemplate(of: plan, in: layout)
@@ -195,12 +223,18 @@ package struct TemporaryMesh {
 
     // MARK: The plan
 
-    /// Returns the plan with a base port and no page, and with nodes that are restarted at once when they crash.
-    private static func plan(for plan: ClusterPlan, basePort: Int, template: String) -> ClusterPlan {
+    /// Returns whether the plan shows that its nodes work on any ports: it tells them those of their peers, and spells
+    /// out none. Free ports serve outside clients better than translated ones, because redirects lead to the copy.
+    private static func canMove(_ plan: ClusterPlan) -> Bool {
+        let words = plan.lists.values.flatMap { $0.each.split { !$0.isLetter } }
+        let numbers = Set(plan.yaml.split { !$0.isNumber }.compactMap { Int($0) })
+        return (!plan.runsOwnPrograms || words.contains("port") || words.contains("address"))
+            && numbers.isDisjoint(with: (1...plan.nodes).flatMap { plan.node($0).listeningPorts })
+    }
+
+    /// Returns the plan with nodes that are restarted at once when they crash.
+    private static func restartingAtOnce(_ plan: ClusterPlan) -> ClusterPlan {
         var own = plan
-        own.basePort = basePort
-        own.pagePort = nil
-        own.template = template
         own.lifecycle.restart = .always
         own.lifecycle.backoff = Backoff(initial: .milliseconds(20), factor: 1, max: .milliseconds(100))
         own.lifecycle.limit = IntensityLimit(count: 1_000, within: .seconds(1))
@@ -211,8 +245,10 @@ package struct TemporaryMesh {
 
     private mutating func copyFiles(of user: Layout, like snapshot: String?) throws(Failure) {
         do {
-            try contents.takeSnapshot(in: enclosure.snapshot, like: snapshot)
-            try contents.write(to: enclosure.mirror, from: enclosure.snapshot)
+            // `run` never puts the files back, so it needs no snapshot.
+            if purpose != .run { try contents.takeSnapshot(in: enclosure.snapshot, like: snapshot) }
+            try contents.write(to: enclosure.mirror, from: purpose == .run ? nil : enclosure.snapshot)
+            try Directory.createParents(of: layout.configFile)
         } catch {
             let advice = error.isDiskFull ? "Make room, or name a folder on another disk in TMPDIR" : nil
             throw Failure(.failed, "cannot copy \(user.directory): \(error)", advice: advice)
@@ -225,7 +261,7 @@ package struct TemporaryMesh {
         let source = user.path(of: plan.template)
         var knownPeers: [UInt8]?
         // `check` starts the first node alone, for which a template would name no peers.
-        let rendersPeers = purpose == .hunt
+        let rendersPeers = purpose != .check
         let isMissing = try reporting(FileInfo.ifExists(at: source, followingLinks: true)) == nil
         if isMissing, plan.template == ClusterPlan.noTemplate { return }
         if isMissing, plan.template == ClusterPlan().template {
@@ -247,7 +283,7 @@ package struct TemporaryMesh {
             if plan.original != nil, names.contains("transactions.json") {
                 switch purpose {
                 case .check: try copyWholePool(from: source)
-                case .hunt, .maelstrom:
+                case .hunt, .maelstrom, .run:
                     try reporting(File.replace("\(self.plan.template)/transactions.json", with: Array("[]".utf8)))
                 }
             }

@@ -72,6 +72,11 @@ package struct Loopback: Equatable {
         for port in ports { _ = try copy?.ports.assign(UInt16(clamping: port), forGood: true) }
     }
 
+    /// Exempts ports of a copy from translation. The caller has claimed them on the machine.
+    package func keep(_ ports: Set<Int>) throws(SystemCallError) {
+        for port in ports { try copy?.ports.keep(UInt16(clamping: port)) }
+    }
+
     /// Returns where a program from outside finds a port, in the order in which it should try.
     ///
     /// - Parameter node: nil for a port of `localhost` that belongs to no node.

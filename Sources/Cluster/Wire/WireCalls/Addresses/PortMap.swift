@@ -46,6 +46,11 @@ final class PortMap {
         return free
     }
 
+    /// Lets a port that the caller has claimed on the machine stand for itself.
+    func keep(_ port: UInt16) throws(SystemCallError) {
+        for link in [entry(actual: port), entry(port: port)] { try Directory.createLink(link, to: String(port)) }
+    }
+
     private func releaseClosedPort() throws(SystemCallError) -> UInt16? {
         // The newest ports are spared, because a program may have closed its socket only to bind it again.
         guard let index = reusable.dropLast(PortBlock.size).firstIndex(where: { PortBlock.isFree($0.actual) }) else {

@@ -1,0 +1,141 @@
+import Basics
+import CLinux
+import Glibc
+
+/// Runs a command in the foreground, so that none of its processes outlives it or this process.
+///
+/// A process that gets SIGKILL cannot clean up, and a parent-death signal reaches only a direct child. So a *guard* stands
+/// between the two:
+///
+///     this process   waits, and forwards signals
+///       guard        adopts the command's orphans, and ends them when the command or this process has exited
+///         command    has the process group, the descriptors and the ignored signals that it would get from a shell
+///
+/// This process must have only one thread.
+package struct GuardedCommand {
+    package struct Outcome {
+        /// As a shell reports it: 128 plus the number of a signal that has ended the command.
+        package var code: Int32
+        /// Whether the user has pressed Ctrl-C.
+        package var wasInterrupted = false
+    }
+
+    private static let forwarded = [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2]
+    /// How long the remaining processes have between SIGTERM and SIGKILL.
+    private static let stopTimeout: Duration = .seconds(2)
+    /// How long the guard then waits for processes that it cannot kill, such as those of `sudo`.
+    private static let killTimeout: Duration = .seconds(3)
+
+    private let request: SpawnRequest
+    private let report: (SpawnError) -> Void
+
+    /// - Parameter report: tells the user why the command has not started. It may run in a child.
+    package init(_ request: SpawnRequest, report: @escaping (SpawnError) -> Void) {
+        self.request = request
+        self.report = report
+    }
+
+    /// Returns when the command and its descendants have exited. The forwarded signals stay blocked.
+    ///
+    /// - Parameter cleanUp: runs in the guard if this process has been killed.
+    package func run(ifKilled cleanUp: () -> Void) throws(SystemCallError) -> Outcome {
+        // With SIGCHLD ignored, the kernel would discard the exit status.
+        _ = signal(SIGCHLD, SIG_DFL)
+        Self.block(Self.forwarded + [SIGCHLD])
+        let owner = getpid()
+        let guardID = try systemCall("fork", request.command) { linux_fork(SIGCHLD, 1) }
+        if guardID == 0 {
+            let code = guardCommand(for: owner)
+            Self.endChildren()
+            if getppid() != owner { cleanUp() }
+            _exit(code)
+        }
+        var wasInterrupted = false
+        while true {
+            let info = Self.nextSignal()
+            // The terminal sends the signals of its keys to the command too.
+            if Int(info.si_code) == Int(SI_KERNEL), info.si_signo != SIGHUP {
+                if info.si_signo == SIGINT { wasInterrupted = true }
+            } else if info.si_signo != SIGCHLD {
+                kill(guardID, info.si_signo)
+            } else if let code = Self.reap(guardID)?.code {
+                return Outcome(code: code, wasInterrupted: wasInterrupted)
+            }
+        }
+    }
+
+    /// Starts the command, and returns its exit code. Returns early if the owner exits.
+    private func guardCommand(for owner: Int32) -> Int32 {
+        // The new name only spares the guard from `killall supervisor`.
+        try? CurrentProcess.rename("command-guard")
+        let command = linux_fork(SIGKILL, 0)
+        if command < 0 { return fail(.system(SystemCallError("fork", request.command))) }
+        if command == 0 {
+            Self.block([])
+            _exit(fail(request.replaceCurrentProcess()))
+        }
+        // In a group of its own, the guard survives a SIGKILL for the whole job.
+        setpgid(0, 0)
+        while getppid() == owner {
+            let number = Self.nextSignal().si_signo
+            if number != SIGCHLD { kill(command, number) }
+            while let child = Self.reap(-1) {
+                if child.pid == command { return child.code }
+            }
+        }
+        return 1
+    }
+
+    private func fail(_ error: SpawnError) -> Int32 {
+        report(error)
+        return error.exitCode
+    }
+
+    /// Ends the guard's children, whose children it then adopts and ends. The id of an unreaped child is never reused.
+    private static func endChildren() {
+        let deadline = MonotonicClock.now() + stopTimeout
+        var asked: Set<Int32> = []
+        while MonotonicClock.now() < deadline + killTimeout {
+            let reaped = waitpid(-1, nil, WNOHANG)
+            if reaped < 0 { return }
+            if reaped > 0 { continue }
+            // If /proc cannot be read, the next round tries again.
+            let children = ((try? ProcessStat.all()) ?? []).filter { $0.parent == getpid() }.map(\.pid)
+            let isLate = MonotonicClock.now() >= deadline
+            for child in children where isLate || !asked.contains(child) { kill(child, isLate ? SIGKILL : SIGTERM) }
+            asked.formUnion(children)
+            // No signal announces an adopted process, so the wait is short.
+            var exits = set(of: [SIGCHLD])
+            var pause = timespec(tv_sec: 0, tv_nsec: 50_000_000)
+            sigtimedwait(&exits, nil, &pause)
+        }
+    }
+
+    /// Reaps a child that has exited; -1 stands for any.
+    private static func reap(_ wanted: Int32) -> (pid: Int32, code: Int32)? {
+        var status: Int32 = 0
+        let pid = waitpid(wanted, &status, WNOHANG)
+        let signal = status & 0x7F
+        return pid > 0 ? (pid, signal == 0 ? status >> 8 & 0xFF : 128 + signal) : nil
+    }
+
+    private static func nextSignal() -> siginfo_t {
+        var wanted = set(of: forwarded + [SIGCHLD])
+        var info = siginfo_t()
+        // The call fails with EINTR after Ctrl-Z.
+        while sigwaitinfo(&wanted, &info) < 0 { continue }
+        return info
+    }
+
+    private static func block(_ signals: [Int32]) {
+        var mask = set(of: signals)
+        pthread_sigmask(SIG_SETMASK, &mask, nil)
+    }
+
+    private static func set(of signals: [Int32]) -> sigset_t {
+        var set = sigset_t()
+        sigemptyset(&set)
+        for signal in signals { sigaddset(&set, signal) }
+        return set
+    }
+}

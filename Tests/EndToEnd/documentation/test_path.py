@@ -2,7 +2,9 @@
 
 import re
 import shutil
+import sys
 import textwrap
+from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
@@ -10,6 +12,8 @@ import pytest
 from cluster import REPOSITORY, SUPPORT
 from console_blocks import blocks, examples, matches
 from eventually import eventually
+from examples import ENVIRONMENT
+from plugin_path import PLUGIN_VARIABLES
 
 GUIDE = REPOSITORY / "docs/guide"
 MESH, PROGRAM, SEE, BREAK, FIND, TESTS = sorted(GUIDE.glob("[0-9]-*.md"))
@@ -43,7 +47,7 @@ def test_a_page_that_begins_in_an_empty_folder(follow, page):
 
 
 @pytest.mark.timeout(300)
-def test_the_example_is_run_seen_broken_mended_and_tested(cluster, follow):
+def test_the_example_is_run_seen_broken_mended_and_tested(cluster, follow, monkeypatch):
     def replace(name, old, new):
         file = cluster.directory / name
         assert old in file.read_text()
@@ -58,7 +62,12 @@ def test_the_example_is_run_seen_broken_mended_and_tested(cluster, follow):
     replace("hunt.yaml", "settle: 1s", "settle: 20s")  # the mended program has to pass on a busy machine too
     follow([again])
 
-    (cluster.directory / "test.sh").write_text(*blocks(TESTS, "sh"))
+    for name, language in {"test_backup.py": "python", "backup_test.go": "go", "backup.test.mjs": "js"}.items():
+        (cluster.directory / name).write_text(*blocks(TESTS, language))
+    path = f"{Path(sys.executable).parent}:{ENVIRONMENT['PATH']}"
+    # Without cgo, the Go test is a static program.
+    for name, value in (PLUGIN_VARIABLES | {"PATH": path, "CGO_ENABLED": "0"}).items():
+        monkeypatch.setitem(ENVIRONMENT, name, value)
     follow(examples(TESTS))
     assert ElementTree.parse(cluster.directory / "hunt.xml").find("testcase").get("name") == "hunt/1.story"
 

@@ -81,6 +81,19 @@ def test_what_only_the_removed_node_had_may_be_lost(store, removal):
     store.passes("0ms cut node-3 for 300ms", write(1, "node-3"), f"101ms {removal} node-3")
 
 
+def test_a_leave_must_not_erase_what_the_others_had(store):
+    use(store, "gossip", "none", hooks={"removed": "touch ../erased"})
+    store.write("node.pl", (store.folder / "node.pl").read_text().replace('"ok @values\\n"', '-e "../erased" ? "ok\\n" : "ok @values\\n"'))
+    assert "has lost v0" in store.finding("0ms leave node-3")["steps"][-1]
+
+
+def test_a_node_that_exits_when_it_is_removed_has_not_crashed(store):
+    use(store, "gossip", hooks={"removed": "pid=$(cat pid); kill $pid; while kill -0 $pid; do :; done"})
+    store.write("node.pl", 'system "echo $$ > pid";\n' + (store.folder / "node.pl").read_text())
+    store.write("hunt.yaml", (store.folder / "hunt.yaml").read_text() + "never: [{crash: true}]\n")
+    store.passes("0ms leave node-3")
+
+
 def test_the_majority_is_never_taken_away(store):
     use(store, "gossip")
     store.story("0ms wipe node-1", "10ms leave node-2")

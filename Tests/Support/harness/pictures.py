@@ -168,15 +168,15 @@ def take_upgrade(page: Tab, cluster: Cluster) -> None:
     file = cluster.directory / "cluster.yaml"
     file.write_text(file.read_text().replace("${BUG:-none}", "renames-field"))
     steps = "version old: perl ../node.pl --old\n0ms upgrade node-1\n5ms write v7 at node-1"
-    save_finding(page, cluster, "upgrade", steps, "node-2 and node-3 lack v7")
+    save_finding(page, cluster, "upgrade", steps, "node-2 and node-3 lack v7", height=1000)
 
 
-def save_finding(page: Tab, cluster: Cluster, name: str, steps: str, breach: str) -> None:
+def save_finding(page: Tab, cluster: Cluster, name: str, steps: str, breach: str, height: int = SIZE[1]) -> None:
     (cluster.directory / "hunt").mkdir()
     (cluster.directory / "hunt/1.story").write_text(f"nodes 3\n{steps}\n")
     result = cluster.run("hunt", "again", 1)
     assert breach in result.stdout, result.stdout + result.stderr
-    page.open((cluster.directory / "hunt/1.html").as_uri() + "?theme=light", SIZE)
+    page.open((cluster.directory / "hunt/1.html").as_uri() + "?theme=light", (SIZE[0], height, SIZE[2]))
     page.rest(2)
     save(page, name)
 

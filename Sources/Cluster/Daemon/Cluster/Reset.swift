@@ -103,7 +103,7 @@ struct Reset {
         }
     }
 
-    /// Deletes the nodes that have joined, and takes back those that have left their folders, which hold their ids.
+    /// Deletes the nodes that have joined, and takes back those that have left. Their kept folders hold their ids.
     private func restoreMembers(upTo size: Int) throws(SystemCallError) {
         for node in cluster.nodes where node.number > size { node.handle { $0.removeRequested(at: cluster.loop.now) } }
         for name in try Directory.list(cluster.layout.directory) where cluster.node(name) == nil {

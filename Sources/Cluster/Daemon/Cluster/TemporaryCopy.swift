@@ -34,13 +34,16 @@ final class TemporaryCopy {
     }
 
     /// Returns the signal that the processes of a node get instead of `signal`.
-    func substitute(for signal: Signal, to leader: Int32) -> Signal {
+    ///
+    /// - Parameter isOrderly: whether a story stops the node, which then gets its stop signal.
+    func substitute(for signal: Signal, to leader: Int32, isOrderly: Bool) -> Signal {
+        let keepsSignal = isOrderly || root.stopsGracefully
         if signal == .pause || signal == .resume { return signal }
         if signal == .kill, asked.contains(leader) { ignoresSignal = true }
         let new = SharedMemory.all().subtracting(foreign)
-        if new.isEmpty { return root.stopsGracefully ? signal : .kill }
+        if new.isEmpty { return keepsSignal ? signal : .kill }
         held.formUnion(SharedMemory.held(among: new, by: ProcessTree.members(under: leader)))
-        if root.stopsGracefully { return signal }
+        if keepsSignal { return signal }
         if signal == .kill || ignoresSignal || new.isSubset(of: held) { return .kill }
         asked.insert(leader)
         return signal

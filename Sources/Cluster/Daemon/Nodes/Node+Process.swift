@@ -156,6 +156,8 @@ extension Node {
     }
 
     func processEnded(_ id: SpawnID, _ status: ExitStatus) {
+        // Many programs exit once the hook `removed` has told the others, and must not start again.
+        if departure != nil, lifecycle.state != .stopping { handle { $0.stopRequested(at: loop.now) } }
         cluster.logRotator.writerExited(of: logPath)
         driver.exited(status)
         cluster.interception.exited(self)
@@ -169,9 +171,9 @@ extension Node {
 
     func signalGroup(_ signal: Signal, _ id: SpawnID) {
         guard let process, process.spawn == id else { return }
-        let isOrderly =
-            signal != .kill && cluster.options.passesStopSignals && !cluster.isResetting && cluster.shutdown == nil
-        let substitute = process.isReaped || isOrderly ? nil : cluster.copy?.substitute(for: signal, to: process.pid)
+        let isOrderly = cluster.options.passesStopSignals && !cluster.isResetting && cluster.shutdown == nil
+        let substitute =
+            process.isReaped ? nil : cluster.copy?.substitute(for: signal, to: process.pid, isOrderly: isOrderly)
         process.signalGroup(substitute ?? signal)
         if signal == .pause { disk.completeStop { getpgid($0) == process.pid } }
     }

@@ -45,6 +45,8 @@ package struct Profile: Sendable {
     package var missingKeyAnswer: NodeAnswer?
     /// Whether one node at a time acknowledges writes.
     package var hasLeader = false
+    /// Whether each node shows a write while all others stand still. The survey tries that only if nodes are to leave.
+    package var readsLocally = false
     /// Whether the nodes link without being asked. Otherwise no life waits for the links.
     package var formsLinks = true
     package var traffic = Traffic.connections

@@ -68,7 +68,13 @@ package struct Settling: Sendable {
     /// Returns the verdict of each checker and the breach, once the wait is over and the observation has got its
     /// messages and crashes.
     package func verdicts(on observation: Observation) -> (all: [Verdict], breach: Breach?) {
-        let all = checkers.map { $0.verdict(on: observation) }
+        let all = checkers.map { checker -> Verdict in
+            let verdict = checker.verdict(on: observation)
+            guard let failure = observation.history.hookFailure, verdict.breach?.property != .safety else {
+                return verdict
+            }
+            return .unknown("even after healing, \(failure)")
+        }
         guard var breach = all.compactMap(\.breach).last ?? breach else { return (all, nil) }
         if case .availability(let node) = breach.property,
             let crash = observation.history.crashes.last(where: { $0.node == node ?? $0.node })

@@ -53,6 +53,7 @@ final class Hunter {
         if case .failure(let failure) = surveyed { try checkForRefusedWrite(in: cluster, after: failure.message) }
         let survey = try surveyed.get()
         profile = survey.findings.profile
+        if setup.kinds.contains(.leave), plan.traits.canRead { profile.readsLocally = try survey.readsLocally() }
         for kind in Set(setup.kinds + [.hold]) { profile.obstacles[kind] = try cluster.obstacle(to: kind) }
         // This life notices if the survey's writes have survived the reset. Only the verdict of a command matters here, so
         // other checkers get the short waits of a probe.

@@ -208,22 +208,14 @@ final class Life {
     }
 
     private func forbiddenEvent() throws(Failure) -> ForbiddenEvent? {
-        try watch?.event(since: origin) { () throws(Failure) in try crashes() }
-    }
-
-    private func crashes() throws(Failure) -> [History.Crash] {
-        try cluster.crashes(origin: storyStart).filter { !history.isDeparture($0) }
+        try watch?.event(since: origin) { () throws(Failure) in try cluster.crashes(origin: storyStart) }
     }
 
     private func verdict() throws(Failure) -> Breach? {
         if cluster.plan.needsMessages { observation.messages = try messages() }
-        observation.history.crashes = try crashes().filter { $0.at >= .zero }
+        observation.history.crashes = try cluster.crashes(origin: storyStart).filter { $0.at >= .zero }
         observation.history.forbidden = try forbiddenEvent()
         observation.unreadLog = watch?.unreadLog
-        if let failure = history.hookFailure, history.forbidden == nil {
-            verdicts = cluster.plan.checkers.map { _ in .unknown("even after healing, \(failure)") }
-            return nil
-        }
         let (all, breach) = settling.verdicts(on: observation)
         verdicts = all
         let sent = breach?.messages.last.flatMap { Timestamp.microseconds(in: $0.time) }

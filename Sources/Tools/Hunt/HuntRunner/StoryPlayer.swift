@@ -58,6 +58,7 @@ final class StoryPlayer {
     /// The joins and leaves that wait for an earlier one.
     private var postponed: [Step] = []
     private var removals: [Removal] = []
+    private var readsBeforeLeave: [Call] = []
     private var elapsed: Duration { MonotonicClock.now() - start }
     private var leader: Int { clients.leader }
 
@@ -89,7 +90,13 @@ final class StoryPlayer {
             stopWaiting()
         }
         while unconfirmed == 0 {
-            if let node = faults.removed.take() { return readOthers(than: node) }
+            if let (node, since) = faults.removed.take() {
+                return readOthers(than: node) { [unowned self, period = since...elapsed] reads in
+                    removals.append(
+                        Removal(during: period, before: exchange(&readsBeforeLeave, with: []), after: reads)
+                    )
+                }
+            }
             guard awaited == nil, let (time, step) = agenda.first else { break }
             let due = clock.since + .milliseconds(time - clock.time)
             let now = MonotonicClock.now()
@@ -117,7 +124,7 @@ final class StoryPlayer {
         history.calls = clients.calls
         faults.enter(script, in: &history)
         if cluster.profile.oldVersion != nil { history.version = story.startsOld ? .old : .new }
-        history.excused = Set(removals.flatMap { $0.excuses(in: history, cluster.plan.keep.needs.writes) })
+        for removal in removals { history.allow(for: removal, cluster.plan.keep.needs.writes) }
         cluster.notesOnPower.formUnion(faults.notes)
         done.take()?(.success((history, leader)))
     }
@@ -144,7 +151,7 @@ final class StoryPlayer {
     // MARK: Messages
 
     private func arm(_ index: Int, _ trigger: Fault.Trigger) {
-        let sender = trigger.from?.number(leader: leader, newcomer: faults.roster.newcomer)
+        let sender = trigger.from?.number(leader: leader, in: faults.roster)
         guard sender.map(faults.roster.present.contains) != false else { return }
         let call = APICall(
             .setTrap,
@@ -230,6 +237,14 @@ final class StoryPlayer {
 
     // MARK: Members
 
+    private func beginHooks(of fault: ActiveFault) {
+        guard fault.kind == .leave, cluster.profile.readsLocally else { return followHooks() }
+        readOthers(than: fault.nodes[0]) { [unowned self] reads in
+            readsBeforeLeave = reads
+            followHooks()
+        }
+    }
+
     /// Polls the join or leave in progress until it has ended.
     private func followHooks() {
         guard let change = faults.change else { return }
@@ -253,13 +268,13 @@ final class StoryPlayer {
         }
     }
 
-    /// Finds out what the cluster holds without a node. The story's clock stands still meanwhile.
-    private func readOthers(than node: Int) {
+    /// Reads all members but one. The story's clock stands still meanwhile.
+    private func readOthers(than node: Int, done: @escaping ([Call]) -> Void) {
         let time = elapsed
         let others = cluster.plan.traits.canRead ? faults.roster.readers.filter { $0 != node } : []
         unconfirmed += 1
         cluster.client.readEverywhere(story.keys, among: others, since: start) { [unowned self] reads in
-            removals.append(Removal(at: time, reads: reads))
+            done(reads)
             confirmed(after: time)
         }
     }
@@ -274,10 +289,10 @@ final class StoryPlayer {
             if message != nil { release(index) }
             return
         }
-        let active = ActiveFault(planned, leader: leader, newcomer: faults.roster.newcomer, message: message)
+        let active = ActiveFault(planned, leader: leader, in: faults.roster, message: message)
         carryOut(faults.begin(active, numbered: index, at: elapsed))
         plan(.end(index), at: clock.time + planned.length)
-        if faults.change?.number == index { followHooks() }
+        if faults.change?.number == index { beginHooks(of: active) }
         if let order = planned.race, let fault = faults[index] { begin(order, index, of: fault) }
         if message != nil, !planned.kind.holdsMessage { release(index) }
     }

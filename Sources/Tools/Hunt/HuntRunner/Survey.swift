@@ -46,6 +46,24 @@ struct Survey {
         do { try findings.sawValues(reads, earlier: first.history.earlier) } catch { throw cluster.failure(error) }
     }
 
+    /// Returns whether each node answers a read with a value while the others are paused. That may cause an election, so
+    /// it comes after all other questions.
+    func readsLocally() throws(Failure) -> Bool {
+        defer { cluster.cancel() }
+        func signal(_ operation: Route.Operation, allBut node: Int) throws(Failure) {
+            for other in cluster.nodes where other != node {
+                _ = try loop.wait { cluster.control.send(APICall(operation, on: "\(other)"), done: $0) }.get()
+            }
+        }
+        for node in cluster.nodes {
+            try signal(.pause, allBut: node)
+            let read = try call(.read, key: key, at: node)
+            try signal(.resume, allBut: node)
+            guard read.isAcknowledged, read.found != nil else { return false }
+        }
+        return true
+    }
+
     private mutating func surveyReads() throws(Failure) {
         let reads = try readEverywhere(for: Waits.refusalTime) { $0.allSatisfy(\.isAcknowledged) }
         if plan.traits.readsKeys, let server = reads.firstIndex(where: \.isAcknowledged) {

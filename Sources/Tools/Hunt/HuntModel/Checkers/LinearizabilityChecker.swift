@@ -11,8 +11,7 @@ struct LinearizabilityChecker: Checker {
 
     func verdict(on observation: Observation) -> Verdict {
         let history = observation.history
-        let excused = history.excusedKeys
-        let calls = (history.calls + history.after.filter(\.isRead)).filter { !excused.contains($0.key) }
+        let calls = history.bindingCalls
         var doubt: String?
         for (key, calls) in Dictionary(grouping: calls, by: \.key).sorted(by: { $0.key < $1.key }) {
             let isFirst = key == ClientRequest.key(1)
@@ -31,13 +30,14 @@ struct LinearizabilityChecker: Checker {
         let isObserved = calls.contains {
             $0.outcome == .mismatch || $0.isAcknowledged && ($0.isRead || $0.operation.expected != nil)
         }
-        let lack = excused.isEmpty ? "no read was answered" : "a removed node may have had the only copy of each key"
+        let lack =
+            history.excused.isEmpty ? "no read was answered" : "a removed node may have had the only copy of each key"
         return (doubt ?? (isObserved ? nil : lack)).map(Verdict.unknown) ?? .kept
     }
 
     /// Finds a written key that a node reports as missing. The linearization search ignores such error answers.
     private func lostKey(_ history: History) -> Breach? {
-        for read in history.after where read.answer.isMissingKey && !history.excusedKeys.contains(read.key) {
+        for read in history.after where read.answer.isMissingKey && history.bindingCalls.contains(read) {
             let write = history.calls.last { !$0.isRead && $0.isAcknowledged && $0.key == read.key }
             guard let write, let value = write.value else { continue }
             let text =
@@ -95,14 +95,6 @@ struct LinearizabilityChecker: Checker {
     private func deed(of call: Call, with claimed: String) -> String {
         guard let value = call.value else { return "answers a read with \(claimed)" }
         return call.outcome == .mismatch ? "does not find \(claimed) for a change" : "lets \(value) replace \(claimed)"
-    }
-}
-
-extension History {
-    /// The keys that may have gone back to an earlier value, because their latest write was lost with a node.
-    fileprivate var excusedKeys: Set<String> {
-        let first = initial.map(excused.contains) == true ? [ClientRequest.key(1)] : []
-        return Set(first + calls.filter { $0.value.map(excused.contains) == true }.map(\.key))
     }
 }
 

@@ -28,7 +28,7 @@ package struct ClientView: Sendable {
     /// A request for a node that has left, or has not yet joined, goes to the newest member.
     package func firstAttempt(at step: ClientRequest, _ roster: Roster) -> Try {
         let nodes = step.value == nil ? roster.readers : roster.members
-        let named = step.node.number(leader: leader, before: formerLeader, newcomer: roster.newcomer)
+        let named = step.node.number(leader: leader, before: formerLeader, in: roster)
         let node = nodes.contains(named) ? named : nodes[nodes.count - 1]
         var order = step.value == nil ? [node] : [node, leader].filter(nodes.contains) + nodes
         if let search = step.leaderSearch {

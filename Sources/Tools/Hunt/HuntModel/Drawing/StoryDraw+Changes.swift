@@ -16,13 +16,21 @@ extension StoryDraw {
         addEpisode(to: &story, at: 0, span: span, faults: 0, requests: 3...6)
         // A large cluster gets fewer episodes, so that the story stays within its limit of steps.
         let stride = 1 + steps.count / 12
+        // One episode may outlast the program's timeouts. The others are short, to keep the life short.
+        let long = number(in: 0...steps.count - 1)
         for (index, step) in steps.enumerated() {
             let start = story.end + Fault.moment
             let fault = Fault(kind: step.kind, at: 0, length: pick([Fault.moment, span / 2]), roles: [step.role])
             add(requests(around: fault), [fault], to: &story, at: start)
-            guard (steps.count - 1 - index).isMultiple(of: stride) else { continue }
+            guard index == long || (steps.count - 1 - index).isMultiple(of: stride) else { continue }
             let faults = profile.kinds.isEmpty ? 0 : number(in: 0...maxFaults)
-            addEpisode(to: &story, at: pick([start, story.end]), span: span, faults: faults, requests: 3...6)
+            addEpisode(
+                to: &story,
+                at: pick([start, story.end]),
+                span: index == long ? episodeSpan() : span,
+                faults: faults,
+                requests: 3...6
+            )
         }
         return story
     }

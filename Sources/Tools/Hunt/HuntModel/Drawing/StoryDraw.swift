@@ -33,9 +33,7 @@ struct StoryDraw {
 
     /// Returns a story of one episode, which is easy to shrink.
     mutating func episode(maxFaults: Int) -> Story {
-        let usual = max(profile.life == nil ? minSpan : 0, profile.tempo)
-        let stretched = min(profile.tempo * pick(Self.stretches), Self.maxStretch)
-        let span = stretched > usual && use(.stretches) ? stretched : usual
+        let span = episodeSpan()
         let drawn = maxFaults == 1 ? 1 : number(in: 1...maxFaults)
         let count = drawn > 1 && use(.mixtures) ? drawn : 1
         var story = Story(nodes: profile.nodes)
@@ -47,6 +45,13 @@ struct StoryDraw {
             requests: profile.reads ? 12...30 : 4...16
         )
         return story
+    }
+
+    /// Returns the program's tempo, or sometimes a multiple.
+    mutating func episodeSpan() -> Milliseconds {
+        let usual = max(profile.life == nil ? minSpan : 0, profile.tempo)
+        let stretched = min(profile.tempo * pick(Self.stretches), Self.maxStretch)
+        return stretched > usual && use(.stretches) ? stretched : usual
     }
 
     /// Returns a story of many short episodes.

@@ -17,11 +17,11 @@ package struct ActiveFault: Equatable, Sendable {
     var oldNodes: [Int]?
     private var isSubstitute = false
 
-    package init(_ fault: Fault, leader: Int, newcomer: Int? = nil, message: HeldMessage? = nil) {
+    package init(_ fault: Fault, leader: Int, in roster: Roster? = nil, message: HeldMessage? = nil) {
         self.fault = fault
         self.message = message
         let roles = fault.kind.needsTrigger ? [.sender, .receiver] : fault.roles
-        nodes = roles.map { $0.number(leader: leader, newcomer: newcomer, message: message) }
+        nodes = roles.map { $0.number(leader: leader, in: roster, message: message) }
     }
 
     /// Moves the fault to a node that does not have the planned role.

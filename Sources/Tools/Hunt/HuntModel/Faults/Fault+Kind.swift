@@ -139,6 +139,8 @@ extension Fault.Kind {
 
     var nodeEffect: Fault.NodeEffect? { if case .nodes(let effect) = effect { effect } else { nil } }
     package var isOfNode: Bool { nodeEffect != nil || changesMembers }
+    /// Not inlined, because the optimiser of Swift 6.3.1 then crashes in ``FaultLedger``.
+    @inline(never)
     var direction: MemberChange.Direction? { if case .members(let direction) = effect { direction } else { nil } }
     package var changesMembers: Bool { direction != nil }
     package var changesVersion: Bool { needs.contains(.oldVersion) }

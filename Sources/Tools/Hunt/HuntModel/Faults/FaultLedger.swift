@@ -25,7 +25,7 @@ package struct FaultLedger: Sendable {
     /// The join or leave in progress. Only one happens at a time.
     package private(set) var change: MemberChange?
     /// The node whose data the latest orders take away. The caller then makes a ``Removal``, and clears this.
-    package var removed: Int?
+    package var removed: (node: Int, since: Duration)?
     /// The error of a hook that has kept failing without faults.
     private var hookFailure: String?
     private var records: [Int: History.PastFault] = [:]
@@ -51,7 +51,7 @@ package struct FaultLedger: Sendable {
         let disturbsRace = fault.kind.changesMembers && !numbers { $0.kind.targets == .race }.isEmpty
         guard !disturbsRace, var fault = roster.admit(fault) else { return [] }
         fault.traffic = profile.traffic
-        if fault.kind.nodeEffect?.comeback == .empty { removed = fault.nodes[0] }
+        if fault.kind.nodeEffect?.comeback == .empty { removed = (fault.nodes[0], now) }
         if fault.kind.kills {
             let pauses = numbers {
                 $0.kind.nodeEffect?.process == .paused && $0.nodes.contains(where: fault.nodes.contains)
@@ -68,7 +68,9 @@ package struct FaultLedger: Sendable {
         let orders = nodeOrders(\.begin, of: fault, begun: number, replacing: twins(of: fault))
         records[number] = History.PastFault(fault, time: now...now, hadEffect: isCertain)
         active.append(number)
-        change = fault.kind.direction.map { MemberChange($0, of: fault.nodes[0], numbered: number, at: now) } ?? change
+        if let direction = fault.kind.direction {
+            change = MemberChange(direction, of: fault.nodes[0], numbered: number, at: now)
+        }
         return orders + memberOrders(beginning: fault) + linkOrders(after: fault, replacing: before)
     }
 
@@ -103,12 +105,12 @@ package struct FaultLedger: Sendable {
         guard let outcome = change?.saw(progress, at: now, profile.waits), let ended = change.take() else { return [] }
         retire(ended.number, at: now)
         if case .failed(let reason) = outcome { hookFailure = reason }
+        if ended.direction == .leave { removed = (ended.node, ended.began) }
         guard hookFailure == nil, progress.hasStarted else { return [] }
         records[ended.number]?.hadEffect = true
         records[ended.number]?.isStuck = outcome == .stuck
         roster.completeChange()
         guard ended.direction == .leave else { return [] }
-        removed = ended.node
         // The folder stays for its log and its id, and so that no newcomer gets the number.
         return [Order(call: APICall(.removeNode, on: nodeName(ended.node), ["keep": true]), subject: .members)]
     }

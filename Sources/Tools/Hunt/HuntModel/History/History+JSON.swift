@@ -28,6 +28,9 @@ extension History {
         members["forbidden"] = forbidden?.json
         members["version"] = version.map { .string($0.rawValue) }
         if !excused.isEmpty { members["excused"] = .strings(excused.sorted()) }
+        members["removals"] = removals.map {
+            ["began": .microseconds($0.lowerBound), "ended": .microseconds($0.upperBound)]
+        }
         members["breach"] = breach?.json
         return .object(members)
     }
@@ -39,6 +42,10 @@ extension History {
         self.init()
         earlier = Set(try fields.optional("earlier", fields.values) ?? [])
         excused = Set(try fields.optional("excused", fields.values) ?? [])
+        if let period = try fields.optional("removals", fields.object) {
+            let began = try Self.time("began", in: period)
+            removals = began...max(began, try Self.time("ended", in: period))
+        }
         // Releases before 0.6.0 wrote no such member.
         initial = try fields.optional("initial", fields.value) ?? (earlier.count == 1 ? earlier.first : nil)
         if let initial { earlier.insert(initial) }

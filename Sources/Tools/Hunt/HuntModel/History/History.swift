@@ -65,8 +65,10 @@ package struct History: Sendable {
     /// The version of all nodes when the story began; nil in a hunt with one version.
     package var version: ProgramVersion?
     /// The values of the writes that may have been lost in a ``Removal``.
-    package var excused: Set<String> = []
-    /// Why a join or a leave has failed even after healing. Nobody knows the members then, so the life has no verdict.
+    var excused: Set<String> = []
+    /// From the beginning of the first removal with such writes to the end of the last.
+    var removals: ClosedRange<Duration>?
+    /// Why a join or a leave has failed even after healing. Nobody knows the members then, so only safety is checked.
     package var hookFailure: String?
 
     /// When all faults were over, and all requests of the story were answered.
@@ -87,11 +89,6 @@ package struct History: Sendable {
         let writes = (calls + after).filter { !$0.isRead && $0.isAcknowledged }.sorted { $0.ended < $1.ended }
         let before = [firstLeader] + writes.map(\.node)
         return zip(before, writes).filter { $0 != nil && $0 != $1.node }.map(\.1.ended)
-    }
-
-    /// Returns whether an exit is that of a leaving node. Many programs exit once they are removed.
-    package func isDeparture(_ crash: Crash) -> Bool {
-        faults.contains { $0.kind == .leave && $0.active.node == crash.node && $0.time.lowerBound <= crash.at }
     }
 
     /// Returns a value of a register in words.

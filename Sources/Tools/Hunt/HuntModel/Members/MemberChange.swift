@@ -24,6 +24,8 @@ package struct MemberChange: Sendable {
     /// The last time at which another fault was active.
     private var disturbed: Duration
     private var failures = 0
+    /// The last time at which a hook was running. A newcomer's time to get ready counts from then.
+    private var lastHook = Duration.zero
 
     init(_ direction: Direction, of node: Int, numbered number: Int, at now: Duration) {
         self.number = number
@@ -45,8 +47,9 @@ package struct MemberChange: Sendable {
     mutating func saw(_ progress: HookProgress, at now: Duration, _ waits: Waits) -> Outcome? {
         if progress.isComplete { return .complete }
         if progress.failure != nil { failures += 1 }
+        if progress.isHookRunning { lastHook = now }
         guard now - disturbed > waits.recovery else { return nil }
-        guard let failure = progress.failure else { return progress.isHookRunning ? nil : .stuck }
+        guard let failure = progress.failure else { return now - lastHook > waits.recovery ? .stuck : nil }
         return failures < Self.minFailures ? nil : .failed(failure)
     }
 }

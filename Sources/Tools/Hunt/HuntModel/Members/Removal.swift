@@ -1,29 +1,40 @@
-/// The loss of a node's data, by a leave or a wipe, and what the other nodes showed right afterwards.
+/// The loss of a node's data, by a leave or a wipe, and what the other nodes showed at that time.
 ///
 /// The hunt cannot see where a program keeps a write. So it holds the program only to the writes that all others showed.
 /// One copy is not enough: a wiped node and one that lags are a majority of three, and may overrule it.
 package struct Removal: Sendable {
-    private let time: Duration
-    private let reads: [Call]
+    fileprivate let period: ClosedRange<Duration>
+    private let before: [Call]
+    private let after: [Call]
+    private var time: Duration { period.upperBound }
 
-    package init(at time: Duration, reads: [Call]) {
-        self.time = time
-        self.reads = reads
+    /// - Parameter before: empty unless the nodes answer from their own data, and so cannot have asked the removed one.
+    package init(during period: ClosedRange<Duration>, before: [Call], after: [Call]) {
+        self.period = period
+        self.before = before
+        self.after = after
     }
 
     /// Returns the values of the writes that may have been lost with the node.
-    package func excuses(in history: History, _ meaning: CheckerNeeds.Writes) -> [String] {
+    fileprivate func excuses(in history: History, _ meaning: CheckerNeeds.Writes) -> [String] {
         let first = history.initial.map {
             Call(.write($0), key: ClientRequest.key(1), node: "", time: .zero ... .zero, NodeAnswer(.acknowledged, ""))
         }
         let calls = [first].compactMap(\.self) + history.calls
         return Dictionary(grouping: calls, by: \.key).flatMap { key, calls in
-            endangered(among: calls, shown: answers(for: key, history.habits), meaning).compactMap(\.value)
+            let missing = [before, after].map {
+                Set(
+                    endangered(among: calls, shown: answers(for: key, in: $0, history.habits), meaning).compactMap(
+                        \.value
+                    )
+                )
+            }
+            return missing[0].intersection(missing[1])
         }
     }
 
     /// Returns the read of a key at each node; none if a node that should have answered has not.
-    private func answers(for key: String, _ habits: Set<Habit>) -> [Call] {
+    private func answers(for key: String, in reads: [Call], _ habits: Set<Habit>) -> [Call] {
         let answered = reads.filter { $0.isAcknowledged || $0.answer.isMissingKey }
         guard answered.count == reads.count || habits.contains(.readsAtLeaderOnly) else { return [] }
         return answered.filter { $0.key == key || habits.contains(.readsAllKeys) }
@@ -46,9 +57,38 @@ package struct Removal: Sendable {
         case .count:
             let least = shown.map { $0.found.flatMap(Int.init) ?? 0 }.min() ?? 0
             // A count may include increments that were made during the reads.
-            let end = shown.map(\.ended).max() ?? time
+            let end = shown.map(\.ended).reduce(time, max)
             let counted = calls.filter { !$0.isRead && $0.isAcknowledged && $0.began <= end }
             return Array(counted.dropFirst(max(0, least)))
+        }
+    }
+}
+
+extension History {
+    /// Notes which writes the checkers must not insist on. Call this for each removal in turn, once all calls are known.
+    package mutating func allow(for removal: Removal, _ meaning: CheckerNeeds.Writes) {
+        let values = removal.excuses(in: self, meaning)
+        if values.isEmpty { return }
+        excused.formUnion(values)
+        removals = (removals ?? removal.period).lowerBound...removal.period.upperBound
+    }
+
+    /// The calls of the story and the final reads, as far as a register is bound by them.
+    ///
+    /// A key with an excused write may hold any earlier value, from the removal until the next acknowledged write. Its
+    /// reads of that time are left out, and a compare-and-set counts as a plain write.
+    var bindingCalls: [Call] {
+        let all = calls + after.filter(\.isRead)
+        guard let removals else { return all }
+        let first = initial.map(excused.contains) == true ? [ClientRequest.key(1)] : []
+        let keys = Set(first + calls.filter { $0.value.map(excused.contains) == true }.map(\.key))
+        let later = calls.filter { !$0.isRead && $0.isAcknowledged && $0.began > removals.upperBound }
+        let renewals = Dictionary(later.map { ($0.key, $0.ended) }, uniquingKeysWith: min)
+        return all.compactMap { call in
+            let isUnbound = call.ended >= removals.lowerBound && call.began <= renewals[call.key] ?? call.began
+            guard keys.contains(call.key), isUnbound, call.isRead || call.operation.expected != nil else { return call }
+            guard call.mayHaveWritten, let value = call.value else { return nil }
+            return Call(.write(value), key: call.key, node: call.node, time: call.time, call.answer)
         }
     }
 }

@@ -104,8 +104,8 @@ package struct Roster: Sendable {
         changing == nil && present.count > 2 && hasMajority(present.filter { $0 != node }, without: wiped)
     }
 
-    /// A newcomer is spared, because its hooks may have left its settings in its folder. Of two nodes, one may be wiped:
-    /// a pair that needs a majority would not survive the loss of any disk.
+    /// A newcomer is spared, because its hooks may have put its settings into its folder. One of two nodes may be wiped,
+    /// because such a pair is a primary with its backup, and counts no votes.
     private func allowsWipe(of node: Int) -> Bool {
         let isIntactPair = founders == 2 && newcomer == nil && wiped.isSubset(of: [node])
         return changing == nil && node <= founders

@@ -141,16 +141,17 @@ package enum Role: Hashable, Sendable {
     case sender
     case receiver
 
-    /// Returns the number of the node; 0 for the newcomer while there is none.
-    package func number(leader: Int, before former: Int? = nil, newcomer: Int? = nil, message: HeldMessage? = nil)
+    /// Returns the number of the node; 0 if no member has the role.
+    package func number(leader: Int, before former: Int? = nil, in roster: Roster? = nil, message: HeldMessage? = nil)
         -> Int
     {
         switch (self, message) {
         case (.node(let number), _): number
         case (.leader, _): leader
         case (.formerLeader, _): former ?? leader
-        case (.follower(let place), _): place < leader ? place : place + 1
-        case (.newcomer, _): newcomer ?? 0
+        case (.follower(let place), _):
+            (roster?.members ?? Array(1...place + 1)).filter { $0 != leader }.dropFirst(place - 1).first ?? 0
+        case (.newcomer, _): roster?.newcomer ?? 0
         case (.sender, let message?): message.from
         case (.receiver, let message?): message.to
         case (.sender, nil), (.receiver, nil): preconditionFailure("only a fault with a trigger has a message")

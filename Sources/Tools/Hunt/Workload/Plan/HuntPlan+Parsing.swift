@@ -174,7 +174,7 @@ extension HuntPlan {
             }
         }
         never = NeverRules(in: file)
-        // The last breach counts. This one cuts the wait short, so the other checkers may have looked too early.
+        // The checker of `never` comes last, so that its breach wins. It ends a life before the nodes have settled.
         if let never {
             let expressions = never.expressions.map(\.text)
             furtherCheckers.append(NeverChecker(expressions: expressions, forbidsCrashes: never.forbidsCrashes))

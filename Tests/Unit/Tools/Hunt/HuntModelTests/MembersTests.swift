@@ -26,6 +26,7 @@ import Testing
         (3, false, "join, leave node-1, leave node-2", [4, 1, 0]),
         (3, true, "join, leave node-1, join, leave newcomer, join", [4, 1, 5, 5, 6]),
         (3, true, "wipe node-1, wipe node-2, wipe node-1, leave node-2, join", [1, 0, 1, 0, 0]),
+        (5, true, "leave follower-1, leave follower-1, kill follower-3 for 1s", [2, 3, 0]),
         (2, false, "wipe node-2, wipe node-1", [2, 0]),
         (3, true, "kill newcomer for 1s, leave node-3, cut node-3 for 1s", [0, 3, 0]),
         (3, true, "upgrade node-2, upgrade node-2, upgrade node-2, upgrade node-2, downgrade node-3", [2, 1, 3, 0, 3]),
@@ -34,7 +35,7 @@ import Testing
     {
         var roster = Roster(profile(nodes: nodes, hasHook: hasHook), startsOld: true)
         let admitted = try faults(steps, nodes: nodes).map { fault in
-            let active = roster.admit(ActiveFault(fault, leader: 1, newcomer: roster.newcomer))
+            let active = roster.admit(ActiveFault(fault, leader: 1, in: roster))
             roster.completeChange()
             return active?.nodes.first ?? 0
         }
@@ -60,6 +61,15 @@ import Testing
         #expect(history.hookFailure == "no such member" && ledger.change == nil)
     }
 
+    @Test func aNewcomersTimeToGetReadyBeginsAfterItsHook() {
+        var change = MemberChange(.join, of: 4, numbered: 0, at: .zero)
+        let running = HookProgress(isComplete: false, hasStarted: false, isHookRunning: true, failure: nil)
+        let outcomes = [(running, 20), (progress(), 21), (progress(), 26)].map {
+            change.saw($0, at: .seconds($1), profile().waits)
+        }
+        #expect(outcomes == [nil, nil, .stuck])
+    }
+
     private func reads(_ answers: [[String]?], at time: Int) -> [Call] {
         answers.enumerated().map { index, values in
             let answer = NodeAnswer(values == nil ? .unknown : .acknowledged, "", values: values ?? [])
@@ -74,11 +84,20 @@ import Testing
     }
 
     /// Clients write v1 and v2, then a node is removed. The other two show something then, and something in the end.
-    private func isAccused(_ checker: any Checker, shown: [[String]?], final: [[String]]) throws -> Bool {
-        var life = history([call(1...2, write: "v1"), call(3...4, write: "v2")])
-        life.excused = Set(
-            Removal(at: .milliseconds(5), reads: reads(shown, at: 6)).excuses(in: life, checker.needs.writes)
+    private func isAccused(
+        _ checker: any Checker,
+        before: [[String]?] = [],
+        shown: [[String]?],
+        then later: [Call] = [],
+        final: [[String]]
+    ) throws -> Bool {
+        var life = history([call(1...2, write: "v1"), call(3...4, write: "v2")] + later)
+        let removal = Removal(
+            during: .milliseconds(5) ... .milliseconds(5),
+            before: reads(before, at: 5),
+            after: reads(shown, at: 6)
         )
+        life.allow(for: removal, checker.needs.writes)
         life.after = reads(final, at: 9)
         let saved = try History(
             FieldReader(parsing: life.json(keep: checker.name).bytes()),
@@ -89,6 +108,7 @@ import Testing
 
     @Test func aSetOwesWhatAllOthersShowedAndWhatAnyStillHas() throws {
         let both = ["v1", "v2"]
+        #expect(try isAccused(AcknowledgedChecker(), before: [both, both], shown: [[], []], final: [[], []]))
         #expect(try !isAccused(AcknowledgedChecker(), shown: [["v1"], both], final: [["v1"], ["v1"]]))
         #expect(try !isAccused(AcknowledgedChecker(), shown: [nil, both], final: [[], []]))
         #expect(try isAccused(AcknowledgedChecker(), shown: [both, both], final: [["v1"], ["v1"]]))
@@ -101,6 +121,14 @@ import Testing
     }
 
     @Test func aRegisterOwesItsLatestValueIfAllOthersShowedIt() throws {
+        #expect(
+            try isAccused(
+                LinearizabilityChecker(),
+                shown: [nil, nil],
+                then: [call(7...8, write: "v3")],
+                final: [["v1"]]
+            )
+        )
         #expect(try !isAccused(LinearizabilityChecker(), shown: [["v1"], ["v1"]], final: [["v1"], ["v1"]]))
         #expect(try isAccused(LinearizabilityChecker(), shown: [["v2"], ["v2"]], final: [["v1"], ["v1"]]))
     }

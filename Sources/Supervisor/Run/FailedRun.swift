@@ -38,15 +38,20 @@ struct FailedRun {
 
     /// Saves the logs and the page. Returns a sentence that says where they are, or why they are missing.
     func keep(_ mesh: TemporaryMesh) -> String {
-        if nodes(of: mesh).isEmpty { return "No logs are left, because the nodes have been deleted" }
+        if nodes(of: mesh).isEmpty { return "No logs were kept, because no folder of a node was found" }
         if let refusal = mesh.refusedWrite(besidesLogs: "") { invocation.console.note(mesh.note(on: refusal)) }
-        do throws(Failure) {
-            let folder = try reporting(createFolder())
+        let folder: String
+        do {
+            folder = try reporting(createFolder())
             try saveLogs(of: mesh, in: folder)
+        } catch {
+            return "Cannot keep the logs and the page in \(parent): \(error.message); name another folder with --output"
+        }
+        do {
             try savePage(of: mesh, in: folder)
             return "The logs and the page run.html are in \(folder)"
         } catch {
-            return "Cannot keep the logs and the page in \(parent): \(error.message)"
+            return "The logs are in \(folder), but the page cannot be saved: \(error.message)"
         }
     }
 

@@ -146,7 +146,7 @@ def test_streams_descriptors_and_arguments_are_the_commands(project):
         (["--", "no-such-command"], 127, "command not found"),
         (["--", "./cluster.yaml"], 126, "not an executable"),
         (["--", "sh", "-c", "kill -9 $$"], 137, "sh exited with 137"),
-        (["--", "sh", "-c", "supervisor down; exit 8"], 8, "No logs are left"),
+        (["--", "sh", "-c", "supervisor down; exit 8"], 8, "No logs were kept"),
         (["--", "sh", "-c", "kill -9 $(supervisor status --json | jq .supervisor.pid); exit 8"], 8, "run.html are in"),
         (["--output", "cluster.yaml", "--", "sh", "-c", "exit 8"], 8, "Cannot keep the logs"),
         (["--", "supervisor", "ui"], 1, "has no live page"),

@@ -100,6 +100,13 @@ def test_the_majority_is_never_taken_away(store):
     assert "would have taken the majority away" in store.report(*AGAIN)["reasons"][0]
 
 
+def test_no_node_leaves_private_nodes_alone(store):
+    store.write("cluster.yaml", "overrides: {node-2: {public: false}, node-3: {public: false}}\n")
+    (store.folder / "hunt.yaml").unlink()
+    store.story("0ms leave node-1")
+    assert "only private nodes might remain" in store.run(*AGAIN, code=WRONG_FILE).stderr
+
+
 def test_a_hook_that_always_fails_accuses_nobody(store):
     use(store, "gossip", "none", hooks={"removed": "echo no such member; exit 1"})
     store.story("0ms leave node-1")

@@ -235,6 +235,9 @@ final class HuntedCluster {
         for need in kind.needs {
             if let obstacle = try obstacle(to: need) { return obstacle }
         }
+        if kind == .leave, nodes.count(where: { !mesh.node($0).isPublic }) > 1 {
+            return "only private nodes might remain, which cannot reach each other"
+        }
         return kind.obstacle(among: nodes.count)
     }
 

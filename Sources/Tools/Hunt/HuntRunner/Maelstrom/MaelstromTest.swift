@@ -89,19 +89,24 @@ final class MaelstromTest {
         activity = "waiting for the nodes to agree"
         try readUntilAgreed(with: clients)
         // After a mishap the report quotes the end of a log, which has to stay as it is.
-        if result.mishap == nil { stopNodes() }
+        if result.mishap == nil { try stopNodes() }
     }
 
     /// Stops the nodes before their logs are saved, because a program may print its statistics when it exits.
-    private func stopNodes() {
+    private func stopNodes() throws(Failure) {
         activity = "stopping the nodes"
         var open = 0
-        // The verdict stands whatever fails here, and the end of the cluster stops the remaining nodes.
+        // Except after Ctrl-C, the verdict stands whatever fails here, and the end of the cluster stops the other nodes.
         for node in cluster.nodes {
             open += 1
             cluster.control.sendAside(APICall(.stop, on: NodeName.name(of: node))) { _ in open -= 1 }
             while open >= (node == cluster.nodes.last ? 1 : Self.maxOpenStops) {
-                guard (try? loop.turn()) != nil else { return }
+                do {
+                    try loop.turn()
+                } catch {
+                    if error.exitCode == .interrupted { throw error }
+                    return
+                }
             }
         }
     }

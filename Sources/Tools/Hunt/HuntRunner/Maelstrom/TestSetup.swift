@@ -217,8 +217,11 @@ struct TestSetup {
         // Maelstrom runs the target of a link, and start scripts rely on that to find their files by $0. A link to a
         // compiled program stays, because Python finds its virtual environment by the link. An unreadable file is no script.
         let start = try? File.read(absolute, limitInBytes: Int(file.sizeInBytes), until: { $0.count >= 2 })
-        if start?.starts(with: "#!".utf8) == true { return Directory.resolved(absolute) }
-        return Directory.resolved(File.split(absolute).folder) + "/" + File.split(absolute).name
+        let folder = Directory.resolved(File.split(absolute).folder)
+        let target = Directory.resolved(absolute)
+        // A link beside its script stays too, because the script may choose its workload by its name.
+        if start?.starts(with: "#!".utf8) == true, File.split(target).folder != folder { return target }
+        return folder + "/" + File.split(absolute).name
     }
 
     private func words(of option: CommandOption) -> [String] {

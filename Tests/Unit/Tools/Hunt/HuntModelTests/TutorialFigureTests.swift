@@ -13,7 +13,8 @@ import Testing
     private let nodes = 25
     private let latency = Duration.milliseconds(100)
 
-    /// The tutorial has one run for each topology. Our medians are a little higher, which weighs most in `total`.
+    /// The tutorial has one run for each topology. Our medians are a little higher.
+    /// `total` has the shortest latencies, so it needs the widest tolerance.
     @Test(arguments: [
         (MaelstromPlan.Topology.tree4, [386.0, 489, 505], 0.03), (.grid, [452, 656, 791], 0.08),
         (.total, [77, 95, 97], 0.17),

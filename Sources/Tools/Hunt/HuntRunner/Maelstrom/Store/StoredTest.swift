@@ -55,7 +55,7 @@ struct StoredTest {
         return TestSummary(verdict: .missing, reason: reason)
     }
 
-    /// The verdict on the whole test is the last entry of `results.edn`, and the only one behind a single space.
+    /// The verdict on the whole test is the last entry of `results.edn`, and the only `:valid?` indented by one space.
     private func summaryOfResults() -> TestSummary? {
         let verdicts: [String: TestSummary.Verdict] = ["true}": .valid, "false}": .invalid, ":unknown}": .unknown]
         guard let end = end(of: TestFolder.results, behind: "\n :valid? "),

@@ -63,7 +63,7 @@ struct Run {
             invocation.console.report(error)
         }
         let outcome = try result.get()
-        // A shell leaves a loop or a script after Ctrl-C only if its child has died of the signal.
+        // Raises SIGINT again, because a shell aborts its script only if that signal has killed the child.
         if outcome.wasInterrupted, outcome.code == ExitCode.interrupted.rawValue { SignalWatch.obey(.interrupt) }
         CurrentProcess.exit(outcome.code)
     }

@@ -4,8 +4,8 @@ import Glibc
 
 /// Runs a command in the foreground, so that none of its processes outlives it or this process.
 ///
-/// A process that gets SIGKILL cannot clean up, and a parent-death signal reaches only a direct child. So a *guard* stands
-/// between the two:
+/// This process cannot clean up after SIGKILL, and the kernel would notify only its direct child. So that child is a
+/// *guard*, which starts the command and cleans up:
 ///
 ///     this process   waits, and forwards signals
 ///       guard        adopts the command's orphans, and ends them when the command or this process has exited

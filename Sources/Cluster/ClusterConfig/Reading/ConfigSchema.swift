@@ -34,7 +34,7 @@ package final class ConfigSchema {
     var forms: [String: [Form]] = [:]
     /// The keys of each section, from all samples together.
     var sections: [String: ConfigKeys] = [:]
-    /// For the path of a section, the groups of keys of which it needs exactly one.
+    /// Maps the path of each section to groups of keys. The section must have exactly one key from each group.
     var requirements: [String: [[String]]] = [:]
     /// The paths that take one value, or a list of them.
     var repeatable: Set<String> = []

@@ -187,7 +187,7 @@ final class Cluster {
         events.record(.supervisor, message: "the supervisor is running")
         logRotator.startWatching(layout.daemonLogPath)
         if setup.canStart { DaemonLog.noting(folderWatch.begin) }
-        // The page of a failed `run` needs the messages, which built-in nodes report only while there is a reader.
+        // Subscribes to messages for the page of a failed `run`. Built-in nodes report them only to subscribers.
         if copy?.root.isForRun == true { messages.readerJoined(rate: .max) {} }
     }
 

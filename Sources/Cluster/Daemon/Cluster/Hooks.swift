@@ -149,7 +149,7 @@ final class Hooks {
         return progress
     }
 
-    /// Runs the hook `removed` unless it is running or has succeeded, and returns how far it has come.
+    /// Starts the hook `removed`, or retries it after a failure. Returns its progress.
     func advanceLeave(of node: Node) -> HookProgress {
         let failure: String? = if case .failed(let problem) = node.departure { problem } else { nil }
         if node.departure == nil || failure != nil {

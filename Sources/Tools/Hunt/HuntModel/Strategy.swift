@@ -9,8 +9,8 @@ package enum Strategy: String, CaseIterable, Sendable {
     case stretches
     /// Many faults in a row, so that a program which starts slowly does not spend the hunt starting.
     case series
-    /// The leader stays away until another takes over. That shows how long faults have to be. If clients cannot see the
-    /// leader, each node stays away in turn.
+    /// Isolates the leader until another node takes over, to measure how long faults must last. If clients cannot tell
+    /// which node leads, it isolates each node in turn.
     case absences
     /// Elections in which the requests for votes race.
     case elections

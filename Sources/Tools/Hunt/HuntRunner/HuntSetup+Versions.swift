@@ -10,7 +10,7 @@ import Workload
 extension HuntSetup {
     static let lackOfOldVersion = "needs the old program; name its command with --from, or with `from` in hunt.yaml"
 
-    /// - Parameter typed: a command as a shell would read it; nil for that of hunt.yaml.
+    /// - Parameter typed: the old command in shell syntax; nil to use `from` in hunt.yaml.
     func findOldVersion(typed: String?) throws(Failure) -> OldVersion? {
         guard let command = try typed.map(command(in:)) ?? plan.oldCommand else { return nil }
         let exceptions = Set(cluster.overrides.filter { $0.value.command != nil }.keys)

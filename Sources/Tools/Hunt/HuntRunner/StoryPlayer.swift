@@ -15,7 +15,7 @@ final class StoryPlayer {
     /// How long after the story's end a fault still waits for its message.
     private static let lastChance: Milliseconds = 50
     private static let maxUnnotedDelay: Duration = .milliseconds(20)
-    /// A call takes longer if it waits for a node to stop or to get ready. The other faults go on meanwhile.
+    /// If the daemon takes longer than this to answer, the story adds the wait to the length of the active faults.
     private static let maxUnnotedCall: Duration = .milliseconds(200)
 
     /// Faults are named by their place in the ``script``.

@@ -16,7 +16,7 @@ extension StoryDraw {
         addEpisode(to: &story, at: 0, span: span, faults: 0, requests: 3...6)
         // A large cluster gets fewer episodes, so that the story stays within its limit of steps.
         let stride = 1 + steps.count / 12
-        // One episode may outlast the program's timeouts. The others are short, to keep the life short.
+        // Only one episode may be long enough to trigger the program's timeouts. More would slow the search.
         let long = number(in: 0...steps.count - 1)
         for (index, step) in steps.enumerated() {
             let start = story.end + Fault.moment

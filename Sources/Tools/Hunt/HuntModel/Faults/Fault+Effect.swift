@@ -16,7 +16,7 @@ extension Fault {
         case hold
         /// Leaves the links to a ``RaceDirector``.
         case race
-        /// Changes who is in the cluster. A ``MemberChange`` follows the hooks, and decides when the fault ends.
+        /// Adds or removes a node. A ``MemberChange`` tracks the hooks and decides when the fault ends.
         case members(MemberChange.Direction)
 
         /// The word in a history, by which the page of a finding draws the fault.

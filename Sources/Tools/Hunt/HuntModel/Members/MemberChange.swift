@@ -13,7 +13,7 @@ package struct MemberChange: Sendable {
         case failed(String)
     }
 
-    /// The first failure after healing may be that of a hook which had begun under a fault.
+    /// A hook must fail twice after healing, because its first attempt may have started during a fault.
     private static let minFailures = 2
 
     /// The number of its fault.

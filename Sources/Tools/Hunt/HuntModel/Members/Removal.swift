@@ -1,7 +1,7 @@
 /// The loss of a node's data, by a leave or a wipe, and what the other nodes showed at that time.
 ///
 /// The hunt cannot see where a program keeps a write. So it holds the program only to the writes that all others showed.
-/// One copy is not enough: a wiped node and one that lags are a majority of three, and may overrule it.
+/// One surviving copy is not enough: among three nodes, a wiped one and a lagging one can outvote its holder.
 package struct Removal: Sendable {
     fileprivate let period: ClosedRange<Duration>
     private let before: [Call]
@@ -75,8 +75,8 @@ extension History {
 
     /// The calls of the story and the final reads, as far as a register is bound by them.
     ///
-    /// A key with an excused write may hold any earlier value, from the removal until the next acknowledged write. Its
-    /// reads of that time are left out, and a compare-and-set counts as a plain write.
+    /// After a removal, a key with an excused write may fall back to any earlier value until a client writes it again.
+    /// For that period, this list omits its reads and treats a compare-and-set as a plain write.
     var bindingCalls: [Call] {
         let all = calls + after.filter(\.isRead)
         guard let removals else { return all }

@@ -2,8 +2,8 @@ import ControlAPI
 
 /// Who is in the cluster during a life, and with which version.
 ///
-/// The roster refuses a fault that would take the majority away for good. It decides only when the fault is due, so
-/// that this holds for every story: drawn, shrunk or written by hand.
+/// The roster refuses a fault that would leave the cluster without a majority permanently. It checks each fault as it
+/// begins, so the rule covers generated, shrunk and handwritten stories alike.
 package struct Roster: Sendable {
     /// The number of nodes when the story began.
     package let founders: Int
@@ -45,7 +45,8 @@ package struct Roster: Sendable {
         let comeback = fault.kind.nodeEffect?.comeback
         if fault.kind.targets == .nodesOrAll, fault.nodes.isEmpty { fault.nodes = running }
         if case .version(let version) = comeback {
-            // Roles move with the leader, so a rollout may name a node twice. Another one then takes its turn.
+            // After an election, a role may name a node that already has this version. The fault then picks another
+            // node.
             let due = running.filter {
                 old.contains($0) != (version == .old) && oldVersion?.exceptions.contains($0) == false
             }

@@ -80,7 +80,7 @@ extension Story {
                 return Story(nodes: nodes, requests: during + later.requests, faults: [fault, hold])
             }
         }
-        // Faults of links reorder datagrams by luck. A write overtakes a held datagram of its node each time.
+        // Link faults reorder datagrams only by chance. Holding one datagram during the write forces that order.
         let mayBeReordered =
             profile.traffic.hasSingleMessages && first.node != .formerLeader && suspects.contains { !$0.kind.isOfNode }
         let reordered = (mayBeReordered && profile.kinds.contains(.hold) ? triggers : []).map { trigger in

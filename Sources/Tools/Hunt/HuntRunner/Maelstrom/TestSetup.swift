@@ -214,8 +214,9 @@ struct TestSetup {
                 advice: "Allow it with: chmod +x \(ReadableText.forShell(path))"
             )
         }
-        // Maelstrom runs the target of a link, and start scripts rely on that to find their files by $0. A link to a
-        // compiled program stays, because Python finds its virtual environment by the link. An unreadable file is no script.
+        // Follows a link to a script, as Maelstrom does, because start scripts find their files through $0. Keeps a
+        // link to a compiled program, because Python finds its virtual environment through the link. An unreadable file
+        // counts as compiled.
         let start = try? File.read(absolute, limitInBytes: Int(file.sizeInBytes), until: { $0.count >= 2 })
         let folder = Directory.resolved(File.split(absolute).folder)
         let target = Directory.resolved(absolute)

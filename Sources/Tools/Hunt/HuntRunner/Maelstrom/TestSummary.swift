@@ -1,6 +1,6 @@
 import JSON
 
-/// The report of a test in words, as its folder keeps it for `maelstrom serve`.
+/// The text of a test's report. Each test saves it for `maelstrom serve`.
 struct TestSummary {
     enum Verdict: String {
         case valid, invalid, unknown

@@ -1,5 +1,5 @@
 extension Fault.Kind {
-    /// Stops a node with its stop signal. This takes the place of an upgrade when one version is hunted alone.
+    /// Stops a node gracefully and starts it again. The hunt uses this instead of an upgrade when it tests one version.
     package static let restart = Self(
         name: "restart",
         noun: "orderly restart",

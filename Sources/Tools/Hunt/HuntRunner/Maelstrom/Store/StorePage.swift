@@ -6,7 +6,7 @@ import Posix
 struct StorePage {
     /// The start of the addresses of the store's files, as in Maelstrom.
     static let filesPrefix = "/files/"
-    /// The list reads a file for each test. It leaves older tests to the pages of their folders.
+    /// Limits the list, because each entry costs a file read. The pages of the folders still show older tests.
     private static let maxTests = 500
     private static let styles = """
         * { margin: 0 }

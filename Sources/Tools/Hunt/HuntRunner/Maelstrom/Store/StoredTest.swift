@@ -64,7 +64,8 @@ struct StoredTest {
         return TestSummary(verdict: verdict, reason: "according to \(TestFolder.results)")
     }
 
-    /// Releases before 0.11.0 saved only a breach, as the last member of a history that may take seconds to parse.
+    /// Summarises a test from before 0.11.0, whose only verdict is the breach at the end of its history. Parsing the
+    /// whole history could take seconds.
     private func summaryOfHistory() -> TestSummary? {
         guard has(TestFolder.page), let end = end(of: TestFolder.history, behind: #""breach":"#),
             let reason = (try? JSONValue(parsing: Array(end.dropLast())))?["text"]?.string

@@ -29,7 +29,8 @@ struct FailedRun {
     }
 
     func showLogs(of mesh: TemporaryMesh) {
-        for name in nodes(of: mesh) {
+        // `keep` reports a folder that cannot be listed.
+        for name in (try? nodes(of: mesh)) ?? [] {
             let lines = LogFile(of: name, at: mesh.layout.logPath(of: name)).tail(lines: Self.shownLines)
             let end = lines.isEmpty ? "is empty" : "ends with:" + lines.map { "\n    \($0.text)" }.joined()
             invocation.console.note("the log of \(name) \(end)")
@@ -38,12 +39,18 @@ struct FailedRun {
 
     /// Saves the logs and the page. Returns a sentence that says where they are, or why they are missing.
     func keep(_ mesh: TemporaryMesh) -> String {
-        if nodes(of: mesh).isEmpty { return "No logs were kept, because no folder of a node was found" }
+        let names: [String]
+        do {
+            names = try nodes(of: mesh)
+        } catch {
+            return "No logs were kept: \(error)"
+        }
+        if names.isEmpty { return "No logs were kept, because no folder of a node was found" }
         if let refusal = mesh.refusedWrite(besidesLogs: "") { invocation.console.note(mesh.note(on: refusal)) }
         let folder: String
         do {
             folder = try reporting(createFolder())
-            try saveLogs(of: mesh, in: folder)
+            try saveLogs(of: names, mesh, in: folder)
         } catch {
             return "Cannot keep the logs and the page in \(parent): \(error.message); name another folder with --output"
         }
@@ -56,9 +63,8 @@ struct FailedRun {
     }
 
     /// Returns the nodes that have a folder; the command may have added and removed some.
-    private func nodes(of mesh: TemporaryMesh) -> [String] {
-        let names = (try? Directory.list(mesh.layout.directory)) ?? []
-        return names.compactMap { NodeName.number(ofName: $0) }.sorted().map(NodeName.name)
+    private func nodes(of mesh: TemporaryMesh) throws(SystemCallError) -> [String] {
+        try Directory.list(mesh.layout.directory).compactMap { NodeName.number(ofName: $0) }.sorted().map(NodeName.name)
     }
 
     private func createFolder() throws(SystemCallError) -> String {
@@ -76,9 +82,9 @@ struct FailedRun {
         }
     }
 
-    private func saveLogs(of mesh: TemporaryMesh, in folder: String) throws(Failure) {
+    private func saveLogs(of names: [String], _ mesh: TemporaryMesh, in folder: String) throws(Failure) {
         let deadline = MonotonicClock.now() + Self.timeout
-        for name in nodes(of: mesh) {
+        for name in names {
             let copy = "\(folder)/\(name).log"
             let isWhole = try reporting(LogCopy.make(of: mesh.layout.logPath(of: name), at: copy, deadline: deadline))
             if !isWhole { invocation.console.note("\(copy) may have a gap") }

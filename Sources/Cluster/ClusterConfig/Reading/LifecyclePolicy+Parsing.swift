@@ -4,7 +4,7 @@ extension LifecyclePolicy {
     private static let restartKeys: ConfigKeys = [
         ("policy", "Whether a process that ends by itself is restarted."),
         ("backoff", "The pauses before restarts."),
-        ("limit", "One restart more than this makes the node failed."),
+        ("limit", "How often a node may restart before the supervisor gives up on it."),
     ]
 
     /// Reads the sections `restart`, `stop` and `health`.

@@ -36,7 +36,8 @@ struct Variables {
 
     /// Returns the contents of the file with their variables replaced. Keys stay as they are.
     static func replace(in root: YAMLNode, by values: [String: String], _ problems: ConfigProblems) -> YAMLNode {
-        let ports = root["worker"]?["ports"]?.items?.compactMap(\.text) ?? []
+        let named = root["worker"]?["ports"]
+        let ports = named?.items?.compactMap(\.text) ?? named?.entries?.map(\.key) ?? []
         let ofNode = placeholders(ownID: root["worker"]?["env"]?["NODE_ID"]?.text, ports: ports)
         return Variables(values: values, ofNode: ofNode, problems: problems, reader: .supervisor).replaced(in: root)
     }

@@ -134,7 +134,7 @@ final class HuntedCluster {
         if exchange(&isResting, with: true) { return }
         for node in client.members {
             // The daemon refuses if the node is dead already, and the next reset reports any other failure.
-            control.send(APICall(.kill, on: NodeName.name(of: node), ["for": Fault.secondsDead])) { _ in }
+            control.send(.kill(NodeName.name(of: node))) { _ in }
         }
     }
 

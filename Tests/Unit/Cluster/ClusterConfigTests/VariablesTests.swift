@@ -97,4 +97,9 @@ import Testing
         let text = String(repeating: "${A:-", count: 20) + String(repeating: "}", count: 20)
         #expect(try errors("name: \(text)").first?.contains("nested too deeply") == true)
     }
+
+    @Test func aPortWithANumberHasItsVariableToo() throws {
+        let text = #"{hosts: separate, worker: {ports: {client: 2379}, command: [serve, "${PORT_CLIENT}"]}}"#
+        #expect(try ClusterPlan.parse(text, file: "", variables: [:]).worker.command == ["serve", "{{port.client}}"])
+    }
 }

@@ -56,6 +56,9 @@ extension Story {
             line.joins = faults.count { $0.kind == .join }
             try read(&line)
             try line.end()
+            if rounds > 1, let kind = faults.last?.kind, kind.changesMembers {
+                throw line.mistake("a \(kind.noun) cannot be repeated; delete the line \"rounds \(rounds)\"")
+            }
             let limit = Self.maxTriggers - (faults.contains { $0.race != nil } ? Race.reservedTraps : 0)
             guard faults.count(where: { $0.trigger != nil }) * rounds <= limit else {
                 throw line.mistake(
@@ -169,10 +172,13 @@ extension Fault {
             length = try line.milliseconds(in: 1...Story.times.upperBound)
         } else if kind.isLasting || kind == .restart, line.words.isEmpty || line.words.first == "on" {
             length = 1
+        } else if kind.changesMembers, kind.targets.counts(among: line.nodes).contains(roles.count) {
+            throw line.expected("\"over\" and a duration, or the end of the line")
         } else {
             throw line.expected("one of the \(line.nodes + line.joins) nodes, or \"\(word)\"")
         }
         guard kind.targets.counts(among: line.nodes).contains(roles.count) else {
+            if roles.isEmpty { throw line.mistake("\(kind.name) needs a node, such as node-1 or leader") }
             throw line.mistake("\(kind.name) cannot name \(ReadableText.count(roles.count, "node"))")
         }
         if line.skip("on") {

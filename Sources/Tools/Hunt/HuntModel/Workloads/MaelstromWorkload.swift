@@ -20,6 +20,8 @@ package protocol MaelstromWorkload: Sendable {
     var usualFaults: [Fault.Kind] { get }
     /// How a value of a story appears in messages; nil if it is unchanged, or is not sent.
     var legend: String? { get }
+    /// Whether the final reads count as requests. They do not where Maelstrom makes none.
+    var countsFinalReads: Bool { get }
 
     /// Returns the next request of a client in a test.
     mutating func draw(for client: Int, using random: inout SeededGenerator) -> Request
@@ -48,6 +50,8 @@ extension MaelstromWorkload {
     package var usualFaults: [Fault.Kind] { [.pause, .cut, .oneway, .hold, .delay, .messageLoss, .reorder, .race] }
 
     package var legend: String? { checker.needs.writes.storesValues ? "the value v5 is 5" : nil }
+
+    package var countsFinalReads: Bool { true }
 
     package mutating func saw(_ call: Call) {}
 

@@ -31,6 +31,8 @@ struct TransactionWorkload: MaelstromWorkload {
         return request(steps, as: steps.contains(where: \.isWrite) ? .write(Step.text(of: steps)) : .read)
     }
 
+    var countsFinalReads: Bool { false }
+
     /// Reads every key that was written.
     func finalReads(after calls: [Call]) -> [Request] {
         let written = Set(calls.flatMap { Transaction($0).asked }.filter(\.isWrite).compactMap { Int($0.key) }).sorted()
@@ -197,7 +199,7 @@ struct IsolationChecker: Checker {
             )
     }
 
-    /// Finds a read of null behind a write of the same transaction to that key.
+    /// Finds a transaction that writes a key, and then reads null from it.
     private func forgottenWrite(in transaction: Transaction) -> Breach? {
         var written: [String: String] = [:]
         for step in transaction.done {

@@ -203,7 +203,8 @@ import Testing
         ),
         ("5ms race for 9ms on 1 VOTE then first to second leader other-1", "the race names more than the 3 nodes"),
         ("5ms write v1 at leader and wait 1s", "expected \"for a leader\" or \"for a new leader\", found nothing"),
-        ("5ms kill for 9ms", "kill cannot name 0 nodes"),
+        ("5ms kill for 9ms", "kill needs a node, such as node-1 or leader"),
+        ("5ms join for 3s", "expected \"over\" and a duration, or the end of the line, found \"for\""),
         ("5ms kill sender for 9ms", "expected the message, such as \"on 1 VOTE\", found nothing"),
         ("5ms write v2 at sender", "expected \"at\" and a node, found \"sender\""),
         ("5ms cas v1 from 3 at leader", "expected v0 to v9999, found \"3\""),
@@ -212,6 +213,12 @@ import Testing
     func aMistakeIsNamedWithItsLine(line: String, message: String) {
         #expect(throws: StoryError(line: 4, message: message)) {
             try Story(parsing: "nodes 3\r\n\r\n0ms\twrite v1 at node-1 # first\r\n" + line)
+        }
+    }
+
+    @Test func membersDoNotChangeInRounds() {
+        #expect(throws: StoryError(line: 3, message: "a leave cannot be repeated; delete the line \"rounds 2\"")) {
+            try Story(parsing: "nodes 3\nrounds 2\n0ms leave node-2")
         }
     }
 

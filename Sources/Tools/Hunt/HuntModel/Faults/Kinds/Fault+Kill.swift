@@ -14,14 +14,16 @@ extension Fault.Kind {
             Fault.NodeEffect(
                 process: .killed,
                 evidence: .acceptance,
-                begin: { fault, others in
-                    others.dead.contains(fault.nodes[0])
-                        ? [] : [APICall(.kill, on: fault.node, ["for": Fault.secondsDead])]
-                },
+                begin: { fault, others in others.dead.contains(fault.nodes[0]) ? [] : [.kill(fault.node)] },
                 end: { _, _ in [] }
             )
         ),
         beginning: { "\($0.who) is killed, and starts again after \($0.length)" },
         ending: { "\($0.names) starts again" }
     )
+}
+
+extension APICall {
+    /// Kills a node, which stays dead until the hunt starts it.
+    package static func kill(_ node: String) -> APICall { APICall(.kill, on: node, ["for": Fault.secondsDead]) }
 }

@@ -15,10 +15,7 @@ extension Fault.Kind {
                 process: .killed,
                 evidence: .acceptance,
                 comeback: .empty,
-                begin: { fault, others in
-                    others.dead.contains(fault.nodes[0])
-                        ? [] : [APICall(.kill, on: fault.node, ["for": Fault.secondsDead])]
-                },
+                begin: { fault, others in others.dead.contains(fault.nodes[0]) ? [] : [.kill(fault.node)] },
                 end: { fault, _ in [APICall(.stop, on: fault.node), APICall(.wipe, on: fault.node)] }
             )
         ),

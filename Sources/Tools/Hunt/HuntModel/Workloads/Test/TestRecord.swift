@@ -46,6 +46,7 @@ package struct TestRecord: Sendable {
 
     /// The tallies with one final read for each node, as Maelstrom counts.
     package var talliesWithFinalReads: [String: Tally] {
+        guard workload.countsFinalReads else { return tallies }
         let type = workload.request(for: .read, key: ClientRequest.key(1)).type
         return Dictionary(grouping: history.after, by: \.node).values.reduce(into: tallies) {
             $0[type, default: Tally()].add($1[0])

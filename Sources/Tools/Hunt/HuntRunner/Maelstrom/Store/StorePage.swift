@@ -65,7 +65,8 @@ struct StorePage {
         parts += summary.remarks.map { "<p>\(escaped($0))</p>" }
         if let finding = finding(of: test) { parts.append("<p class=action>\(finding)</p>") }
         parts += ["<dl>\(rows.joined())</dl>", try files("Files", in: path)]
-        if test.has(TestFolder.logs) { parts.append(try files("Logs", in: "\(path)/\(TestFolder.logs)")) }
+        let logs = "\(path)/\(TestFolder.logs)"
+        if (try? FileInfo(at: "\(store)/\(logs)"))?.kind == .folder { parts.append(try files("Logs", in: logs)) }
         return document(title, parts)
     }
 

@@ -213,9 +213,7 @@ extension LinkOrder {
 
     private static func rate(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) -> Int? {
         guard let text = arguments[Link.rate] else { return nil }
-        // The status writes `100 kB/s`, with a space.
-        let size = text.split(separator: " ").joined()
-        let bytes = ByteSizeFormat.parse(size.hasSuffix("/s") ? String(size.dropLast(2)) : size)
+        let bytes = RateFormat.parse(text)
         if let bytes, LinkImpairment.rates.contains(bytes) { return bytes }
         if bytes == 0 { throw .usage("--rate 0 would let nothing pass; to cut the link, use --down", of: verb) }
         let rates = LinkImpairment.rates

@@ -38,6 +38,7 @@ package struct ClusterPlan: Equatable, Sendable {
     package var hooks = HookPlan()
     package var logs = LogPolicy()
     package var mesh = MeshPolicy()
+    package var network = NetworkPlan()
     /// Settings of single nodes, by node number.
     package var overrides: [Int: NodeOverride] = [:]
     /// What is valid in the file, but may be a mistake; each with line and column.
@@ -209,6 +210,9 @@ package struct MeshPolicy: Equatable, Sendable {
 package struct NodeOverride: Equatable, Sendable {
     /// Whether the node accepts connections; a private node only dials others.
     package var isPublic = true
+    package var nat: NATKind?
+    package var region: Region?
+    package var uplinkBytesPerSecond: Int?
     /// Whether the node speaks WebSocket; one that does not speaks plain HTTP and must be public.
     package var usesWebSocket = true
     /// The port that replaces the node's default port. It does not affect the named ports.
@@ -219,4 +223,6 @@ package struct NodeOverride: Equatable, Sendable {
     package var environment: [String: String] = [:]
 
     package init() {}
+
+    package var canBeDialled: Bool { isPublic && nat == nil }
 }

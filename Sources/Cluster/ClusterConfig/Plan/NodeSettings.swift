@@ -1,3 +1,5 @@
+import Supervision
+
 /// Converts between node numbers and names: 3 and `node-3`.
 package enum NodeName {
     package static func name(of number: Int) -> String { "node-\(number)" }
@@ -93,7 +95,7 @@ package struct NodeSettings: Equatable, Sendable {
     package var port: Int
     /// `ws://localhost:4003`, or `http://localhost:4003` without WebSocket. A private node does not listen there.
     package var address: String
-    package var isPublic: Bool
+    package var place: NetworkPlace
     package var usesWebSocket: Bool
     package var program = NodeProgram()
     package var environment: [String: String]
@@ -107,6 +109,7 @@ package struct NodeSettings: Equatable, Sendable {
 
     package static let sharedHost = "localhost"
 
+    package var isPublic: Bool { place.isPublic }
     package var awaitsID: Bool { id == .awaited }
 
     /// The additional ports. A port without a configured number has a fixed offset from the node's default port.
@@ -141,7 +144,7 @@ extension ClusterPlan {
             host: host,
             port: port,
             address: "\(override.usesWebSocket ? "ws" : "http")://\(host):\(port)",
-            isPublic: override.isPublic,
+            place: network.place(of: number, override),
             usesWebSocket: override.usesWebSocket,
             program: program(of: number),
             environment: worker.environment.merging(override.environment) { _, own in own },
@@ -188,7 +191,8 @@ extension ClusterPlan {
     /// Whether connections between nodes are to pass through the wire: a program of the user's own applies no faults.
     package var observesConnections: Bool {
         wire == .all
-            || (runsOwnPrograms && carrier.hasConnections || hosts == .separate || allowsPowerCuts) && wire == .on
+            || (runsOwnPrograms && carrier.hasConnections || hosts == .separate || allowsPowerCuts || hasNetwork)
+                && wire == .on
     }
 
     /// Whether a wire process runs. A carrier may need one even with `wire: off`, and no interception.
@@ -206,7 +210,7 @@ extension ClusterPlan {
 
     /// Returns the numbers of the nodes that a node knows when it starts.
     package func knownNumbers(of number: Int, existing: some Sequence<Int>) -> [Int] {
-        let reachable = Set(existing).filter { overrides[$0]?.isPublic ?? true }
+        let reachable = Set(existing).filter { overrides[$0]?.canBeDialled ?? true }
         var known = mesh.knownPeers.filter(reachable.contains)
         if known.allSatisfy({ $0 == number }) {
             known += reachable.subtracting([number]).sorted().prefix(Self.substitutePeers)

@@ -55,7 +55,7 @@ extension ClusterPlan {
         let schema = ConfigSchema(allowsVariables: true)
         schema.read(samples: [
             "{ui: on, maelstrom: echo, lists: {a: {}}, overrides: {node-1: {env: {A: a}}}}",
-            "{ui: {}, maelstrom: {}, worker: {env: {A: a}, ports: {a: 1}}}",
+            "{ui: {}, maelstrom: {}, network: {regions: []}, worker: {env: {A: a}, ports: {a: 1}}}",
         ]) { _ = ClusterPlan($0, defaults: ClusterPlan(), $1) }
         var defaults = ClusterPlan()
         defaults.maelstrom = MaelstromPlan(.echo)
@@ -89,6 +89,7 @@ extension ClusterPlan {
         ("hooks", "Commands that run when the cluster changes."),
         ("logs", "How much of each log is kept."),
         ("mesh", "How the nodes are linked."),
+        ("network", "The distances between the nodes, and their uplinks."),
         ("overrides", "Settings of single nodes, under names such as node-4."),
         ("power_cuts", "Allows `kill --power`, which loses what a node has not synchronised."),
         ("maelstrom", "The nodes speak Maelstrom's protocol on standard input and output."),
@@ -117,11 +118,13 @@ extension ClusterPlan {
         hooks = HookPlan(in: file)
         logs = LogPolicy(in: file)
         mesh = MeshPolicy(in: file, basePort: basePort)
+        network = NetworkPlan(in: file)
         overrides = NodeOverride.all(in: file, basePort: basePort)
         maelstrom = MaelstromPlan(in: file)
         checkMaelstrom(file)
         checkPorts(file)
         checkHosts(file)
+        checkNetwork(file)
         checkOwnPorts(file)
         checkKnownPeers(file)
         checkNodeID(file)
@@ -212,10 +215,11 @@ extension ClusterPlan {
     /// Reports known peers that are private and so cannot be dialled. Those of the default list are skipped silently.
     private func checkKnownPeers(_ file: ConfigSection) {
         guard let list = file.node("mesh")?["known_peers"], list.items != nil else { return }
-        for number in mesh.knownPeers where overrides[number]?.isPublic == false {
+        for number in mesh.knownPeers where overrides[number]?.canBeDialled == false {
             let override = "overrides.\(NodeName.name(of: number))"
+            let effect = overrides[number]?.nat == nil ? "makes it private" : "puts it behind a NAT"
             file.problems.report(
-                "mesh.known_peers names \(number), but \(override) makes it private; expected a public node",
+                "mesh.known_peers names \(number), but \(override) \(effect); expected a public node",
                 at: list.position
             )
         }
@@ -510,6 +514,9 @@ extension NodeOverride {
         ("command", "The program and its arguments, instead of worker.command."),
         ("env", "Environment variables that override worker.env."),
         ("port", "The node's port. Its named ports do not move."),
+        ("nat", "The kind of NAT that the node is behind. It needs separate hosts."),
+        ("region", "The node's region, instead of its turn in network.regions."),
+        ("uplink", "The node's rate for sending, instead of network.uplink."),
     ]
 
     private init(_ entry: YAMLEntry, _ problems: ConfigProblems) {
@@ -519,9 +526,15 @@ extension NodeOverride {
         isPublic = section.value("public", as: .boolean, default: isPublic)
         usesWebSocket = section.value("websocket", as: .boolean, default: usesWebSocket)
         port = section.value("port", as: .integer(1...ConfigLimits.port))
+        nat = section.value("nat", as: .oneOf)
+        region = section.value("region", as: .oneOf)
+        uplinkBytesPerSecond = section.value("uplink", as: .uplink)
         command = section.command()
         environment = section.environment(default: environment)
-        if !isPublic, !usesWebSocket {
+        if nat != nil, !usesWebSocket {
+            let message = "\(path) is behind a NAT and without WebSocket, so no node could reach it; delete one of them"
+            problems.report(message, at: section.position(of: "websocket"))
+        } else if !isPublic, !usesWebSocket {
             problems.report(
                 "\(path) is private and without WebSocket, so no node could reach it; set only one of them to false",
                 at: section.position(of: "websocket")

@@ -37,6 +37,20 @@ package enum ByteSizeFormat {
     package static func text(_ bytes: Int) -> String { units.text(bytes) ?? "0B" }
 }
 
+/// Rates in cluster.yaml and on the command line: a size for each second, such as `100KB/s`.
+package enum RateFormat {
+    static var pattern: String { "[0-9.]+ ?([kKMGT]i?)?B(/s)?" }
+
+    /// Returns the bytes per second, or nil if the text is not a rate.
+    package static func parse(_ text: String) -> Int? {
+        // The status writes `100 kB/s`, with a space.
+        let size = text.split(separator: " ").joined()
+        return ByteSizeFormat.parse(size.hasSuffix("/s") ? String(size.dropLast(2)) : size)
+    }
+
+    package static func text(_ bytesPerSecond: Int) -> String { ByteSizeFormat.text(bytesPerSecond) + "/s" }
+}
+
 /// Percentages in cluster.yaml and on the command line, such as `20%` or `0.5%`.
 package enum PercentageFormat {
     /// The unit is a millionth of a percent, so that comparing with 100 % is exact.

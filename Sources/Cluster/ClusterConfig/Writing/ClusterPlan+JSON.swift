@@ -27,6 +27,7 @@ extension ClusterPlan {
             "mesh": mesh.json,
             "overrides": .members(overrides.sorted { $0.key < $1.key }.map { (NodeName.name(of: $0), $1.json) }),
         ]
+        if network != NetworkPlan() { members["network"] = network.json }
         members["maelstrom"] = maelstrom?.json
         return .object(members)
     }
@@ -131,6 +132,9 @@ extension NodeOverride {
     fileprivate var json: JSONValue {
         var members: JSONObject = ["public": .bool(isPublic), "websocket": .bool(usesWebSocket)]
         members["port"] = port.map { .number(JSONNumber($0)) }
+        members["nat"] = nat.map { .string($0.rawValue) }
+        members["region"] = region.map { .string($0.rawValue) }
+        members["uplink"] = uplinkBytesPerSecond.map { .string(RateFormat.text($0)) }
         members["command"] = command.map(JSONValue.strings)
         members["env"] = .variables(environment)
         return .object(members)

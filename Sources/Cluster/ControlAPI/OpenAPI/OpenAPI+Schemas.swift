@@ -13,8 +13,8 @@ extension OpenAPI {
             ]),
             "HeldMessage": object(["from": text, "to": text, "type": text, "name": text]),
             "ReleasedTrap": object(["released": flag]),
-            "Node": object(node, optional: ["maelstrom_id", "slow_start"]),
-            "NodeWithDisk": object(node.adding(["delayed": count]), optional: ["maelstrom_id", "slow_start"]),
+            "Node": object(node, optional: occasionalNodeMembers),
+            "NodeWithDisk": object(node.adding(["delayed": count]), optional: occasionalNodeMembers),
             "LastExit": lastExit, "NodeState": words(NodeState.allCases.map(\.rawValue)),
             "Nodes": object(["nodes": list(reference("Node"))]),
             "NodeSurroundings": object([
@@ -121,6 +121,10 @@ extension OpenAPI {
 
     private static var link: JSONValue { object(["peer": text, "bytes_sent": count, "bytes_received": count]) }
 
+    private static let occasionalNodeMembers = [
+        "maelstrom_id", "slow_start", "nat", "gateway", "region", "uplink_bytes_per_second",
+    ]
+
     private static var node: JSONObject {
         [
             "name": text, "number": count, "state": reference("NodeState"), "pid": optional("integer"),
@@ -133,6 +137,7 @@ extension OpenAPI {
             "next_restart_seconds": optional("number"), "stored_nothing": flag, "slow_start": flag,
             "uptime_seconds": optional("number"), "cpu_seconds": optional("number"),
             "memory_bytes": optional("integer"), "directory": text, "maelstrom_id": text, "id": optional("string"),
+            "nat": text, "gateway": text, "region": text, "uplink_bytes_per_second": count,
             "bytes_sent": optional("integer"), "bytes_received": optional("integer"),
             "traffic": ["type": ["array", "null"], "items": link],
         ]

@@ -22,6 +22,11 @@ package struct NodeStatus: Equatable, Sendable {
     /// `ws://localhost:4003`, or `http://localhost:4003` without WebSocket; nil for a private node.
     package var address: String?
     package var isPublic: Bool
+    package var nat: NATKind?
+    /// The address from which others see the traffic of a node behind a NAT come.
+    package var gateway: String?
+    package var region: Region?
+    package var uplinkBytesPerSecond: Int?
     /// The names of the node's peers, or addresses of those outside the cluster; nil if unknown.
     package var peers: [String]?
     /// The number of transactions in the node's pool; nil if unknown.
@@ -59,6 +64,7 @@ package struct NodeStatus: Equatable, Sendable {
         restarts = 0
     }
 
+    package var canBeDialled: Bool { isPublic && nat == nil }
     package var speaksWebSocket: Bool { address?.hasPrefix("http://") != true }
 
     init(_ fields: FieldReader) throws(DocumentError) {
@@ -80,6 +86,10 @@ package struct NodeStatus: Equatable, Sendable {
         }
         address = try fields.optional("address", fields.string)
         isPublic = try fields.bool("public")
+        nat = try fields.optionalCase("nat")
+        gateway = try fields.optional("gateway", fields.string)
+        region = try fields.optionalCase("region")
+        uplinkBytesPerSecond = try fields.optionalInteger("uplink_bytes_per_second", in: NetworkPlace.uplinks)
         peers = try fields.optional("peers", fields.strings)
         transactions = try fields.optionalInteger("transactions")
         isSlowToStart = try fields.optional("slow_start", fields.bool) ?? false
@@ -122,6 +132,10 @@ package struct NodeStatus: Equatable, Sendable {
         members["bytes_received"] = JSONValue.optional(total?.received, JSONValue.integer)
         members["traffic"] = JSONValue.optional(traffic, \.json)
         if isSlowToStart { members["slow_start"] = .bool(true) }
+        members["nat"] = nat.map { .string($0.rawValue) }
+        members["gateway"] = gateway.map(JSONValue.string)
+        members["region"] = region.map { .string($0.rawValue) }
+        members["uplink_bytes_per_second"] = uplinkBytesPerSecond.map(JSONValue.integer)
         members["maelstrom_id"] = protocolID.map(JSONValue.string)
         return .object(members)
     }

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import ControlAPI
+import Supervision
 import WireCalls
 import WireModel
 
@@ -56,7 +57,10 @@ final class Interception {
     var notes: [String] { cluster.wire.notes + unreached + caveats + transactionLoop.notes + links.notes }
 
     func added(_ node: Node) {
-        if keepsBook { book.record(.added(node: node.number, ports: node.settings.listeningPorts)) }
+        guard keepsBook else { return }
+        book.record(.added(node: node.number, ports: node.settings.listeningPorts))
+        let place = node.settings.place
+        if place != book.places[node.number] ?? NetworkPlace() { book.record(.placed(node: node.number, place)) }
     }
 
     func exited(_ node: Node) {

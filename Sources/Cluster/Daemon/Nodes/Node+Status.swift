@@ -21,6 +21,9 @@ extension Node {
             directory: folderPath
         )
         status.host = settings.host
+        status.nat = settings.place.nat
+        status.region = settings.place.region
+        status.uplinkBytesPerSecond = settings.place.uplinkBytesPerSecond
         if case .known(let id) = settings.id { status.id = id }
         status.pid = livePID.map(Int.init)
         status.address = settings.isPublic ? settings.address : nil

@@ -40,7 +40,7 @@ struct ClusterSetup: Sendable {
             settings.port = port
             settings.address = "\(settings.usesWebSocket ? "ws" : "http")://\(settings.host):\(port)"
         }
-        if isPrivateByRequest { settings.isPublic = false }
+        if isPrivateByRequest { settings.place.isPublic = false }
         return settings
     }
 }

@@ -147,7 +147,7 @@ package struct TemporaryMesh {
         }
         var own = own
         // The copy's cluster.yaml spells out the default known peers, and must not name a private node among them.
-        own.mesh.knownPeers = own.mesh.knownPeers.filter { own.overrides[$0]?.isPublic != false }
+        own.mesh.knownPeers = own.mesh.knownPeers.filter { own.overrides[$0]?.canBeDialled != false }
         let moves = obstacle != nil || onFreePorts && plan.hosts == .shared
         // Separate hosts of `run` get addresses of their own from the daemon, so any client can use their real ports.
         let hasLoopback = obstacle == nil && (purpose != .run || plan.hosts == .shared)

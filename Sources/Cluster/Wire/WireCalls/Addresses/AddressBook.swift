@@ -1,4 +1,5 @@
 import Posix
+import Supervision
 
 /// Knows which node is at an address, from the sockets that the nodes' programs have bound.
 package final class AddressBook {
@@ -36,6 +37,8 @@ package final class AddressBook {
 
     package private(set) var loopback: Loopback
     package private(set) var remarks: [Remark] = []
+    /// The nodes whose place in the network is not the usual one.
+    package private(set) var places: [Int: NetworkPlace] = [:]
     /// Called with each change that is made here, and not with those that ``apply(_:)`` takes over.
     package var changed: (BookChange) -> Void = { _ in }
     private var members: [Int: Member] = [:]
@@ -182,6 +185,7 @@ package final class AddressBook {
                 let wildcard = SocketAddress.IPFamily.ipv6.any.with(port: port)
                 expected[loopback.published(wildcard, by: node)] = node
             }
+        case .placed(let node, let place): places[node] = place == NetworkPlace() ? nil : place
         case .expected(let node, let address):
             if has(node: node), expected.count < Self.maxOthers { expected[address] = node }
         case .bound(let binding): insert(binding)
@@ -192,6 +196,7 @@ package final class AddressBook {
         case .removed(let node):
             closeSockets(of: node)
             members[node] = nil
+            places[node] = nil
             expected = expected.filter { $0.value != node }
         }
     }
@@ -201,7 +206,7 @@ package final class AddressBook {
         [.loopback(loopback)] + members.map { .added(node: $0.key, ports: $0.value.ports) }
             + expected.map { .expected(node: $0.value, $0.key) } + members.keys.flatMap(sockets).map(BookChange.bound)
             + unixSockets.map { .boundUnixSocket(node: $0.value, path: $0.key) } + remarks.map(BookChange.remark)
-            + detours.all.map(BookChange.connected)
+            + detours.all.map(BookChange.connected) + places.map { .placed(node: $0.key, $0.value) }
     }
 
     private func key(_ transport: IPProtocol, published address: SocketAddress) -> Key {

@@ -2,6 +2,7 @@ import ClusterConfig
 import ControlAPI
 import JSON
 import Posix
+import Supervision
 
 /// A socket of a node. ``Loopback`` explains its addresses; none of them is in mapped form.
 package struct Binding: Equatable, Sendable {
@@ -66,6 +67,8 @@ package enum BookChange: Equatable {
     case loopback(Loopback)
     /// The node exists, and is expected at the ports that cluster.yaml declares.
     case added(node: Int, ports: [Int])
+    /// The node has another place in the network than the usual one.
+    case placed(node: Int, NetworkPlace)
     /// A node has had a socket at this published address, and is expected there again.
     case expected(node: Int, SocketAddress)
     case bound(Binding)
@@ -83,6 +86,7 @@ extension BookChange {
         switch try fields.string("change") {
         case "loopback": self = .loopback(try Loopback(fields))
         case "added": self = .added(node: try fields.integer("node"), ports: try fields.integers("ports"))
+        case "placed": self = .placed(node: try fields.integer("node"), try NetworkPlace(try fields.object("place")))
         case "expected": self = .expected(node: try fields.integer("node"), try fields.address("at"))
         case "bound": self = .bound(try Binding(fields))
         case "connected":
@@ -109,6 +113,7 @@ extension BookChange {
             ]
         case .added(let node, let ports):
             ["change": "added", "node": .integer(node), "ports": .array(ports.map(JSONValue.integer))]
+        case .placed(let node, let place): ["change": "placed", "node": .integer(node), "place": place.json]
         case .expected(let node, let address): ["change": "expected", "node": .integer(node), "at": .address(address)]
         case .bound(let binding):
             [

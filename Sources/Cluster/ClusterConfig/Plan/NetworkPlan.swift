@@ -1,0 +1,31 @@
+import Supervision
+
+/// The section `network`: what holds for each node, unless its ``NodeOverride`` says otherwise.
+package struct NetworkPlan: Equatable, Sendable {
+    /// The nodes get these in turn, by their numbers. A region that is listed twice gets twice as many.
+    package var regions: [Region] = []
+    package var uplinkBytesPerSecond: Int?
+    package var jitter: Duration = .zero
+    package var natTimeout = NetworkPlace().natTimeout
+
+    package init() {}
+
+    func place(of number: Int, _ override: NodeOverride) -> NetworkPlace {
+        var place = NetworkPlace()
+        place.isPublic = override.isPublic
+        place.nat = override.nat
+        place.natTimeout = natTimeout
+        place.region = override.region ?? (regions.isEmpty ? nil : regions[(number - 1) % regions.count])
+        place.uplinkBytesPerSecond = override.uplinkBytesPerSecond ?? uplinkBytesPerSecond
+        place.jitter = jitter
+        return place
+    }
+}
+
+extension ClusterPlan {
+    /// Whether any node, existing or not, has a NAT, a region, an uplink or jitter.
+    package var hasNetwork: Bool {
+        network.place(of: 1, NodeOverride()).delaysMessages
+            || overrides.contains { $1.nat != nil || network.place(of: $0, $1).delaysMessages }
+    }
+}

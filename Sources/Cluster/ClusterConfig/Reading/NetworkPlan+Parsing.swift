@@ -1,0 +1,77 @@
+import JSON
+import Supervision
+import YAML
+
+extension NetworkPlan {
+    private static let keys: ConfigKeys = [
+        ("regions", "The regions that the nodes get in turn, or world for all of them."),
+        ("uplink", "The rate that all links of a node share for sending."),
+        ("jitter", "Each message takes up to this much longer."),
+        ("nat_timeout", "How long a NAT keeps a mapping that its node does not use."),
+    ]
+
+    init(in file: ConfigSection) {
+        self.init()
+        let section = file.section("network", keys: Self.keys)
+        let example = "[frankfurt, virginia]"
+        if section.node("regions")?.items != nil {
+            regions = section.list("regions", of: .oneOf, example: example, default: [])
+        } else if section.value("regions", as: .word("world, or a list such as \(example)", among: ["world"])) != nil {
+            regions = Region.allCases
+        }
+        uplinkBytesPerSecond = section.value("uplink", as: .uplink)
+        jitter = section.value("jitter", as: .duration(.zero ... .seconds(10)), default: jitter)
+        natTimeout = section.value("nat_timeout", as: .duration(ConfigLimits.period), default: natTimeout)
+    }
+
+    /// The mapping, with the keys and notations of cluster.yaml.
+    var json: JSONValue {
+        var members: JSONObject = ["regions": .strings(regions.map(\.rawValue))]
+        members["uplink"] = uplinkBytesPerSecond.map { .string(RateFormat.text($0)) }
+        members["jitter"] = .string(DurationFormat.text(jitter))
+        members["nat_timeout"] = .string(DurationFormat.text(natTimeout))
+        return .object(members)
+    }
+}
+
+extension ClusterPlan {
+    /// Reports the settings that keep the wire from imitating the network.
+    func checkNetwork(_ file: ConfigSection) {
+        guard hasNetwork else { return }
+        if maelstrom != nil {
+            let message =
+                "Maelstrom's nodes have no sockets, and so no regions, uplinks, jitter or NAT; "
+                + "delete these settings, and set maelstrom.latency"
+            return file.problems.report(message, at: file.position(of: "maelstrom"))
+        }
+        if wire == .off {
+            let message = "regions, uplinks, jitter and NAT need the wire; delete `wire: off`"
+            file.problems.report(message, at: file.position(of: "wire"))
+        }
+        let unplaced = network.regions.isEmpty ? (1...nodes).first { overrides[$0]?.region == nil } : nil
+        for entry in file.node("overrides")?.entries ?? [] {
+            if hosts == .shared, let nat = entry.value["nat"] {
+                let message = "overrides.\(entry.key).nat needs an address for each node; add: hosts: separate"
+                file.problems.report(message, at: nat.position)
+            }
+            if let unplaced, let region = entry.value["region"] {
+                let message =
+                    "node-\(unplaced) has no region, and so no distance from \(entry.key); "
+                    + "add: network: {regions: [frankfurt]}"
+                file.problems.warn(message, at: region.position)
+            }
+        }
+    }
+}
+
+extension ConfigValueKind<Int> {
+    static var uplink: Self {
+        Self(expectation: "bytes per second such as 100KB/s or 1MB/s, from 100B/s to 1TB/s") {
+            .string(pattern: RateFormat.pattern)
+        } parse: { scalar in
+            // A bare number could mean bits as well as bytes.
+            guard scalar.word != nil, let rate = RateFormat.parse(scalar.text) else { return nil }
+            return NetworkPlace.uplinks.contains(rate) ? rate : nil
+        }
+    }
+}

@@ -94,6 +94,8 @@ static const struct page_file files[] = {
 #include "entry.h"
 #define EMBEDDED "files/findingwords.js"
 #include "entry.h"
+#define EMBEDDED "files/spread.html"
+#include "entry.h"
 };
 
 const struct page_file *page_file(unsigned long index) {

@@ -1,6 +1,6 @@
 import CPage
 
-/// A file of the pages that show a mesh or a finding, compiled into the program from `Sources/Cluster/Page/CPage/files`.
+/// A file of the pages that a browser shows, compiled into the program from `Sources/Cluster/Page/CPage/files`.
 package struct PageFile {
     /// Such as `graph.js`.
     package let name: String

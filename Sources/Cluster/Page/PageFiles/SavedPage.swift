@@ -6,17 +6,40 @@ package enum SavedPage: String, CaseIterable, Sendable {
     case mesh = "mesh.html"
     /// Shows a life in which a hunt has found a promise broken.
     case finding = "finding.html"
+    /// Compares how fast values have spread in runs of `bench broadcast`.
+    case spread = "spread.html"
 
     /// The name under which the daemon serves ``template``.
     package static let name = "saved.html"
     /// The mesh's page without a run, which the live page fills in to save one. Made once, because anybody may ask for it.
     package static let template = mesh.html(of: [])
+    private static let runTag = Array(#"<script type="application/json" id="run">"#.utf8)
+
+    /// Returns the JSON document that ``html(of:)`` has put into a page; nil if the page has none, or ends within it.
+    package static func run(in page: [UInt8]) -> [UInt8]? {
+        guard let start = page.firstRange(of: runTag)?.upperBound,
+            let end = page[start...].firstIndex(of: UInt8(ascii: "<"))
+        else { return nil }
+        return Array(page[start..<end])
+    }
+
+    /// Returns the same JSON without any `<`, so that no text in it can end the `<script>` that holds it, or open a
+    /// comment there. In JSON the character occurs only in strings, which may escape it.
+    package static func markupFree(_ document: [UInt8]) -> [UInt8] {
+        let mark = UInt8(ascii: "<")
+        guard document.contains(mark) else { return document }
+        var output: [UInt8] = []
+        output.reserveCapacity(document.count + 64)
+        for byte in document {
+            if byte == mark { output += Array(#"\u003C"#.utf8) } else { output.append(byte) }
+        }
+        return output
+    }
 
     /// Returns the HTML of the page.
     ///
-    /// - Parameter run: a JSON document without any `<`; empty to leave its element empty.
+    /// - Parameter run: a JSON document; empty to leave its element empty.
     package func html(of run: [UInt8]) -> [UInt8] {
-        precondition(!run.contains(UInt8(ascii: "<")), "the document could end its element")
         let (files, markup) = (PageFile.all, PageFile.named(rawValue)?.text ?? "")
         var lines: [Substring] = []
         var (styles, scripts) = ("", "")
@@ -34,8 +57,8 @@ package enum SavedPage: String, CaseIterable, Sendable {
         let (middle, end) = split(body, before: "</body>")
         let head = "\n\(policy(styles: styles, scripts: scripts))\n<style>\(styles)</style>"
         var output = Array((start + head + middle).utf8)
-        output += Array("<script type=\"application/json\" id=\"run\">".utf8)
-        output += run
+        output += Self.runTag
+        output += Self.markupFree(run)
         output += Array("</script>\n<script>\(scripts)</script>\n\(end)".utf8)
         return output
     }

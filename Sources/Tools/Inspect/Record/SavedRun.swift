@@ -2,6 +2,7 @@ import Basics
 import ClusterFiles
 import ControlAPI
 import JSON
+import PageFiles
 import Posix
 
 /// What happened in a mesh, as the page reads it from a saved file: documents of the control API.
@@ -118,10 +119,10 @@ package struct SavedRun {
         head["finding"] = finding
         if isSimulated { head["simulated"] = true }
         if let start, !earlier.isEmpty { head["since"] = .string(start) }
-        var output = NewestDocuments.markupFree(JSONValue.object(head).bytes())
+        var output = SavedPage.markupFree(JSONValue.object(head).bytes())
         output.removeLast()
         let earlier = earlier.values.sorted { $0.cursor < $1.cursor }.map {
-            NewestDocuments.markupFree($0.json.bytes())
+            SavedPage.markupFree($0.json.bytes())
         }
         for (name, documents) in [
             ("events", earlier + events.documents), ("messages", Array(messages.documents)),
@@ -160,7 +161,7 @@ struct NewestDocuments {
     }
 
     mutating func append(_ document: [UInt8]) {
-        let document = Self.markupFree(document)
+        let document = SavedPage.markupFree(document)
         documents.append(document)
         // Count one more byte for the comma.
         bytes += document.count + 1
@@ -168,18 +169,5 @@ struct NewestDocuments {
             bytes -= oldest.count + 1
             dropped += 1
         }
-    }
-
-    /// Returns the same JSON without any `<`, so that no text in it can end the `<script>` that holds it, or open a
-    /// comment there. In JSON the character occurs only in strings, which may escape it.
-    static func markupFree(_ document: [UInt8]) -> [UInt8] {
-        let mark = UInt8(ascii: "<")
-        guard document.contains(mark) else { return document }
-        var output: [UInt8] = []
-        output.reserveCapacity(document.count + 64)
-        for byte in document {
-            if byte == mark { output += Array(#"\u003C"#.utf8) } else { output.append(byte) }
-        }
-        return output
     }
 }

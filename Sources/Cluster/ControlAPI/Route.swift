@@ -7,7 +7,7 @@ package struct Route: Equatable, Sendable {
         case submitBatch, setFaults, heal, logs, messages, metrics, openAPI, link, page
         case reset, clock, disk, cutPower, writeBack
         case setTrap, releaseTrap
-        case nodes, faults, environment
+        case nodes, faults, environment, reportWave
         case join, leave, wipe, setCommand
 
         /// Whether the operation deletes, replaces or stops something. Such a request is refused unless all of it is
@@ -18,7 +18,8 @@ package struct Route: Equatable, Sendable {
                 .releaseTrap, .cutPower, .leave, .wipe, .setCommand:
                 true
             case .status, .node, .nodes, .faults, .environment, .addNodes, .start, .resume, .events, .submit,
-                .submitBatch, .logs, .messages, .metrics, .openAPI, .link, .page, .setTrap, .writeBack, .join:
+                .submitBatch, .logs, .messages, .metrics, .openAPI, .link, .page, .setTrap, .writeBack, .join,
+                .reportWave:
                 false
             }
         }
@@ -30,7 +31,7 @@ package struct Route: Equatable, Sendable {
             case .status, .node, .addNodes, .removeNode, .start, .stop, .restart, .kill, .pause, .resume, .events,
                 .submit, .setFaults, .heal, .logs, .messages, .openAPI, .nodes, .faults:
                 true
-            case .setTrap, .releaseTrap, .submitBatch, .down, .metrics, .link, .page: false
+            case .setTrap, .releaseTrap, .submitBatch, .down, .metrics, .link, .page, .reportWave: false
             }
         }
     }
@@ -85,6 +86,7 @@ package struct Route: Equatable, Sendable {
         Route(.messages, "GET", "/v1/messages", "The messages between nodes, as server-sent events."),
         Route(.submit, "POST", "/v1/transactions", "Submit a transaction to a node of the mesh."),
         Route(.submitBatch, "POST", "/v1/transactions/batch", "Submit several transactions, one a line."),
+        Route(.reportWave, "POST", "/v1/waves", "Tell the page and recordings which nodes have a value."),
         Route(.faults, "GET", "/v1/faults", "The faults of the mesh."),
         Route(.setFaults, "PUT", "/v1/faults", "Replace the faults of the mesh by these."),
         Route(.heal, "DELETE", "/v1/faults", "Take every fault away."),

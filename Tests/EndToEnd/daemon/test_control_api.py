@@ -93,6 +93,7 @@ def test_what_is_done_is_answered_as_described(control: Control, description: di
         ("post", "/v1/nodes/{name}/resume", "/v1/nodes/2/resume", ""),
         ("delete", "/v1/nodes/{name}", "/v1/nodes/4", None),
         ("post", "/v1/transactions", "/v1/transactions?node=1", '{"note":"hello"}'),
+        ("post", "/v1/waves", "/v1/waves", '{"value":"v1","origin":"node-1","sent_ms":1,"seen":[]}'),
         ("post", "/v1/reset", "/v1/reset", ""),
         ("put", "/v1/faults", "/v1/faults", '{"down":[["node-1","node-2"]]}'),
         ("delete", "/v1/faults", "/v1/faults", None),

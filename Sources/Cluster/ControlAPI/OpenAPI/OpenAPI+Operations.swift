@@ -89,7 +89,7 @@ extension Route.Operation {
                 seconds
             )
             return [OpenAPI.parameter("update", in: "query", summary, flag)] + (self == .addNodes ? [] : [ready])
-        case .join, .leave, .wipe, .setCommand:
+        case .join, .leave, .wipe, .setCommand, .reportWave:
             return []
         case .submit, .submitBatch:
             return [node]
@@ -133,6 +133,7 @@ extension Route.Operation {
         case .reset, .clock, .disk, .cutPower, .writeBack, .nodes, .faults, .environment, .join, .leave, .wipe: nil
         case .setCommand: ("OtherCommand", true)
         case .addNodes: ("AddNodes", false)
+        case .reportWave: ("Wave", true)
         case .submit: ("Transaction", true)
         case .setFaults: ("Faults", true)
         case .down, .removeNode: ("DownRequest", false)
@@ -166,6 +167,7 @@ extension Route.Operation {
         case .logs: .text("application/x-ndjson", "A LogLine a line.")
         case .submit: .json("Submitted", "The transaction is stored.")
         case .submitBatch: .json("SubmittedBatch", "Each transaction is stored or refused.")
+        case .reportWave: .json("WatchedWave", "Whether anybody waits for further reports on this value.")
         case .faults: .json("Faults", "The faults that hold now.")
         case .setFaults, .heal: .json("Faults", "The faults that hold now, and what the replaced ones have affected.")
         case .setTrap: .json("HeldMessage", "The message is held.")
@@ -196,7 +198,7 @@ extension Route.Operation {
         case .resume, .join: [.nodeNotFound, .conflict]
         case .reset: [.badRequest, .conflict, .configuration, .internalError]
         case .stop, .pause, .kill, .clock, .disk, .setTrap, .leave: [.badRequest, .nodeNotFound, .conflict]
-        case .status, .events, .down, .submitBatch, .releaseTrap: [.badRequest]
+        case .status, .events, .down, .submitBatch, .releaseTrap, .reportWave: [.badRequest]
         case .messages: [.badRequest, .conflict]
         case .logs: [.badRequest, .nodeNotFound, .internalError]
         case .submit: [.badRequest, .rejected, .nodeNotFound, .notStored]

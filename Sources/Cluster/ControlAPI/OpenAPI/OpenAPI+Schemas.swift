@@ -43,6 +43,11 @@ extension OpenAPI {
                 "complete": flag, "started": flag, "hook_running": flag, "failure": optional("string"),
             ]),
             "OtherCommand": object(["command": list(text), "nodes": list(text)]),
+            "Wave": object([
+                "value": text, "origin": text, "sent_ms": count,
+                "seen": list(object(["node": text, "after_seconds": ["type": "number"]])),
+            ]),
+            "WatchedWave": object(["watched": flag]),
             "PowerCut": object([
                 "nodes": list(text), "notes": list(text),
                 "lost": list(
@@ -167,8 +172,9 @@ extension OpenAPI {
                 "cursor": count, "time": time, "event": words(ClusterEvent.Kind.allCases.map(\.rawValue)),
                 "message": text, "node": text, "state": reference("NodeState"), "mesh": reference("MeshProgress"),
                 "partition": list(list(text)), "crash": text, "mistake": object(["problem": text, "advice": text]),
+                "wave": reference("Wave"),
             ],
-            optional: ["node", "state", "mesh", "partition", "crash", "mistake"]
+            optional: ["node", "state", "mesh", "partition", "crash", "mistake", "wave"]
         )
     }
 

@@ -19,6 +19,8 @@ package struct ClusterEvent: Equatable, Sendable {
         case hookFailed = "hook_failed"
         /// A problem that the user should know about.
         case warning
+        /// `send` has written a value, or has found it on further nodes.
+        case value
     }
 
     /// The number of the event, for `Last-Event-ID` and `--since`.
@@ -39,6 +41,8 @@ package struct ClusterEvent: Equatable, Sendable {
     package var crash: String?
     /// How the node has broken the protocol that cluster.yaml names, and what to do. Only with ``Kind/warning``.
     package var mistake: Mistake?
+    /// Only with ``Kind/value``.
+    package var wave: Wave?
 
     package struct Mistake: Equatable, Sendable {
         /// A sentence without its subject, which is the node.
@@ -60,7 +64,8 @@ package struct ClusterEvent: Equatable, Sendable {
         mesh: MeshProgress? = nil,
         partition: [[String]]? = nil,
         crash: String? = nil,
-        mistake: Mistake? = nil
+        mistake: Mistake? = nil,
+        wave: Wave? = nil
     ) {
         self.cursor = cursor
         self.time = time
@@ -72,6 +77,7 @@ package struct ClusterEvent: Equatable, Sendable {
         self.partition = partition
         self.crash = crash
         self.mistake = mistake
+        self.wave = wave
     }
 
     package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
@@ -86,6 +92,7 @@ package struct ClusterEvent: Equatable, Sendable {
         mesh = fields.has("mesh") ? try MeshProgress(try fields.object("mesh")) : nil
         partition = try fields.optional("partition", fields.lists)
         crash = try fields.optional("crash", fields.string)
+        wave = try fields.optional("wave", fields.object).map(Wave.init)
         if let found = try fields.optional("mistake", fields.object) {
             mistake = Mistake(try found.string("problem"), advice: try found.string("advice"))
         }
@@ -101,6 +108,7 @@ package struct ClusterEvent: Equatable, Sendable {
         if let mesh { members["mesh"] = mesh.json }
         if let partition { members["partition"] = .array(partition.map { .array($0.map(JSONValue.string)) }) }
         if let crash { members["crash"] = .string(crash) }
+        if let wave { members["wave"] = wave.json }
         if let mistake {
             members["mistake"] = ["problem": .string(mistake.problem), "advice": .string(mistake.advice)]
         }

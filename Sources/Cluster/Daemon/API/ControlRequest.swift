@@ -65,6 +65,10 @@ struct ControlRequest {
         try document { try Faults(FieldReader(parsing: body, isStrict: isStrict)) }
     }
 
+    func wave() throws(APIError) -> Wave {
+        try document { try Wave(FieldReader(parsing: body)) }
+    }
+
     func otherCommand() throws(APIError) -> OtherCommand {
         try document { try OtherCommand(parsing: body) }
     }

@@ -166,6 +166,7 @@ final class ControlServer: ConnectionDelegate {
         case .logs: try logStreams.begin(request, of: request.head.query("node").map(findNode)?.name, on: connection)
         case .submit: submit(request.body, to: request.head.query("node")) { reply($0.map(\.json)) }
         case .submitBatch: try submitBatch(request, reply)
+        case .reportWave: reply(.success(["watched": .bool(cluster.events.record(try request.wave()))]))
         case .faults: reply(.success(cluster.faults.json))
         case .setFaults: try answerSetFaults(request, reply)
         case .heal: try answerHeal(reply)

@@ -5,6 +5,9 @@ import Supervision
 
 /// The latest events of the cluster: in memory for clients that follow, and in `events.jsonl` for later.
 final class EventLog: FollowedLog {
+    /// Each watched value keeps a process reading the nodes, and the page has colours for only so many.
+    private static let maxWatchedWaves = 4
+
     private let path: () -> String
     private var kept: RecentEvents
     private var unwritten: [ClusterEvent] = []
@@ -17,6 +20,9 @@ final class EventLog: FollowedLog {
     private var isDamaged: Bool
     private var hasFailed = false
     private var isClosed = false
+    private var readerCount = 0
+    /// The latest values that `send` has written, without their sightings.
+    private var waves: [Wave] = []
 
     /// Continues the file of an earlier daemon.
     ///
@@ -43,7 +49,8 @@ final class EventLog: FollowedLog {
         mesh: MeshProgress? = nil,
         partition: [[String]]? = nil,
         crash: String? = nil,
-        mistake: ClusterEvent.Mistake? = nil
+        mistake: ClusterEvent.Mistake? = nil,
+        wave: Wave? = nil
     ) {
         unwritten.append(
             ClusterEvent(
@@ -56,9 +63,27 @@ final class EventLog: FollowedLog {
                 mesh: mesh,
                 partition: partition,
                 crash: crash,
-                mistake: mistake
+                mistake: mistake,
+                wave: wave
             )
         )
+    }
+
+    /// Adds an event if the report has news, and returns whether further reports on its value are of use.
+    func record(_ report: Wave) -> Bool {
+        var wave = report
+        wave.seen = []
+        let isOutdated =
+            waves.count == Self.maxWatchedWaves
+            && waves.allSatisfy { $0.sentMilliseconds >= wave.sentMilliseconds }
+        let isNew = !isOutdated && !waves.contains(wave)
+        if isNew {
+            waves = Array(
+                (waves + [wave]).sorted { $0.sentMilliseconds < $1.sentMilliseconds }.suffix(Self.maxWatchedWaves)
+            )
+        }
+        if isNew || !report.seen.isEmpty { record(.value, node: report.origin, message: report.sentence, wave: report) }
+        return readerCount > 0 && waves.contains(wave)
     }
 
     /// Returns the events after a cursor that are still kept, except those of this turn.
@@ -73,9 +98,12 @@ final class EventLog: FollowedLog {
         return (events.flatMap { Array($0.serverSentText.utf8) }, lastCursor)
     }
 
-    func readerJoined(rate: Int, _ start: @escaping () -> Void) { start() }
+    func readerJoined(rate: Int, _ start: @escaping () -> Void) {
+        readerCount += 1
+        start()
+    }
 
-    func readerLeft(rate: Int) {}
+    func readerLeft(rate: Int) { readerCount -= 1 }
 
     /// Writes the events of this turn to the file. Only then may clients see them.
     func flush() {

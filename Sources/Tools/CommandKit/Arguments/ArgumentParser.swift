@@ -131,7 +131,7 @@ package struct ArgumentParser {
 /// The options and operands of a verb.
 package struct ParsedArguments: Equatable, Sendable {
     package var operands: [String] = []
-    private var values: [String: String] = [:]
+    private var values: [String: [String]] = [:]
     /// The name of an option that was given twice, with different values.
     package private(set) var contradicted: String?
     /// The options that were typed with a typographic dash, in their plain spelling.
@@ -141,7 +141,8 @@ package struct ParsedArguments: Equatable, Sendable {
 
     /// Stores an option; the last one wins.
     mutating func set(_ option: CommandOption, to value: String) {
-        let earlier = values.updateValue(value, forKey: option.name)
+        let earlier = self[option]
+        values[option.name, default: []].append(value)
         if option.value != nil, let earlier, earlier != value { contradicted = option.name }
     }
 
@@ -151,7 +152,10 @@ package struct ParsedArguments: Equatable, Sendable {
     package func has(_ option: CommandOption) -> Bool { values[option.name] != nil }
 
     /// The value of an option as it was typed; of an option without a value, its spelling, such as `-h`.
-    package subscript(option: CommandOption) -> String? { values[option.name] }
+    package subscript(option: CommandOption) -> String? { values[option.name]?.last }
+
+    /// Returns the values of an option that may be repeated, in their order.
+    package func all(_ option: CommandOption) -> [String] { values[option.name] ?? [] }
 
     package func duration(_ option: CommandOption, of verb: Verb) throws(Failure) -> Duration? {
         guard let text = self[option] else { return nil }

@@ -68,7 +68,7 @@ package struct SavedRun {
         switch event.kind {
         case .nodeAdded, .nodeState, .mesh, .faults: earlier[event.node ?? event.kind.rawValue] = event
         case .nodeRemoved: earlier[event.node ?? ""] = nil
-        case .supervisor, .warning, .hook, .hookFailed: break
+        case .supervisor, .warning, .hook, .hookFailed, .value: break
         }
     }
 

@@ -54,7 +54,8 @@ import Testing
             mesh: progress,
             partition: [],
             crash: "exit code 3",
-            mistake: ClusterEvent.Mistake("has not answered init", advice: "Reply")
+            mistake: ClusterEvent.Mistake("has not answered init", advice: "Reply"),
+            wave: Wave(of: "v1", from: "node-1", sentMilliseconds: 1)
         )
         let contact = FaultContact(from: "node-1", to: "node-2", effect: .cut)
         let documents: [(String, JSONValue)] = [

@@ -69,6 +69,7 @@ struct MessageLines {
         for (mark, word) in Self.markWords where message.marks.contains(mark) {
             remark += remark.isEmpty ? word : ", \(word)"
         }
+        if let reason = message.reason { remark = remark.isEmpty ? reason : "\(reason); \(remark)" }
         if message.isLost { remark = remark.isEmpty ? "lost" : "lost: " + remark }
         remark = remark.truncated(to: room)
         // Only what is shown is worth escaping; one character more shows that the text is cut.

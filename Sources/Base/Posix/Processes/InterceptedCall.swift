@@ -38,6 +38,7 @@ package struct InterceptedCall {
         /// The connection is being established in the background, as for every nonblocking socket.
         package static let inProgress = failure(code: EINPROGRESS)
         package static let refused = failure(code: ECONNREFUSED)
+        package static let addressNotAvailable = failure(code: EADDRNOTAVAIL)
         package static let interrupted = failure(code: EINTR)
         /// The kernel has the feature switched off.
         package static let switchedOff = failure(code: EOPNOTSUPP)

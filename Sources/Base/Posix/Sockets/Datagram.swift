@@ -139,6 +139,23 @@ package struct Datagram {
         try send(from: socket, as: source)
     }
 
+    /// Sends the datagram through a raw socket, from an IPv4 address of this machine whose port cannot be borrowed.
+    ///
+    /// - Throws: EPERM without CAP_NET_RAW.
+    package func sendRaw(as source: SocketAddress) throws(SystemCallError) {
+        let kind = Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue)
+        let number = try systemCall("socket", "\(source)") { Glibc.socket(AF_INET, kind, Int32(IPPROTO_UDP)) }
+        let socket = FileDescriptor(owning: number)
+        // The header of RFC 768: two ports, the length, and 0 for no checksum.
+        let fields = [source.port ?? 0, address?.port ?? 0, UInt16(clamping: 8 + payload.count), 0]
+        let bytes = fields.flatMap { [UInt8($0 >> 8), UInt8($0 & 0xFF)] } + payload
+        try bytes.span.withUnsafeBytes { bytes throws(SystemCallError) in
+            var packet = self
+            packet.payload = bytes
+            try packet.send(from: socket, as: source)
+        }
+    }
+
     /// Creates a socket that can send from an address's port, and receives nothing.
     ///
     /// - Throws: EADDRINUSE if a socket has the port on all addresses and does not share it; EACCES for a privileged port.
@@ -176,6 +193,28 @@ package struct Datagram {
     /// Creates a nonblocking UDP socket of the address's family.
     package static func socket(for address: SocketAddress) throws(SystemCallError) -> FileDescriptor {
         try StreamSocket.make(for: address, flags: SOCK_NONBLOCK.rawValue, type: SOCK_DGRAM)
+    }
+}
+
+extension FileDescriptor {
+    /// Reads a datagram from a nonblocking socket; nil if none waits.
+    package func receiveDatagram(
+        into buffer: UnsafeMutableRawBufferPointer
+    ) throws(SystemCallError) -> (payload: UnsafeRawBufferPointer, source: SocketAddress)? {
+        var storage = sockaddr_storage()
+        var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
+        do {
+            let count = try systemCall("recvfrom", "descriptor \(rawValue)") {
+                withUnsafeMutablePointer(to: &storage) { pointer in
+                    pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
+                        recvfrom(rawValue, buffer.baseAddress, buffer.count, 0, $0, &length)
+                    }
+                }
+            }
+            return SocketAddress(storage).map { (UnsafeRawBufferPointer(rebasing: buffer[..<count]), $0) }
+        } catch let error where error.wouldBlock {
+            return nil
+        }
     }
 }
 

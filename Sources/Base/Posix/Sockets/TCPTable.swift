@@ -6,6 +6,7 @@ package struct TCPSocket: Equatable, Sendable {
     /// The states used here, with their numbers in the table.
     enum State: UInt8 {
         case established = 0x01
+        case connecting = 0x02
         /// A UDP socket that takes datagrams from anybody; the UDP tables have the same format.
         case unconnected = 0x07
         case listening = 0x0A
@@ -37,6 +38,16 @@ package struct TCPSocket: Equatable, Sendable {
         }
         let sockets = try serving(transport).filter { $0.localPort == address.port }
         return (sockets.first { $0.local == address } ?? sockets.first(where: \.local.isAny))?.inode
+    }
+
+    /// Returns whether a socket that has begun to connect is still open, and has not given up.
+    package static func isConnecting(
+        _ inode: UInt64,
+        from local: SocketAddress,
+        to remote: SocketAddress
+    ) throws(SystemCallError) -> Bool {
+        guard AcceptQueue.isSupported else { return try all(.connecting).contains { $0.inode == inode } }
+        return try AcceptQueue.find(local, remote).map { UInt64($0.inode) } == inode
     }
 
     /// Returns a socket's inode, which is the same in every process that holds it.

@@ -18,13 +18,20 @@ package struct MessageBatch: Sendable {
         package static let reordered = Marks(rawValue: 8)
         /// The entry has the first bytes of the message in place of a text.
         package static let binary = Marks(rawValue: 16)
-        fileprivate static let all: Marks = [.datagram, .duplicated, .reordered, .binary]
+        /// The bits that hold ``reason``.
+        package static let anyReason = Marks(rawValue: 7 << 5)
 
         package let rawValue: UInt8
 
         package init(rawValue: UInt8) {
             self.rawValue = rawValue
         }
+
+        package init(_ reason: DropReason) {
+            rawValue = reason.rawValue << 5
+        }
+
+        package var reason: DropReason? { DropReason(rawValue: rawValue >> 5) }
     }
 
     /// The numbers of an entry.
@@ -37,7 +44,7 @@ package struct MessageBatch: Sendable {
         package var count: Int
         /// How long a fault holds the message back, in microseconds.
         package var delayMicroseconds: Int
-        /// Whether a fault drops the message.
+        /// Whether a fault, a NAT or a firewall drops the message.
         package var isLost: Bool
         package var marks: Marks
 
@@ -156,7 +163,7 @@ package struct MessageBatchReader {
         let marks = MessageBatch.Marks(rawValue: flags & ~1)
         let (fromCount, toCount, typeCount) = (take(UInt8.self), take(UInt8.self), take(UInt8.self))
         guard
-            count > 0, marks.isSubset(of: .all), textCount <= MessageBatch.maxTextBytes,
+            count > 0, textCount <= MessageBatch.maxTextBytes,
             let bytes = Int(exactly: bytes),
             rest.count >= Int(fromCount) + Int(toCount) + Int(typeCount) + textCount
         else { throw DamagedMessageBatch() }

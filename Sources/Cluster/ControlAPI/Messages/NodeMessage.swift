@@ -23,8 +23,10 @@ package struct NodeMessage: Equatable, Sendable {
     package var readable: String?
     /// Whether it is a UDP datagram, and what a fault did to it as such.
     package var marks: MessageBatch.Marks = []
-    /// Whether a fault dropped the message.
+    /// Whether a fault, a NAT or a firewall dropped the message.
     package var isLost: Bool
+    /// Why a NAT or a firewall dropped it; nil if a fault did.
+    package var reason: String?
     /// How long a fault delayed the message.
     package var delaySeconds: Double
     /// How long the message took. Only a simulation knows; real nodes report messages when they send them.
@@ -73,6 +75,7 @@ package struct NodeMessage: Equatable, Sendable {
         readable = try fields.optional("readable", fields.string)
         for (mark, name) in Self.markNames where try fields.optional(name, fields.bool) == true { marks.insert(mark) }
         isLost = try fields.optional("lost", fields.bool) ?? false
+        reason = try fields.optional("reason", fields.string)
         delaySeconds = try fields.optional("delay_seconds", fields.double) ?? 0
         latencySeconds = try fields.optional("latency_seconds", fields.double)
         count = try fields.optionalInteger("count", in: 1...Int.max) ?? 1
@@ -107,6 +110,10 @@ package struct NodeMessage: Equatable, Sendable {
             for (mark, name) in Self.markNames where marks.contains(mark) { output += #","\#(name)":true"#.utf8 }
         }
         if isLost { output.append(literal: #","lost":true"#) }
+        if let reason {
+            output.append(literal: #","reason":"#)
+            output.appendJSONString(reason)
+        }
         if delaySeconds > 0 {
             output.append(literal: #","delay_seconds":"#)
             JSONValue.seconds(delaySeconds).write(into: &output)

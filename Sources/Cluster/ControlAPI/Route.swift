@@ -4,6 +4,7 @@ import Basics
 package struct Route: Equatable, Sendable {
     package enum Operation: String, CaseIterable, Sendable {
         case status, node, addNodes, removeNode, start, stop, restart, kill, pause, resume, events, submit, down
+        case rebind
         case submitBatch, setFaults, heal, logs, messages, metrics, openAPI, link, page
         case reset, clock, disk, cutPower, writeBack
         case setTrap, releaseTrap
@@ -15,7 +16,7 @@ package struct Route: Equatable, Sendable {
         package var destroys: Bool {
             switch self {
             case .removeNode, .stop, .restart, .kill, .pause, .down, .reset, .setFaults, .heal, .clock, .disk,
-                .releaseTrap, .cutPower, .leave, .wipe, .setCommand:
+                .releaseTrap, .cutPower, .leave, .wipe, .setCommand, .rebind:
                 true
             case .status, .node, .nodes, .faults, .environment, .addNodes, .start, .resume, .events, .submit,
                 .submitBatch, .logs, .messages, .metrics, .openAPI, .link, .page, .setTrap, .writeBack, .join,
@@ -29,7 +30,7 @@ package struct Route: Equatable, Sendable {
             switch self {
             case .reset, .clock, .disk, .cutPower, .writeBack, .environment, .join, .leave, .wipe, .setCommand: false
             case .status, .node, .addNodes, .removeNode, .start, .stop, .restart, .kill, .pause, .resume, .events,
-                .submit, .setFaults, .heal, .logs, .messages, .openAPI, .nodes, .faults:
+                .submit, .setFaults, .heal, .logs, .messages, .openAPI, .nodes, .faults, .rebind:
                 true
             case .setTrap, .releaseTrap, .submitBatch, .down, .metrics, .link, .page, .reportWave: false
             }
@@ -72,6 +73,7 @@ package struct Route: Equatable, Sendable {
         ),
         Route(.pause, "POST", "/v1/nodes/{name}/pause", "Suspend a node's process."),
         Route(.resume, "POST", "/v1/nodes/{name}/resume", "Let a suspended process go on."),
+        Route(.rebind, "POST", "/v1/nodes/{name}/rebind", "Make a node's NAT forget its mappings."),
         Route(.clock, "POST", "/v1/nodes/{name}/clock", "Move the wall clock of a node's processes."),
         Route(.disk, "POST", "/v1/nodes/{name}/disk", "Delay a node's calls of fsync and their like."),
         Route(.cutPower, "POST", "/v1/power/cut", "Kill nodes at once; their files lose what was not synchronised."),

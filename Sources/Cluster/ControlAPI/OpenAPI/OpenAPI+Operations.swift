@@ -118,7 +118,8 @@ extension Route.Operation {
                 OpenAPI.parameter("Last-Event-ID", in: "header", "The same, and stronger.", cursor),
                 OpenAPI.parameter("follow", in: "query", "Whether to go on with what happens.", follow),
             ] + (self == .events ? [OpenAPI.parameter("messages", in: "query", summary, cursor)] : [])
-        case .node, .stop, .pause, .resume, .setFaults, .heal, .releaseTrap, .metrics, .openAPI, .link, .page, .nodes,
+        case .node, .stop, .pause, .resume, .rebind, .setFaults, .heal, .releaseTrap, .metrics, .openAPI, .link, .page,
+            .nodes,
             .faults, .environment:
             return []
         }
@@ -137,7 +138,7 @@ extension Route.Operation {
         case .submit: ("Transaction", true)
         case .setFaults: ("Faults", true)
         case .down, .removeNode: ("DownRequest", false)
-        case .status, .node, .start, .stop, .restart, .kill, .pause, .resume, .events, .logs, .messages,
+        case .status, .node, .start, .stop, .restart, .kill, .pause, .resume, .rebind, .events, .logs, .messages,
             .submitBatch, .heal, .setTrap, .releaseTrap, .metrics, .openAPI, .link, .page:
             nil
         }
@@ -149,7 +150,8 @@ extension Route.Operation {
         case .node: .json("Node", "The node.")
         case .nodes: .json("Nodes", "The nodes, ordered by number.")
         case .environment: .json("NodeSurroundings", "What the node's next process would start with.")
-        case .start, .stop, .restart, .kill, .pause, .resume, .clock, .wipe: .json("Node", "The node, once it is so.")
+        case .start, .stop, .restart, .kill, .pause, .resume, .clock, .wipe, .rebind:
+            .json("Node", "The node, once it is so.")
         case .join, .leave: .json("HookProgress", "How far the node had come before this request.")
         case .setCommand: .json("NodeNames", "The nodes that get the command.")
         case .disk: .json("NodeWithDisk", "The node, and how many syncs were delayed since the last such request.")
@@ -197,7 +199,7 @@ extension Route.Operation {
         case .setCommand: [.badRequest, .conflict, .configuration]
         case .resume, .join: [.nodeNotFound, .conflict]
         case .reset: [.badRequest, .conflict, .configuration, .internalError]
-        case .stop, .pause, .kill, .clock, .disk, .setTrap, .leave: [.badRequest, .nodeNotFound, .conflict]
+        case .stop, .pause, .kill, .clock, .disk, .setTrap, .leave, .rebind: [.badRequest, .nodeNotFound, .conflict]
         case .status, .events, .down, .submitBatch, .releaseTrap, .reportWave: [.badRequest]
         case .messages: [.badRequest, .conflict]
         case .logs: [.badRequest, .nodeNotFound, .internalError]

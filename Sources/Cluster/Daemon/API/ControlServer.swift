@@ -152,6 +152,7 @@ final class ControlServer: ConnectionDelegate {
         case .removeNode: try remove(try findNode(name), request, reply)
         case .start, .stop, .restart, .kill, .pause, .resume:
             try change(try findNode(name), operation, request, reply)
+        case .rebind: try rebind(try findNode(name), reply)
         case .clock: try setClock(of: try findNode(name), request, reply)
         case .disk: try setDisk(of: try findNode(name), request, reply)
         case .cutPower: try cutPower(request, reply)

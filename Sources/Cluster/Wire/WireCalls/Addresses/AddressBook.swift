@@ -188,6 +188,7 @@ package final class AddressBook {
         case .placed(let node, let place): places[node] = place == NetworkPlace() ? nil : place
         case .expected(let node, let address):
             if has(node: node), expected.count < Self.maxOthers { expected[address] = node }
+        case .rebound: break
         case .bound(let binding): insert(binding)
         case .connected(let detour): detours.insert(detour)
         case .boundUnixSocket(let node, let path): if unixSockets.count < Self.maxOthers { unixSockets[path] = node }

@@ -69,6 +69,8 @@ package enum BookChange: Equatable {
     case added(node: Int, ports: [Int])
     /// The node has another place in the network than the usual one.
     case placed(node: Int, NetworkPlace)
+    /// The node's NAT or firewall has forgotten all that has passed it.
+    case rebound(node: Int)
     /// A node has had a socket at this published address, and is expected there again.
     case expected(node: Int, SocketAddress)
     case bound(Binding)
@@ -96,6 +98,7 @@ extension BookChange {
         case "remark":
             let (text, nodes) = (try fields.string("text"), try fields.integers("nodes"))
             self = .remark(Remark(text: text, nodes: nodes, limitsFaults: try fields.bool("limits")))
+        case "rebound": self = .rebound(node: try fields.integer("node"))
         case "exited": self = .exited(node: try fields.integer("node"))
         case "removed": self = .removed(node: try fields.integer("node"))
         default: throw fields.bad("change", "a change of the address book")
@@ -133,6 +136,7 @@ extension BookChange {
                 "change": "remark", "text": .string(remark.text), "nodes": .array(remark.nodes.map(JSONValue.integer)),
                 "limits": .bool(remark.limitsFaults),
             ]
+        case .rebound(let node): ["change": "rebound", "node": .integer(node)]
         case .exited(let node): ["change": "exited", "node": .integer(node)]
         case .removed(let node): ["change": "removed", "node": .integer(node)]
         }

@@ -1,4 +1,4 @@
-/// Why a NAT or a firewall has dropped a packet. The numbers take three bits in a ``MessageBatch``.
+/// Why the network has dropped a packet without any fault. The numbers take three bits in a ``MessageBatch``.
 package enum DropReason: UInt8, Error, CaseIterable, Sendable {
     case unsolicited = 1
     case innerAddress
@@ -6,6 +6,7 @@ package enum DropReason: UInt8, Error, CaseIterable, Sendable {
     case unknownAddress
     case unknownPort
     case noFreePort
+    case uplinkFull
 
     package func text(from sender: String, to receiver: String) -> String {
         switch self {
@@ -15,6 +16,7 @@ package enum DropReason: UInt8, Error, CaseIterable, Sendable {
         case .unknownAddress: "\(receiver)'s NAT expects nothing from this address"
         case .unknownPort: "\(receiver)'s NAT expects nothing from this port"
         case .noFreePort: "\(sender)'s NAT cannot open another port"
+        case .uplinkFull: "the queue of \(sender)'s uplink was full"
         }
     }
 }

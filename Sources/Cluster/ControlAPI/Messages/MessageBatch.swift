@@ -11,6 +11,9 @@ package struct MessageBatch: Sendable {
     /// The reported prefix of a binary message. It is long enough to include text that follows a few ids.
     package static let maxBinaryBytes = 192
 
+    /// Set in the length of the text if four bytes of latency follow the header. Earlier releases never set it.
+    fileprivate static let latencyFlag: UInt16 = 1 << 15
+
     /// What else is known of a message. The values share a byte with ``Header/isLost``, which has the lowest bit.
     package struct Marks: OptionSet, Hashable, Sendable {
         package static let datagram = Marks(rawValue: 2)
@@ -44,7 +47,9 @@ package struct MessageBatch: Sendable {
         package var count: Int
         /// How long a fault holds the message back, in microseconds.
         package var delayMicroseconds: Int
-        /// Whether a fault, a NAT or a firewall drops the message.
+        /// How long the message would take without faults, in microseconds.
+        package var latencyMicroseconds = 0
+        /// Whether a fault or the network drops the message.
         package var isLost: Bool
         package var marks: Marks
 
@@ -102,11 +107,12 @@ package struct MessageBatch: Sendable {
         append(UInt64(clamping: header.bytes))
         append(UInt32(clamping: header.count))
         append(UInt32(clamping: header.delayMicroseconds))
-        append(UInt16(text.count))
+        append(UInt16(text.count) | (header.latencyMicroseconds > 0 ? Self.latencyFlag : 0))
         bytes.append(header.marks.rawValue | (header.isLost ? 1 : 0))
         bytes.append(UInt8(min(from.utf8.count, Self.maxNameLength)))
         bytes.append(UInt8(min(to.utf8.count, Self.maxNameLength)))
         bytes.append(UInt8(type.count))
+        if header.latencyMicroseconds > 0 { append(UInt32(clamping: header.latencyMicroseconds)) }
         append(name: from)
         append(name: to)
         bytes.append(contentsOf: type)
@@ -159,23 +165,27 @@ package struct MessageBatchReader {
         guard rest.count >= Self.headerBytes else { throw DamagedMessageBatch() }
         let microseconds = take(Int64.self)
         let (bytes, count, delay) = (take(UInt64.self), take(UInt32.self), take(UInt32.self))
-        let (textCount, flags) = (Int(take(UInt16.self)), take(UInt8.self))
+        let (length, flags) = (take(UInt16.self), take(UInt8.self))
+        let textCount = Int(length & ~MessageBatch.latencyFlag)
+        let hasLatency = length & MessageBatch.latencyFlag != 0
         let marks = MessageBatch.Marks(rawValue: flags & ~1)
         let (fromCount, toCount, typeCount) = (take(UInt8.self), take(UInt8.self), take(UInt8.self))
         guard
             count > 0, textCount <= MessageBatch.maxTextBytes,
             let bytes = Int(exactly: bytes),
-            rest.count >= Int(fromCount) + Int(toCount) + Int(typeCount) + textCount
+            rest.count >= Int(fromCount) + Int(toCount) + Int(typeCount) + textCount + (hasLatency ? 4 : 0)
         else { throw DamagedMessageBatch() }
+        var header = MessageBatch.Header(
+            microseconds: microseconds,
+            bytes: bytes,
+            count: Int(count),
+            delayMicroseconds: Int(delay),
+            isLost: flags & 1 == 1,
+            marks: marks
+        )
+        if hasLatency { header.latencyMicroseconds = Int(take(UInt32.self)) }
         return Entry(
-            header: MessageBatch.Header(
-                microseconds: microseconds,
-                bytes: bytes,
-                count: Int(count),
-                delayMicroseconds: Int(delay),
-                isLost: flags & 1 == 1,
-                marks: marks
-            ),
+            header: header,
             from: take(Int(fromCount)),
             to: take(Int(toCount)),
             type: take(Int(typeCount)),

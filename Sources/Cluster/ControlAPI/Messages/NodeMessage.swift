@@ -23,13 +23,13 @@ package struct NodeMessage: Equatable, Sendable {
     package var readable: String?
     /// Whether it is a UDP datagram, and what a fault did to it as such.
     package var marks: MessageBatch.Marks = []
-    /// Whether a fault, a NAT or a firewall dropped the message.
+    /// Whether a fault or the network dropped the message.
     package var isLost: Bool
-    /// Why a NAT or a firewall dropped it; nil if a fault did.
+    /// Why the network dropped it; nil if a fault did.
     package var reason: String?
     /// How long a fault delayed the message.
     package var delaySeconds: Double
-    /// How long the message took. Only a simulation knows; real nodes report messages when they send them.
+    /// How long the message takes, with its delay. Only a simulation knows, and a cluster with a `network`.
     package var latencySeconds: Double?
     /// How many messages this one stands for: more than 1 if they were too many to report each.
     package var count: Int

@@ -182,11 +182,13 @@ extension OpenAPI {
         object(
             [
                 "cursor": count, "time": time, "from": text, "to": text, "type": optional("string"), "bytes": count,
-                "text": optional("string"), "lost": flag, "reason": text, "delay_seconds": seconds, "count": count,
+                "text": optional("string"), "lost": flag, "reason": text, "delay_seconds": seconds,
+                "latency_seconds": seconds, "count": count,
                 "hex": text, "readable": text, "datagram": flag, "duplicated": flag, "reordered": flag,
             ],
             optional: [
-                "lost", "reason", "delay_seconds", "count", "hex", "readable", "datagram", "duplicated", "reordered",
+                "lost", "reason", "latency_seconds", "delay_seconds", "count", "hex", "readable", "datagram",
+                "duplicated", "reordered",
             ]
         )
     }

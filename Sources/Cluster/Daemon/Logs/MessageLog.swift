@@ -134,6 +134,9 @@ final class MessageLog: FollowedLog {
         )
         message.marks = header.marks.subtracting([.binary, .anyReason])
         message.reason = header.marks.reason?.text(from: message.from, to: message.to)
+        if header.latencyMicroseconds > 0 {
+            message.latencySeconds = Double(header.latencyMicroseconds + header.delayMicroseconds) / 1e6
+        }
         // A protocol of text may carry bytes, as HTTP does in its bodies. Decoding makes three of each invalid one.
         let invalidCount = ((message.text?.utf8.count ?? 0) - entry.text.count) / 2
         guard isBinary || invalidCount > Self.maxInvalidBytes else { return message }

@@ -67,7 +67,7 @@ package final class MessageRecorder {
         if counted.isEmpty { countsAreDue = now + Self.period }
         // Up to 15 bytes, such a string needs no memory of its own.
         let name = String(decoding: type.prefix(MessageBatch.maxNameLength), as: UTF8.self)
-        let (isLost, marks) = (header.isLost, header.marks.intersection(.datagram))
+        let (isLost, marks) = (header.isLost, header.marks.intersection([.datagram, .anyReason]))
         var kind = Kind(from: from, to: to, type: name, isLost: isLost, marks: marks)
         if counted.count >= Self.maxKinds, counted[kind] == nil {
             kind = Kind(from: from, to: to, type: "", isLost: isLost, marks: marks)

@@ -72,9 +72,10 @@ extension OpenAPI {
                 "nodes": list(reference("Node")), "notes": list(text), "unreached": list(text), "caveats": list(text),
                 "unapplied_configuration": ["anyOf": [text, ["type": "null"]]], "sample": ["type": "object"],
                 "maelstrom": object(["messages": count, "stale_answers": count, "changes": count]),
+                "lateness": object(["messages": count, "late": count, "late_seconds": ["type": "number"]]),
                 "has_pools": flag, "takes_submissions": flag,
             ],
-            optional: ["sample", "maelstrom"]
+            optional: ["sample", "maelstrom", "lateness"]
         )
     }
 

@@ -36,6 +36,8 @@ package struct ClusterStatus: Equatable, Sendable {
     package var sample: JSONValue?
     /// As of the latest sync; nil unless the nodes speak Maelstrom's protocol.
     package var pipeTraffic: PipeTraffic?
+    /// Nil unless the network has regions, uplinks or jitter.
+    package var lateness: Lateness?
     /// Whether the nodes keep pools of transactions. If not, text for people leaves out pools and convergence.
     package var hasPools = true
     /// Whether anything suggests that the nodes understand `supervisor send`.
@@ -68,6 +70,7 @@ package struct ClusterStatus: Equatable, Sendable {
         unappliedConfiguration = try fields.optional("unapplied_configuration", fields.string)
         sample = fields.json("sample")
         pipeTraffic = try fields.optional("maelstrom", fields.object).map(PipeTraffic.init)
+        lateness = try fields.optional("lateness", fields.object).map(Lateness.init)
         hasPools = try fields.optional("has_pools", fields.bool) ?? takesTransactions
         takesSubmissions = try fields.optional("takes_submissions", fields.bool) ?? true
     }
@@ -82,6 +85,7 @@ package struct ClusterStatus: Equatable, Sendable {
             "has_pools": .bool(hasPools), "takes_submissions": .bool(takesSubmissions),
         ]
         (members["sample"], members["maelstrom"]) = (sample, pipeTraffic?.json)
+        members["lateness"] = lateness?.json
         return .object(members)
     }
 }

@@ -52,12 +52,6 @@ function milliseconds(ms) {
   return ms < 1000 ? `${ms.toFixed(0)} ms` : `${(ms / 1000).toFixed(1)} s`;
 }
 
-// Where the pointer is, from the upper left corner of an element.
-function spotIn(parent, { clientX, clientY }) {
-  const box = parent.getBoundingClientRect();
-  return { x: clientX - box.left, y: clientY - box.top };
-}
-
 // The data of a transaction: {"from":"ada","amount":57} reads as: from ada, amount 57
 function plainText(text) {
   const written = (value) => (typeof value === 'string' && value.trim() ? value : JSON.stringify(value));

@@ -72,6 +72,7 @@
  * @property {number} [count]
  * @property {boolean} [datagram]
  * @property {boolean} [lost]
+ * @property {string} [reason] why the network has dropped it
  * @property {boolean} [duplicated]
  * @property {boolean} [reordered]
  * @property {number} [delay_seconds]

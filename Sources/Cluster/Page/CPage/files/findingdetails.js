@@ -65,7 +65,7 @@ function factsOf(item) {
   const isRecorded = item.bytes !== undefined;
   return [
     [isRecorded ? 'sent' : 'caught', exactTime(item.began)],
-    ['fate', item.fate ? FATE_MEANINGS[item.fate] : 'its arrival is not recorded'],
+    ['fate', item.reason ?? (item.fate ? FATE_MEANINGS[item.fate] : 'its arrival is not recorded')],
     ['fault', item.fault?.text],
     ['match', item.fault && isRecorded && 'inferred: this is the last such message on the link before the fault began'],
     ['size', isRecorded && count(item.bytes, 'byte') + (item.count ? ` in ${count(item.count, 'message')}` : '')],

@@ -104,7 +104,8 @@ function messageName(message) {
  * Returns what faults have done to a message; empty if nothing is known.
  * @param {PastMessage} message
  */
-function fateText({ fate, began, ended, duplicated, reordered }) {
+function fateText({ fate, began, ended, duplicated, reordered, reason }) {
+  if (reason) return 'dropped';
   const length = fate === 'delayed' ? ` ${spanText(ended - began).replace(' ', '\u00a0')}` : '';
   return [fate && (FATE_LABELS[fate] ?? fate) + length, duplicated && 'doubled', reordered && 'reordered'].filter(Boolean).join(', ');
 }

@@ -7,7 +7,7 @@ const { readFileSync } = require('node:fs');
 const { test } = require('node:test');
 const { runInThisContext } = require('node:vm');
 
-for (const name of ['math', 'dom', 'mesh', 'agreement', 'layout', 'graph', 'projector']) {
+for (const name of ['math', 'dom', 'mesh', 'agreement', 'film', 'layout', 'regions', 'flows', 'graph', 'projector', 'reports']) {
   const filename = `${__dirname}/../../../Sources/Cluster/Page/CPage/files/${name}.js`;
   runInThisContext(readFileSync(filename, 'utf8'), { filename });
 }
@@ -138,4 +138,42 @@ test('the legend explains what is in the picture', () => {
   mesh.add({ event: 'node', time: 30, node: 'node-3', state: 'backoff' });
   assert.deepEqual(legend(20), ['has “a”', 'not reached', 'link']);
   assert.deepEqual(legend(40), ['has “a”', 'crashed', 'link']);
+});
+
+test('on a map, nodes stand apart, in sight, and on the island of their region', () => {
+  for (const regions of [2, 3, 8, 9, 10]) {
+    const regionOf = (name) => Object.keys(REGIONS)[nodeNumber(name) % regions];
+    for (const [count, [width, height]] of [1, 3, 12, 50, 100].flatMap((count) => ROOMS.map((room) => [count, room]))) {
+      const { places, size, islands } = arrange(nodes(count), [], width, height, regionOf);
+      const title = `${count} nodes in ${regions} regions, in ${width} × ${height}, with a radius of ${size}`;
+      assert.ok(places.size === count && size >= (width > 1000 ? 9 : 3), title);
+      assert.ok(pairs([...places.values()]).every(([a, b]) => distance(a, b) > 2.6 * size), title);
+      assert.ok(pairs(islands).every(([a, b]) => distance(a, b) > a.radius + b.radius), title);
+      assert.ok(islands.every(({ x, y, radius }) => Math.min(x, y, width - x, height - y) >= radius), title);
+      for (const [name, place] of places) {
+        assert.equal(islands.find((island) => distance(island, place) + size < island.radius).region, regionOf(name), title);
+      }
+    }
+  }
+});
+
+test('on a map of few nodes, a link goes round the nodes in its way', () => {
+  const layout = arrange(nodes(8), [], ...ROOMS[1], (name) => Object.keys(REGIONS)[nodeNumber(name) - 1]);
+  for (const [a, b] of pairs(nodes(8))) {
+    const way = wayBetween(layout, a, b), touched = nodes(8).filter((name) => distanceToWay(layout.places.get(name), way) < layout.size);
+    assert.deepEqual(touched, [a, b]);
+    assert.deepEqual(wayBetween(layout, b, a).via, way.via);
+  }
+});
+
+test('a polled value is slowed down, and colours only the nodes at which it was read', () => {
+  const mesh = chain(), film = new Film(), reports = new Reports((event) => { mesh.add(event); film.add(event); });
+  for (const seen of [[], [{ node: 'node-1', after_seconds: 0.001 }], [{ node: 'node-2', after_seconds: 0.3 }]]) {
+    reports.event({ event: 'value', wave: { value: 'v1', sent_ms: 1000, seen } });
+  }
+  mesh.add({ event: 'missed', time: 1400, count: 100 });
+  mesh.add({ event: 'verdict', time: 2000, formed: true, converged: true });
+  assert.deepEqual([headline(mesh, 1100), headline(mesh, 9000)], ['Seen on 1 of 3', 'Seen on 2 of 3']);
+  film.runTo(9000);
+  assert.ok(film.positionOf(1300) - film.positionOf(1000) > 1);
 });

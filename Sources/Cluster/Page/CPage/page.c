@@ -60,6 +60,8 @@ static const struct page_file files[] = {
 #include "entry.h"
 #define EMBEDDED "files/recording.js"
 #include "entry.h"
+#define EMBEDDED "files/regions.js"
+#include "entry.h"
 #define EMBEDDED "files/reports.js"
 #include "entry.h"
 #define EMBEDDED "files/story.js"
@@ -95,6 +97,12 @@ static const struct page_file files[] = {
 #define EMBEDDED "files/findingwords.js"
 #include "entry.h"
 #define EMBEDDED "files/spread.html"
+#include "entry.h"
+#define EMBEDDED "files/spread.css"
+#include "entry.h"
+#define EMBEDDED "files/spread.js"
+#include "entry.h"
+#define EMBEDDED "files/spreadchart.js"
 #include "entry.h"
 };
 

@@ -14,7 +14,12 @@ final class RunWatch {
     private static let shutdownTimeout: Duration = .seconds(2)
 
     private(set) var run: SavedRun
-    private(set) var status: ClusterStatus
+    private(set) var status: ClusterStatus {
+        didSet {
+            let names = Set(status.nodes.map(\.name))
+            for node in oldValue.nodes where !names.contains(node.name) { run.add(former: node) }
+        }
+    }
     private let layout: Layout
     private let console: Console
     /// Nil if the messages cannot be observed.

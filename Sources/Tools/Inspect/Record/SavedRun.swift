@@ -4,6 +4,7 @@ import ControlAPI
 import JSON
 import PageFiles
 import Posix
+import Supervision
 
 /// What happened in a mesh, as the page reads it from a saved file: documents of the control API.
 ///
@@ -20,6 +21,7 @@ package struct SavedRun {
         static let status = 1_000_000
         static let configuration = 500_000
         static let steps = 100_000
+        static let formerNodes = 100_000
     }
 
     static let unwatched = "No messages, because nobody watched them; `supervisor record --follow` does"
@@ -32,6 +34,7 @@ package struct SavedRun {
     private(set) var events = NewestDocuments(limitInBytes: Limits.events)
     private(set) var logLines = NewestDocuments(limitInBytes: Limits.logs)
     private var steps = NewestDocuments(limitInBytes: Limits.steps)
+    private var formerNodes = NewestDocuments(limitInBytes: Limits.formerNodes)
     private var finding: JSONValue?
     /// The last event before the start for each node, for the mesh and for the faults: they say how things were then.
     private var earlier: [String: ClusterEvent] = [:]
@@ -73,6 +76,14 @@ package struct SavedRun {
     }
 
     package mutating func add(_ line: LogLine) { logLines.append(line.json.bytes()) }
+
+    /// Keeps where a removed node stood in the network, which the status at the end no longer says.
+    mutating func add(former node: NodeStatus) {
+        var place: JSONObject = ["name": .string(node.name), "public": .bool(node.isPublic)]
+        place["region"] = node.region.map { .string($0.rawValue) }
+        place["nat"] = node.nat.map { .string($0.rawValue) }
+        formerNodes.append(JSONValue.object(place).bytes())
+    }
 
     /// Adds a sentence to the story that the page tells. A step lasts until the next one, in the order of these calls.
     ///
@@ -127,6 +138,7 @@ package struct SavedRun {
         for (name, documents) in [
             ("events", earlier + events.documents), ("messages", Array(messages.documents)),
             ("logs", Array(logLines.documents)), ("steps", Array(steps.documents)),
+            ("former_nodes", Array(formerNodes.documents)),
         ] {
             output += Array(",\"\(name)\":[".utf8)
             output += documents.joined(separator: [UInt8(ascii: ",")])

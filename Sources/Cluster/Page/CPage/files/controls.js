@@ -88,7 +88,9 @@ class Controls {
     byId('converged').style.setProperty('--accent', wave ? `var(--wave-${wave.hue})` : '');
 
     const missed = this.mesh.missedBefore(time, 1000);
-    const parts = [count(names.length, 'node'), count(links, 'link') + (links > 0 && names.length > RING_UP_TO ? ' in bundles' : '')];
+    const [region = 'none', ...others] = this.mesh.regions;      // one region gets no map
+    const where = region === 'none' || others.length ? '' : ` in ${regionName(region)}`;
+    const parts = [count(names.length, 'node') + where, count(links, 'link') + (links > 0 && names.length > this.mesh.maxUnbundled ? ' in bundles' : '')];
     const rate = this.mesh.trafficAt(time).flows.reduce((sum, flow) => sum + flow.rate, 0);
     if (rate && this.mesh.hasNoPools) parts.push(byteRate(rate));
     if (missed) parts.push(`${count(missed, 'message')} a second not shown`);

@@ -9,6 +9,7 @@
 const FLIGHT_SECONDS = 0.75;      // how long a typical message of a stretched burst is seen to fly
 const LONGEST_BURST_SECONDS = 3.2;
 const SHORT_MS = 60;              // what takes longer, a message or a burst, can be seen as it is
+const SHORT_WAVE_MS = 800;        // the same with regions or polled values, whose waves take some tenths of a second
 const PATIENCE_SECONDS = 3;       // how far the film may be behind the mesh and still stretch a burst
 const BUSY = 100;                 // messages a second from which on it has to catch up first
 const CATCH_UP_PACE = 0.3;        // seconds of film for a second of the mesh while it catches up
@@ -19,9 +20,11 @@ const ROUTINE = ['HANDSHAKE', 'DIGEST', 'SUMMARIES', 'IDS', 'WANT', 'HAVE', 'TUN
 class Film {
   constructor(isLive = true) {
     this.patience = isLive ? PATIENCE_SECONDS : Infinity;
+    this.shortMs = SHORT_MS;
     this.start = null;            // the time of the first event
     this.knots = [];              // between two knots time runs evenly, at the pace that the later one names
     this.bursts = [];             // not yet filmed, oldest first
+    this.newest = new Map();      // cause → the last of these bursts
     this.heard = new Map();       // type of message → when the last one came
     this.traffic = 0;             // messages in about the last second
     this.lastMessage = -Infinity;
@@ -32,11 +35,14 @@ class Film {
   }
 
   // Notes an event that belongs to a burst: a message, or a node that leaves or returns.
-  add({ event, time, type, transaction, missed, isFirst = false, latencyMs }) {
+  add({ event, time, type, transaction, missed, isFirst = false, latencyMs, region, start }) {
+    if (event === 'value' || (event === 'site' && region !== 'none')) this.shortMs = SHORT_WAVE_MS;
+    if (event === 'site') return;
     if (this.start === null) {
       this.start = time;
       this.knots.push({ time, position: 0, pace: 'real' });
     }
+    if (event === 'value') this.#addValue(transaction, start, time);
     if (event === 'node') this.#burst('HANDSHAKE', time).isNews = true;
     if (event !== 'message') return;
     const isNew = transaction !== null && !missed;
@@ -47,7 +53,7 @@ class Film {
     const kind = missed ? 'catching up' : type;
     if (isNew || !(time - this.heard.get(kind) < NEWS_AFTER_MS || ROUTINE.includes(kind))) burst.isNews = true;
     this.heard.set(kind, time);
-    if (latencyMs > SHORT_MS) {
+    if (latencyMs > this.shortMs) {
       burst.visible = true;
       this.slowUntil = Math.max(this.slowUntil, time + latencyMs);
       return;
@@ -55,6 +61,17 @@ class Film {
     burst.end = Math.max(burst.end, time + latencyMs);
     burst.flights += 1;
     burst.flightMs += (latencyMs - burst.flightMs) / burst.flights;
+  }
+
+  // Nobody knows which messages carry a polled value, so each node that gets it counts as one flight.
+  #addValue(id, start, time) {
+    if (time < this.knots.at(-1).time) this.revision += 1;      // the diagram has painted this moment without the value
+    this.slowUntil = Math.max(this.slowUntil, time);
+    if (time - start > this.shortMs) return;
+    const burst = this.#burst(id, start);
+    burst.end = Math.max(burst.end, time);
+    burst.flights += 1;
+    Object.assign(burst, { flightMs: (burst.end - start) / burst.flights, isNews: true, isValue: true });
   }
 
   get end() { return this.knots.at(-1).position; }
@@ -102,20 +119,21 @@ class Film {
   // Films what happened until shortly before `now`. Returns the causes of the bursts that can be seen.
   runTo(now) {
     const seen = [];
-    while (this.bursts.length && this.bursts[0].start <= now - SHORT_MS) {
+    while (this.bursts.length && this.bursts[0].start <= now - this.shortMs) {
       const burst = this.bursts.shift();
+      if (this.newest.get(burst.cause) === burst) this.newest.delete(burst.cause);
       this.#append(burst.start);
-      const isBusy = this.traffic > BUSY, mayStretch = this.lag <= (isBusy ? 0 : this.patience);
+      const isBusy = this.traffic > BUSY, mayStretch = this.lag <= (burst.isValue ? 2 * this.patience : isBusy ? 0 : this.patience);
       const isStretched = mayStretch && burst.isNews && this.#stretch(burst);
       if (isStretched || burst.visible || !isBusy) seen.push(burst.cause);
     }
-    this.#append(now - SHORT_MS);
+    this.#append(now - this.shortMs);
     return seen;
   }
 
   // Stretches the beginning of a transaction's way through the mesh, long after it was filmed.
   follow({ start, carriers }) {
-    const messages = [...carriers.values()].filter(({ time, latencyMs }) => time + latencyMs - start < SHORT_MS);
+    const messages = [...carriers.values()].filter(({ time, latencyMs }) => time + latencyMs - start < this.shortMs);
     const end = Math.max(start, ...messages.map(({ time, latencyMs }) => time + latencyMs));
     this.#stretch({ start, end, flightMs: mean(messages.map(({ latencyMs }) => latencyMs)) });
   }
@@ -127,7 +145,7 @@ class Film {
   // Gives a burst as much film as it takes to follow it. Returns whether that was possible.
   #stretch({ start, end, flightMs }) {
     const duration = end - start;
-    if (duration <= 0 || duration > SHORT_MS || flightMs === 0) return false;
+    if (duration <= 0 || duration > this.shortMs || flightMs === 0) return false;
     const margin = flightMs / 5;
     const from = Math.max(this.start, start - margin), to = end + margin;
     this.#append(to);
@@ -149,10 +167,11 @@ class Film {
 
   // The burst that something at `time` belongs to.
   #burst(cause, time) {
-    let burst = this.bursts.findLast((one) => one.cause === cause && time - one.end < SHORT_MS / 4);
-    if (!burst) {
+    let burst = this.newest.get(cause);
+    if (!(time - burst?.end < this.shortMs / 4)) {
       burst = { cause, start: time, end: time, flights: 0, flightMs: 0, visible: false, isNews: false };
       this.bursts.push(burst);
+      this.newest.set(cause, burst);
     }
     burst.end = Math.max(burst.end, time);
     return burst;

@@ -6,6 +6,7 @@
 /**
  * @typedef {{x: number, y: number}} FlowPoint
  * @typedef {{from: FlowPoint, via: FlowPoint, to: FlowPoint}} FlowWay
+ * @typedef {{size: number, places: Map<string, FlowPoint>, islands: Island[], detours: Map<string, FlowWay>}} FlowLayout
  * @typedef {{peer: string, bytes_sent: number, bytes_received: number}} PeerBytes
  * @typedef {{from: string, to: string, sent: number, received: number | null, rate: number | null}} Flow
  * @typedef {{time: number, flows: Flow[]}} FlowSample The flows with the most bytes come first.
@@ -64,7 +65,7 @@ class FlowMap {
 
   /**
    * @param {Flow[]} flows the busiest first
-   * @param {{size: number, places: Map<string, FlowPoint>}} layout
+   * @param {FlowLayout} layout
    * @param {number} fontSize
    */
   show(flows, layout, fontSize) {
@@ -120,11 +121,12 @@ function halfArrow(way, width, margin) {
 /**
  * Returns labels that run along the busiest arrows. A label that would cover a node, a label or another link is left out.
  * @param {{flow: Flow, way: FlowWay, width: number}[]} arrows
- * @param {{size: number, places: Map<string, FlowPoint>}} layout
+ * @param {FlowLayout} layout
  * @param {number} fontSize
  */
-function flowLabels(arrows, { size, places }, fontSize) {
+function flowLabels(arrows, { size, places, islands }, fontSize) {
   const taken = [...places.values()].map((centre) => ({ centre, radius: size })), radius = 0.55 * fontSize;
+  taken.push(...islands.flatMap(({ letters }) => letters).map((centre) => ({ centre, radius: centre.radius })));
   return arrows.slice(0, MOST_FLOW_LABELS).flatMap(({ flow, way, width }) => {
     const others = arrows.filter((other) => linkKey(other.flow.from, other.flow.to) !== linkKey(flow.from, flow.to));
     const isFree = (/** @type {FlowPoint} */ point) => taken.every((one) => distance(one.centre, point) > one.radius + radius)

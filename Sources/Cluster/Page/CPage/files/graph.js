@@ -12,6 +12,7 @@ const MOST_DASHES = 150;                 // of more messages than these, a sampl
 const BUNDLE_ENDS = { x: 7, y: 4 };      // how many places across and down bundles lead to
 const WIDEST_BUNDLE = 5;
 const BUNDLE_BEND = 0.12;                // keeps bundles in a row from lying on each other
+const VALUE_SHOWN_MS = 15_000;           // after a polled value has reached its last node
 const LONGEST_REST_SECONDS = 0.25;       // a still picture is painted again at least this often
 
 // What a state adds to a node's circle, apart from what the style sheet does.
@@ -19,20 +20,27 @@ const MARKS = {
   failed: 'm-5-5 10 10m0-10-10 10', backoff: 'm-5-5 10 10m0-10-10 10', stopped: 'M-4-4h8v8h-8z',
   paused: 'M-3-5v10M3-5v10', stopping: 'M-5 0h10', starting: 'M0-5V5M-5 0l5-5 5 5', unready: 'M0-5v6M0 5v.1',
 };
+// The wall round a node that nobody can dial. It has corners, because a ring marks the selection and a wave's arrival.
+const WALLS = {
+  nat: { text: 'behind a NAT', path: 'M-28-48h56q20 0 20 20v56q0 20-20 20h-56q-20 0-20-20v-56q0-20 20-20z' },
+  firewall: { text: 'private', path: 'M-28-48h56L56 0 28 48h-56L-56 0z' },
+};
 
 class Graph {
   constructor(stage, { mesh, film, isLive, select, cutOff }) {
     Object.assign(this, { stage, mesh, film, isLive, select, cutOff });
     this.isStill = false;                // whether nothing moved in the last picture
     this.bundles = shape('g');
+    this.islands = shape('g');
+    this.regionNames = shape('g');
     this.tears = shape('g');
     this.links = shape('g');
     this.flows = new FlowMap();
     this.nodes = shape('g');
     this.lasso = shape('path', { class: 'lasso' });
-    stage.append(shape('svg', { 'aria-hidden': 'true' }, this.bundles, this.links, this.flows.arrows, this.flows.labels, this.tears));
+    stage.append(shape('svg', { 'aria-hidden': 'true' }, this.bundles, this.islands, this.links, this.flows.arrows, this.flows.labels, this.tears));
     this.context = canvasIn(stage);
-    stage.append(shape('svg', { role: 'group', 'aria-label': 'Nodes' }, this.nodes, this.lasso));
+    stage.append(shape('svg', { role: 'group', 'aria-label': 'Nodes' }, this.regionNames, this.nodes, this.lasso));
     this.linkElements = new Map();
     this.nodeElements = new Map();
     this.#listen();
@@ -53,14 +61,15 @@ class Graph {
     const { mesh, context } = this;
     const layout = this.#layoutAt(moment);
     const change = `${mesh.revision} ${mesh.changes[lastAt(mesh.changes, moment.time)]?.time}`;
-    // Where transactions spread, their waves are the picture.
-    const traffic = mesh.hasNoPools && !moment.wave ? mesh.trafficAt(moment.time) : null;
+    // Where transactions spread, their waves are the picture. After a polled value, the bytes return.
+    const hasWave = moment.wave && !(moment.time > moment.wave.lastSeen + VALUE_SHOWN_MS);
+    const traffic = mesh.hasNoPools && !hasWave ? mesh.trafficAt(moment.time) : null;
     if (this.#rests(moment, [layout, change, traffic?.time])) return;
     if (change !== this.change || layout !== this.layout || moment.node !== this.selected || traffic !== this.traffic) {
       this.#showFlows(traffic?.flows ?? [], layout, moment);
     }
     if (change !== this.change || moment.node !== this.selected) this.#showStates(moment);
-    if (change !== this.change || layout !== this.layout) this.#placeElements(layout, moment.time);
+    if (change !== this.change || layout !== this.layout || moment.node !== this.selected) this.#placeElements(layout, moment.time);
     Object.assign(this, { layout, change, traffic, selected: moment.node });
 
     context.clearRect(0, 0, this.width, this.height);
@@ -69,7 +78,7 @@ class Graph {
     if (!reducedMotion.matches) this.#paintMessages(moment);
     for (const [name, place] of layout.places) this.#paintNode(name, place, moment);
     if (!reducedMotion.matches && this.film.followed.size) this.#paintTypes(moment);
-    if (moment.wave && layout.places.size <= FEW_NODES) this.#paintArrivals(moment);
+    if (hasWave && layout.places.size <= FEW_NODES) this.#paintArrivals(moment);
   }
 
   // Whether the picture would be the same as the last one.
@@ -118,14 +127,17 @@ class Graph {
   }
 
   #layoutOf(arrangement) {
-    if (!this.layouts.has(arrangement)) {
-      this.layouts.set(arrangement, arrange(arrangement.names, arrangement.groups, this.width, this.height));
+    const { mesh } = this, { siteRevision } = mesh;
+    if (this.layouts.get(arrangement)?.siteRevision !== siteRevision) {
+      const regionOf = mesh.regions.size > 1 ? (name) => mesh.regionOf(name) : null;
+      this.layouts.set(arrangement, { ...arrange(arrangement.names, arrangement.groups, this.width, this.height, regionOf), siteRevision });
     }
     return this.layouts.get(arrangement);
   }
 
   #placeElements(layout, time) {
-    const { places, size, tears } = layout;
+    const { places, size, tears, islands } = layout;
+    showIslands(this.islands, this.regionNames, islands);
     this.stage.classList.toggle('crowded', places.size > FEW_NODES);
     this.stage.classList.toggle('torn', this.mesh.arrangementAt(time).groups.length > 0);
     this.stage.style.setProperty('--nodes', places.size);
@@ -147,15 +159,16 @@ class Graph {
   }
 
   // The links of a honeycomb would be a grey patch. Instead, those between two regions of the picture become one line,
-  // from the node in the middle of one to that of the other.
+  // from the node in the middle of one to that of the other. On a map, the lines join the islands.
   #placeBundles(places, time) {
     const bundles = new Map(), ends = new Map();
     const size = { x: this.width / BUNDLE_ENDS.x, y: this.height / BUNDLE_ENDS.y };
-    const regionOf = ({ x, y }) => BUNDLE_ENDS.x * Math.floor(y / size.y) + Math.floor(x / size.x);
+    const regionOf = ({ x, y, region, centre }) =>
+      (region ? Math.round(centre.x) * this.height + centre.y : BUNDLE_ENDS.x * Math.floor(y / size.y) + Math.floor(x / size.x));
     for (const place of this.isBundled ? places.values() : []) {
       const middle = { x: (Math.floor(place.x / size.x) + 0.5) * size.x, y: (Math.floor(place.y / size.y) + 0.5) * size.y };
       const far = distance(place, middle), region = regionOf(place);
-      if (!(ends.get(region)?.far <= far)) ends.set(region, { ...place, far });
+      if (!(ends.get(region)?.far <= far)) ends.set(region, { ...(place.region ? place.centre : place), far });
     }
     for (const { key, ends: names } of this.isBundled ? this.mesh.links.values() : []) {
       const regions = names.map((name) => places.get(name)).filter(Boolean).map(regionOf).sort((a, b) => a - b);
@@ -178,25 +191,36 @@ class Graph {
   #showStates({ time, node: selected }) {
     const { mesh } = this;
     const drawn = [...mesh.links.keys()].filter((key) => (mesh.linkAt(key, time)?.state ?? 'closed') !== 'closed');
-    this.isBundled = mesh.arrangementAt(time).names.length > RING_UP_TO;
-    this.stage.style.setProperty('--links', drawn.length);
+    this.isBundled = mesh.arrangementAt(time).names.length > mesh.maxUnbundled;
+    const single = this.isBundled ? new Set(this.#linksBesideBundles(drawn, time, selected)) : mesh.links;
+    this.stage.style.setProperty('--links', this.isBundled ? single.size : drawn.length);
     forget(this.nodeElements, mesh.nodes);
-    forget(this.linkElements, this.isBundled ? new Map() : mesh.links);
+    forget(this.linkElements, single);
     for (const name of mesh.nodes.keys()) {
-      const { state } = mesh.nodeAt(name, time);
+      const { state } = mesh.nodeAt(name, time), { wall } = mesh.sites.get(name) ?? {};
       const node = this.nodeElements.get(name) ?? this.#createNode(name);
       node.dataset.state = state;
-      node.setAttribute('aria-label', `${name}, ${state}`);
+      node.setAttribute('aria-label', [name, state, WALLS[wall]?.text].filter(Boolean).join(', '));
+      setAttribute(node.querySelector('.wall'), 'd', WALLS[wall]?.path ?? '');
       node.setAttribute('aria-pressed', name === selected);
       node.setAttribute('tabindex', name === selected || (!selected && node === this.nodes.firstChild) ? 0 : -1);
       node.querySelector('.mark path').setAttribute('d', MARKS[state] ?? '');
     }
-    for (const key of this.isBundled ? [] : mesh.links.keys()) {
+    for (const key of single.keys()) {
       const link = this.linkElements.get(key) ?? this.#createLink(key);
       const now = mesh.linkAt(key, time) ?? { state: 'closed' };
       setAttribute(link, 'data-state', now.state);
       link.toggleAttribute('data-impaired', now.state === 'open' && isImpaired(now));
     }
+  }
+
+  // A map still shows the links of the selected node, those within an island, and those that have faults.
+  #linksBesideBundles(keys, time, selected) {
+    const { mesh } = this, isSmall = mesh.arrangementAt(time).names.length <= RING_UP_TO;
+    return mesh.regions.size < 2 ? [] : keys.filter((key) => {
+      const [a, b] = mesh.links.get(key).ends, link = mesh.linkAt(key, time);
+      return a === selected || b === selected || (isSmall && (mesh.regionOf(a) === mesh.regionOf(b) || link.state === 'cut' || isImpaired(link)));
+    });
   }
 
   // Of a selected node only its own flows. Short connections carry bytes although their link is mostly closed.
@@ -205,11 +229,13 @@ class Graph {
       const state = this.mesh.linkAt(linkKey(from, to), time)?.state;
       return (!node || node === from || node === to) && (state === 'open' || (state !== 'cut' && rate > 0));
     };
-    this.flows.show(flows.filter(isDrawn), layout, this.fontSize);
+    // On a large map more arrows than the panel lists would hide the islands.
+    const most = layout.places.size > FEW_NODES && layout.islands.length && !node ? SHOWN_FLOWS : Infinity;
+    this.flows.show(flows.filter(isDrawn).slice(0, most), layout, this.fontSize);
   }
 
   #createNode(name) {
-    const node = shape('g', { class: 'node', 'data-node': name, role: 'button' },
+    const node = shape('g', { class: 'node', 'data-node': name, role: 'button' }, shape('path', { class: 'wall' }),
       shape('circle', { r: NODE_SIZE }), shape('text', { dy: '.35em' }, String(nodeNumber(name))),
       shape('g', { class: 'mark', transform: 'translate(29 -29)' }, shape('circle', { r: 13 }), shape('path')));
     this.nodes.append(node);
@@ -255,9 +281,16 @@ class Graph {
     if (!shown) { curve(c, way, palette.ink); return; }
     const head = Math.max(8, size / 3), covered = size - distance(way.to, this.layout.places.get(shown.to));
     const tip = towards(way.to, way.via, covered + 2);
-    const shaft = shown.lost ? upTo(way, 0.5) : { ...way, to: towards(tip, way.via, head) };
+    const shaft = shown.lost ? upTo(way, this.#reachOf(shown, way)) : { ...way, to: towards(tip, way.via, head) };
     curve(c, shaft, palette.ink);
     if (shown.lost) cross(c, shaft.to, head, palette.ink); else arrow(c, shaft.to, tip, head, palette.ink);
+  }
+
+  // The share of its way that a lost message covers. The network drops it at the wall of the node that the reason names
+  // first, and a fault loses it half way.
+  #reachOf({ from, reason }, way) {
+    const wall = reason ? Math.min(0.5, 1.75 * this.layout.size / distance(way.from, way.to)) : 0.5;
+    return reason?.match(/node-\d+/)?.[0] === from ? wall : 1 - wall;
   }
 
   // Messages of waves, and those that a story follows, are comets. All others are dashes, painted in one go.
@@ -270,9 +303,9 @@ class Graph {
       if (!way) continue;
       const hue = mesh.hueOf(message);
       const colour = hue === null ? palette.soft : palette.waves[hue];
-      const head = along(way, message.lost ? Math.min(progress, 0.5) : progress);
-      const behind = along(way, Math.max(0, progress - 5 * radius / distance(way.from, way.to)));
-      if (message.lost && progress > 0.5) cross(c, head, radius, colour);
+      const share = message.lost ? Math.min(2 * progress, 1) * this.#reachOf(message, way) : progress, head = along(way, share);
+      const behind = along(way, Math.max(0, share - 5 * radius / distance(way.from, way.to)));
+      if (message.lost && progress > 0.5) cross(c, head, radius, message.reason ? palette.bad : colour);
       else if (hue !== null || this.film.followed.has(message)) comet(c, head, behind, radius, colour);
       else {
         const tail = towards(head, behind, radius * 1.5);
@@ -340,7 +373,7 @@ class Graph {
       if (!(stored <= time) || mesh.nodeAt(name, time).state !== 'ready') continue;
       const text = stored === wave.start ? 'start' : `+${milliseconds(stored - wave.start)}`;
       const { out } = place;
-      const far = size + 8 + Math.abs(out.x) * c.measureText(text).width / 2 + Math.abs(out.y) * height / 2;
+      const far = size * (mesh.sites.get(name)?.wall ? 1.25 : 1) + 8 + Math.abs(out.x) * c.measureText(text).width / 2 + Math.abs(out.y) * height / 2;
       const half = c.measureText(text).width / 2 + 4;
       const x = within(place.x + far * out.x, half, this.width - half);
       const y = within(place.y + far * out.y, height * 0.7, this.height - height * 0.7);

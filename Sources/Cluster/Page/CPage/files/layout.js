@@ -4,10 +4,12 @@
 //
 // Up to fifty nodes stand on a ring, in the order of their numbers, and their links stay inside it, so no link
 // passes through a node. More nodes fill the room like a honeycomb. A partition gives each group room of its
-// own, the first on the left or at the top, with a tear between them.
+// own, the first on the left or at the top, with a tear between them. A cluster with regions gets a map instead
+// of a ring; see regions.js.
 
 const RING_UP_TO = 50;
 const FEW_NODES = 12;                // up to here, each node has room for a text beside it
+const SMALLEST_ON_MAPS = 6;          // a node's radius below which the groups of a partition get no map each
 const ROOM_FOR_TEAR = 70;
 const WIDEST_RING = 2.2;             // its width, where its height is 1
 const RING_STEPS = 720;              // in which its length is measured
@@ -16,11 +18,11 @@ const CLEARANCE = 1.25;              // how near a straight link may come to a n
 const BEND = 0.35;                   // of a curved link, where its length is 1
 const ROW = 0.87;                    // distance of a honeycomb's rows, where that of its nodes is 1
 
-// Returns the nodes' `places` and radius (`size`), and the `tears`.
-function arrange(names, groups, width, height) {
+// Returns the nodes' `places` and radius (`size`), the `tears` and the `islands`.
+function arrange(names, groups, width, height, regionOf = null) {
   const whole = { x: 0, y: 0, width, height };
-  const spread = (part, box, turn) =>
-    (names.length > RING_UP_TO ? honeycomb(part, box) : ellipse(part, box, names.length <= FEW_NODES, turn));
+  const spread = (part, box, turn) => (regionOf ? worldMap(part, box, regionOf, names.length <= FEW_NODES)
+    : names.length > RING_UP_TO ? honeycomb(part, box) : ellipse(part, box, names.length <= FEW_NODES, turn));
   const parts = groups.map((group) => names.filter((name) => group.includes(name))).filter((part) => part.length > 0);
   if (parts.length < 2) return joined([spread(names, whole)], []);
 
@@ -33,7 +35,8 @@ function arrange(names, groups, width, height) {
   const gap = Math.min(ROOM_FOR_TEAR, across / parts.length / 6);
   const rooms = divide(whole, axis, gap, parts.map((part) => 1 + Math.sqrt(part.length)));
   const tears = rooms.slice(1).map((room) => ({ axis, at: room[axis] - gap / 2, gap, length }));
-  return joined(rooms.map((room, i) => spread(parts[i], room)), tears);
+  const torn = joined(rooms.map((room, i) => spread(parts[i], room)), tears);
+  return regionOf && torn.size < SMALLEST_ON_MAPS ? arrange(names, groups, width, height) : torn;
 }
 
 // Gives all groups one size of node. Where straight links would touch a node, `bend` is 1.
@@ -41,14 +44,19 @@ function joined(spreads, tears) {
   const size = Math.min(...spreads.map((spread) => spread.size));
   const places = spreads.flatMap(({ places, clearance }) =>
     places.map(([name, place]) => [name, { ...place, bend: clearance < CLEARANCE * size ? 1 : 0 }]));
-  return { size, tears, places: new Map(places) };
+  return { size, tears, places: new Map(places), islands: spreads.flatMap(({ islands = [] }) => islands), detours: new Map() };
 }
 
 // The way of messages between two nodes; null if one is gone. A bent way joins the nodes' inner edges. These
 // lie on a convex line that has all nodes outside, and the way stays inside it.
-function wayBetween({ places, size }, sender, receiver) {
+function wayBetween({ places, size, detours }, sender, receiver) {
   const a = places.get(sender), b = places.get(receiver);
   if (!a || !b) return null;
+  if (a.region && places.size <= FEW_NODES) {
+    const key = `${sender} ${receiver}`;
+    if (!detours.has(key)) detours.set(key, wayAround(a, b, [...places.values()], size));
+    return detours.get(key);
+  }
   const edge = ({ x, y, out, bend }) => ({ x: x - out.x * size * bend, y: y - out.y * size * bend });
   const { from, via, to } = straight(edge(a), edge(b)), centre = mix(a.centre, b.centre, 0.5);
   const depth = Math.min(BEND * distance(from, to), distance(via, centre) / 2);
@@ -138,13 +146,17 @@ function between(before, after, share) {
   for (const [name, place] of after.places) {
     const old = before.places.get(name) ?? place;
     places.set(name, {
-      ...mix(old, place, share), centre: mix(old.centre, place.centre, share), out: mix(old.out, place.out, share),
+      ...place, ...mix(old, place, share), centre: mix(old.centre, place.centre, share), out: mix(old.out, place.out, share),
       bend: old.bend + (place.bend - old.bend) * share,
     });
   }
   const [tears, opacity] = after.tears.length ? [after.tears, share] : [before.tears, 1 - share];
+  const islands = after.islands.map((island) => {
+    const old = before.islands.find(({ region }) => region === island.region) ?? island;
+    return { ...island, ...mix(old, island, share), radius: old.radius + (island.radius - old.radius) * share };
+  });
   return {
-    places, size: before.size + (after.size - before.size) * share,
+    places, islands, detours: new Map(), size: before.size + (after.size - before.size) * share,
     tears: tears.map((tear) => ({ ...tear, opacity })),
   };
 }

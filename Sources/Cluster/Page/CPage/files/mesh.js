@@ -15,12 +15,14 @@ const OLD_NEWS_MS = 50;                  // nodes report up to 20 ms late that t
 const linkKey = (a, b) => (nodeNumber(a) < nodeNumber(b) ? `${a} ${b}` : `${b} ${a}`);
 const nodeNumber = (name) => Number(name.slice(name.lastIndexOf('-') + 1));
 const isImpaired = ({ delayMs, loss, rate, duplicate, reorder }) => delayMs > 0 || loss > 0 || rate > 0 || duplicate > 0 || reorder > 0;
-const fatesOf = (message) => ['lost', 'duplicated', 'reordered'].filter((fate) => message[fate]);
+const fatesOf = (message) => (message.reason ? [`dropped: ${message.reason}`] : ['lost', 'duplicated', 'reordered'].filter((fate) => message[fate]));
 
 class Mesh {
   constructor() {
     this.nodes = new Map();          // name → { name, states, facts }
     this.links = new Map();          // "node-1 node-2" → { key, ends, states }
+    this.sites = new Map();          // name → { region, wall }, which hold for a node's whole life
+    this.siteRevision = 0;
     this.messages = [];
     this.meanLength = 0;             // of their texts, roughly
     this.transactions = new Map();   // id → { id, text, start, stored, carriers, hue, isOld }
@@ -40,8 +42,10 @@ class Mesh {
     switch (event.event) {
       case 'node': return this.#addNodeState(event);
       case 'facts': this.#addFacts(event); return;
+      case 'site': return this.#addSite(event);
       case 'link': return this.#addLinkState(event);
       case 'message': return this.#addMessage(event);
+      case 'value': return this.#addValue(event);
       case 'verdict': return this.#addVerdict(event);
       case 'traffic': insert(this.traffic, event); return;
       case 'missed': return this.#addMissed(event);
@@ -75,6 +79,15 @@ class Mesh {
 
   // What is known of a node besides its state.
   factsAt(name, time) { return atOrFirst(this.nodes.get(name).facts, time) ?? {}; }
+
+  // The regions of all known nodes, and `none` if some have no region.
+  get regions() { return new Set([...this.sites.values()].map(({ region }) => region)); }
+
+  // Null for a new node until the next status, so that it appears in its place.
+  regionOf(name) { return this.sites.get(name)?.region ?? (this.nodes.get(name)?.states.at(-1).state === 'removed' ? 'unknown' : null); }
+
+  // How many nodes can be drawn with each of their links. On a map, links cross the islands, so they are bundled sooner.
+  get maxUnbundled() { return this.regions.size > 1 ? FEW_NODES : RING_UP_TO; }
 
   trafficAt(time) { return atOrFirst(this.traffic, time) ?? { time: 0, flows: [] }; }
 
@@ -155,6 +168,7 @@ class Mesh {
     for (const [name, { states }] of this.nodes) {
       if (states.length > 1 || states[0].state !== 'removed' || states[0].time > oldest) continue;
       this.nodes.delete(name);
+      this.sites.delete(name);
       for (const [key, { ends }] of this.links) if (ends.includes(name)) this.links.delete(key);
     }
   }
@@ -179,8 +193,14 @@ class Mesh {
 
   #addFacts(event) {
     const { facts } = this.nodes.get(event.node), last = facts.at(-1);
-    const known = ['pid', 'host', 'port', 'listens', 'restarts', 'transactions', 'memoryBytes', 'reason', 'id', 'sent', 'received'];
+    const known = ['pid', 'host', 'port', 'listens', 'restarts', 'transactions', 'memoryBytes', 'reason', 'id', 'sent', 'received', 'nat', 'gateway', 'uplink'];
     if (!last || known.some((name) => last[name] !== event[name])) insert(facts, event);
+  }
+
+  #addSite({ node, region, wall }) {
+    this.sites.set(node, { region, wall });
+    this.siteRevision += 1;
+    this.revision += 1;
   }
 
   #addLinkState(event) {
@@ -207,6 +227,14 @@ class Mesh {
     message.isFirst = true;
   }
 
+  // A polled value is a wave with `lastSeen`. It colours only the nodes at which a client has read it.
+  #addValue({ node, time, start, ...value }) {
+    const wave = this.#transaction({ ...value, time: start });
+    wave.lastSeen = Math.max(time, wave.lastSeen ?? time);
+    if (node && !wave.stored.has(node)) wave.stored.set(node, time);
+    this.colour(wave);
+  }
+
   #addMissed(event) {
     insert(this.missed, event);
     if (!event.count) return;
@@ -215,7 +243,8 @@ class Mesh {
 
   // Busy nodes only count most of their messages, and a wave would seem to stop where the reports do. It is
   // taken to reach every ready node to which links without faults lead.
-  #complete({ start, stored }) {
+  #complete({ start, stored, lastSeen }) {
+    if (lastSeen) return;
     const ready = this.arrangementAt(start).names.filter((name) => this.nodeAt(name, start).state === 'ready');
     const lacking = new Set(ready.filter((name) => !stored.has(name))), last = Math.max(...stored.values());
     for (const from of stored.keys()) {                   // also visits the nodes that the loop adds
@@ -236,8 +265,8 @@ class Mesh {
     } else insert(this.verdicts, verdict);
     if (!verdict.converged) return;
     const { names } = this.arrangementAt(verdict.time);
-    for (const { start, stored } of this.waves) {
-      if (start > verdict.time - OLD_NEWS_MS || stored.size >= names.length) continue;
+    for (const { start, stored, lastSeen } of this.waves) {
+      if (lastSeen || start > verdict.time - OLD_NEWS_MS || stored.size >= names.length) continue;
       for (const name of names) {
         if (!stored.has(name) && this.nodeAt(name, verdict.time).state === 'ready') stored.set(name, verdict.time);
       }

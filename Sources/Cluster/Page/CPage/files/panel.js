@@ -82,13 +82,14 @@ class Panel {
     const { waves } = this.mesh, { names } = this.mesh.arrangementAt(time);
     const end = chosen ? waves.indexOf(chosen) + SHOWN_TRANSACTIONS / 2 : lastAt(waves, time, 'start') + 1;
     if (this.mesh.hasNoPools && waves.length === 0) return this.#ofTraffic(time);
+    const isPolled = waves.at(-1)?.lastSeen, flows = isPolled ? this.#ofTraffic(time).items : [];
     return {
-      heading: end > 0 ? 'Transactions' : '',
+      heading: flows.length ? 'Values, and most bytes sent' : end === 0 ? '' : isPolled ? 'Values' : 'Transactions',
       items: waves.slice(Math.max(0, end - SHOWN_TRANSACTIONS), end).reverse().map((one) => ({
         key: one.start + one.id.slice(0, LONGEST_LABEL), label: plainText(one.text).slice(0, LONGEST_LABEL), hue: one.hue,
         pressed: one === chosen, run: () => this.choose(one.id),
         value: `${names.filter((name) => one.stored.get(name) <= time).length}/${names.length}`,
-      })),
+      })).concat(flows),
     };
   }
 
@@ -108,16 +109,20 @@ class Panel {
   #ofNode({ node: name, time }) {
     const { state } = this.mesh.nodeAt(name, time);
     const { id, pid, host, port, listens, memoryBytes, restarts, transactions, sent, received, reason } = this.mesh.factsAt(name, time);
+    const { nat, gateway, uplink } = this.mesh.factsAt(name, time), { region = 'none', wall } = this.mesh.sites.get(name) ?? {};
     const links = [...this.mesh.links.values()].filter(({ ends }) => ends.includes(name));
     const possible = ACTIONS[state] ?? [], ask = (verb) => this.act(verb, { node: name });
     const run = (verb) => () => (verb === 'remove' ? confirmRemoval(name, () => ask(verb)) : ask(verb));
     const actions = BUTTONS.map((verbs) => verbs.find((verb) => possible.includes(verb)) ?? verbs[0])
       .map((verb) => [verb, possible.includes(verb) ? run(verb) : null]);
+    if (nat) actions.splice(-1, 0, ['rebind', run('rebind')]);
     return {
       title: name, about: [name], text: reason ?? '',
       facts: [['state', state], ['pid', pid ?? '–'], ['port', port],
         ['memory', memoryBytes ? `${(memoryBytes / 1e6).toFixed(1)} MB` : '–'],
         !this.mesh.hasNoPools && ['transactions', transactions], ['restarts', restarts], host && host !== 'localhost' && ['host', host],
+        region !== 'none' && ['region', regionName(region)], uplink && ['uplink', byteRate(uplink)],
+        ...nat ? [['gateway', gateway], ['NAT', nat]] : [], wall === 'firewall' && ['firewall', 'private'],
         ...typeof sent === 'number' ? [['sent', byteCount(sent)], ['received', byteCount(received)]] : [],
         typeof listens === 'string' && ['listens on', listens || 'nothing'],
         id && ['id', id]].filter(Boolean),
@@ -154,12 +159,13 @@ class Panel {
   }
 
   #ofMessage({ message, time }) {
-    const { type, from, to, delayMs, bytes, lost, text, transaction, datagram } = message, fate = fatesOf(message).join(', ');
+    const { type, from, to, delayMs, latencyMs, bytes, lost, text, transaction, datagram } = message, fate = fatesOf(message).join(', ');
     return {
       title: type, about: [from, to], text,
       // A service is no node, so the list below lacks it.
       facts: [...Object.entries({ from, to }).filter(([, name]) => !this.mesh.nodes.has(name)),
         ['size', `${bytes} bytes`], datagram && ['sent as', 'UDP datagram'],
+        !lost && latencyMs - delayMs > 2 * FLIGHT_MS && ['on its way', milliseconds(latencyMs)],
         !lost && ['delay', delayMs ? milliseconds(delayMs) : 'none'], fate && ['fate', fate]].filter(Boolean),
       actions: transaction ? [['show how it spread', () => this.choose(transaction)]] : [],
       heading: 'From and to', items: this.#nodes([from, to], time),

@@ -33,11 +33,13 @@ function legendOf(mesh, { time, chosen }, { names, ready, troubled, groups, cut,
   const states = new Set(troubled.map(({ state }) => state));
   const isTorn = groups.length > 1 && names.every((name) => groups.some((group) => group.includes(name)));
   const waves = isTorn ? [...worn].filter((wave) => newest.includes(wave)) : newest;      // each below its group
-  const link = names.length > RING_UP_TO ? 'bundle of links' : 'link';
+  const link = names.length > mesh.maxUnbundled ? 'bundle of links' : 'link';
+  const walls = new Set(names.map((name) => mesh.sites.get(name)?.wall));
   return [
     ...waves.map(({ hue, text }) => ({ sign: `wave-${hue}`, text: `has “${plainText(text).slice(0, LEGEND_CHARACTERS)}”` })),
     worn.has(null) && { sign: 'plain', text: waves.length ? 'not reached' : mesh.hasNoPools ? 'a node' : 'a node; a transaction colours it' },
     ...[...states].map((state) => ({ sign: `plain ${state}`, text: STATE_MEANINGS[state] ?? state, mark: MARKS[state] })),
+    ...Object.entries(WALLS).map(([wall, { text, path }]) => walls.has(wall) && { sign: 'walled', text, mark: path }),
     mesh.hasNoPools && !waves.length && mesh.trafficAt(time).flows.length > 0 && { sign: 'stroke bytes', text: 'bytes sent' },
     isTorn ? { sign: 'torn', text: 'cut', mark: 'm-3-10 6 5-6 5 6 5-6 5' } : cut > 0 && { sign: 'stroke cut', text: 'cut' },
     impaired > 0 ? { sign: 'stroke impaired', text: mesh.hasDatagrams ? 'link with faults' : 'slow or lossy link' } : { sign: 'stroke', text: link },

@@ -6,11 +6,15 @@
 // Events have `event` and `time`, in milliseconds since the epoch with fractions:
 //
 //   node      node, state, reason
-//   facts     node, id, pid, host, port, listens, restarts, memoryBytes, transactions, sent, received; null where unknown
+//   facts     node, id, pid, host, port, listens, restarts, memoryBytes, transactions, sent, received, nat, gateway, uplink;
+//             null where unknown
+//   site      node, region, wall (nat, firewall or null)
 //   traffic   flows; see flows.js
 //   link      link ("node-1 node-2"), state (open, closed, cut), delayMs, loss, rate, duplicate, reorder
 //   message   id, from, to, type, bytes, text, transaction, latencyMs, lost, and if true: datagram, duplicated,
-//             reordered; told when it is sent. A message without a type has a name in its place
+//             reordered; told when it is sent. A message without a type has a name in its place. One that the
+//             network has dropped without a fault has a `reason`
+//   value     transaction, text, start, node; a client has written a value, or with `node`, has first read it there
 //   faults    partition (groups of nodes), slowMotion (every link takes a second longer), any
 //   verdict   formed, converged, isLinkless (no links are required), hasNoPools, cannotSend; what the daemon says about
 //             the mesh as a whole
@@ -19,6 +23,7 @@
 
 const FLIGHT_MS = 0.1;            // how long a message takes on one machine; nobody measures it
 const SLOW_MOTION_MS = 1000;
+const DROP_LOG_EVERY_MS = 30_000; // for each node; a peer that keeps trying would fill the log
 const NAME_CHARACTERS = 24;
 const NAME_BYTES = 3;
 const SHOWN_SOCKETS = 12;
@@ -29,6 +34,8 @@ class Reports {
   constructor(tell) {
     this.tell = tell;
     this.states = new Map();      // node → its state
+    this.sites = new Map();       // node → what was last told of its place in the network
+    this.drops = new Map();       // node → when the log last told that a message to it was dropped
     this.changed = new Map();     // node → when an event last told its state
     this.links = new Map();       // "node-1 node-2" → { key, ends, linked, shown }
     this.faults = { partition: [], down: [], links: [] };
@@ -40,14 +47,16 @@ class Reports {
   }
 
   // Tells what happened up to now. Events before `start` only say how things were then.
-  past({ status, events, messages }, start) {
+  past({ status, events, messages, former_nodes: former = [] }, start) {
+    this.#tellSites([...former, ...status.nodes], start);
     this.#learnProgram(status);
-    const known = new Set(events.map(({ node }) => node));
+    const known = new Set(events.filter(({ wave }) => !wave).map(({ node }) => node));
     for (const { name, state } of status.nodes) if (!known.has(name)) this.#setState(name, state, start);
     // Events tell of partitions only, the status of all faults there are now.
     const lastFaults = events.findLast(({ event }) => event === 'faults');
     if (!lastFaults) this.#setFaults(status.mesh.faults, start);
     this.#learnLinks(status);
+    this.#showLinks(start);
     const entries = dated([...events, ...dated(messages).filter(({ at }) => at >= start)]);
     for (const entry of entries.sort((a, b) => a.at - b.at)) {
       if (entry.event) this.event(entry, start); else this.message(entry);
@@ -60,6 +69,7 @@ class Reports {
     const { mesh, nodes } = status;
     this.#learnProgram(status);
     this.#tellTraffic(nodes, time);
+    this.#tellSites(nodes, time);
     // Events come another way and may have overtaken the status.
     const isOld = (name) => this.changed.get(name) >= time;
     for (const { name, state } of nodes) if (!isOld(name)) this.#setState(name, state, time);
@@ -74,6 +84,7 @@ class Reports {
         event: 'facts', time: isOld(name) ? this.changed.get(name) : time, node: name, pid, host: node.host, port,
         listens: socketsOf(node), restarts, transactions, memoryBytes, reason,
         id: node.id, sent: node.bytes_sent, received: node.bytes_received,
+        nat: node.nat, gateway: node.gateway, uplink: node.uplink_bytes_per_second,
       });
     }
     this.#learnLinks({ mesh, nodes });
@@ -86,6 +97,15 @@ class Reports {
   #learnProgram({ sample, has_pools: hasPools = !sample, takes_submissions: canSend = true }) {
     this.hasNoPools = !hasPools;
     this.cannotSend = !canSend;
+  }
+
+  #tellSites(nodes, time) {
+    for (const { name, region = 'none', nat, public: isPublic = true } of nodes) {
+      const site = { region, wall: nat ? 'nat' : isPublic ? null : 'firewall' }, known = this.sites.get(name);
+      if (known?.region === region && known.wall === site.wall) continue;
+      this.sites.set(name, site);
+      this.tell({ event: 'site', time, node: name, ...site });
+    }
   }
 
   #tellTraffic(nodes, time) {
@@ -105,7 +125,8 @@ class Reports {
     });
   }
 
-  event({ event, time: written, node, state, message, mesh, partition }, earliest = 0) {
+  event({ event, time: written, node, state, message, mesh, partition, wave }, earliest = 0) {
+    if (wave) return this.#tellWave(wave, earliest);
     const time = Math.max(earliest, timeOf(written));
     if (event === 'mesh') this.#tellVerdict(mesh, mesh.ready, time);
     else if (event === 'node_removed') this.#setState(node, 'removed', time);
@@ -118,6 +139,13 @@ class Reports {
     this.tell({ event: 'log', time, node, level, text, kind: state ?? `${event} ${text.split(':')[0]}`, isWarning: event === 'warning' });
   }
 
+  #tellWave({ value, sent_ms: start, seen }, earliest) {
+    if (start < earliest) return;
+    const wave = { event: 'value', transaction: `${value} ${start}`, text: JSON.stringify({ data: value }), start };
+    if (seen.length === 0) this.tell({ ...wave, time: start });
+    for (const { node, after_seconds: seconds } of seen) this.tell({ ...wave, time: start + 1000 * seconds, node });
+  }
+
   message(entry) {
     const { cursor, time: written, from, to, bytes, text, lost = false, delay_seconds: delay = 0, count } = entry;
     if (entry.skipped) return this.tell({ event: 'missed', time: entry.at, count: entry.skipped });
@@ -126,20 +154,28 @@ class Reports {
     }
     const time = timeOf(written);
     if (count) return this.tell({ event: 'missed', time, count });
-    const link = this.#link(from, to);
-    if (!link.linked || link.shown.state === 'closed') {
-      link.linked = true;
-      this.#showLink(link, time);
-    }
-    const { type = null, hex, datagram, duplicated, reordered } = entry;
-    const seconds = entry.latency_seconds ?? FLIGHT_MS / 1000 + delay;      // only a simulation knows how long it took
+    const { type = null, hex, datagram, duplicated, reordered, reason } = entry;
+    if (reason) this.#logDrop(entry, time); else this.#useLink(this.#link(from, to), time);
+    const seconds = entry.latency_seconds ?? FLIGHT_MS / 1000 + delay;
     const { id: transaction = null, missed = false } = type === 'TRANSACTION' ? this.#identify(text ?? '') : {};
     this.tell({
       event: 'message', id: cursor, time, from, to, type: type ?? nameOf(entry), bytes, lost, transaction, missed,
       text: hex ? [entry.readable, firstBytes(entry, Infinity)].filter(Boolean).join('\n\n') : text ?? '',
       latencyMs: 1000 * seconds, delayMs: 1000 * delay,
-      datagram, duplicated, reordered,
+      datagram, duplicated, reordered, reason,
     });
+  }
+
+  #useLink(link, time) {
+    if (link.linked && link.shown.state !== 'closed') return;
+    link.linked = true;
+    this.#showLink(link, time);
+  }
+
+  #logDrop({ from, to, reason }, time) {
+    if (time - this.drops.get(to) < DROP_LOG_EVERY_MS) return;
+    this.drops.set(to, time);
+    this.tell({ event: 'log', time, node: to, level: 'info', kind: 'drop', text: `missed a datagram from ${from}: ${reason}` });
   }
 
   // A node sends the same text to one peer after the other, and parsing it is most of what a message costs.
@@ -152,7 +188,8 @@ class Reports {
 
   #setState(node, state, time) {
     if (this.states.get(node) === state) return;
-    if (state === 'removed') this.states.delete(node); else this.states.set(node, state);
+    if (state === 'removed') for (const known of [this.states, this.sites, this.drops]) known.delete(node);
+    else this.states.set(node, state);
     this.tell({ event: 'node', time, node, state });
     for (const [key, link] of this.links) {
       if (!link.ends.includes(node)) continue;

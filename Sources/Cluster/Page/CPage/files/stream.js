@@ -70,7 +70,7 @@ class Stream {
       case 'partition': await this.#changeFaults((faults) => ({ ...faults, partition: details.groups })); break;
       case 'slow-motion': await this.#changeFaults((faults, status) => slowed(faults, status, details.on)); break;
       case 'impair': await this.#changeFaults((faults) => impaired(faults, link.split(' '), details)); break;
-      default: await this.#ask('POST', `/v1/nodes/${node}/${verb}`);       // start, stop, restart, pause, resume
+      default: await this.#ask('POST', `/v1/nodes/${node}/${verb}`);       // start, stop, restart, pause, resume, rebind
     }
     this.#askStatus();
   }
@@ -195,7 +195,7 @@ class Stream {
         });
       }
     };
-    listen('events', ['node_added', 'node_removed', 'node_state', 'mesh', 'faults', 'supervisor', 'warning'],
+    listen('events', ['node_added', 'node_removed', 'node_state', 'mesh', 'faults', 'supervisor', 'warning', 'value'],
       (data) => this.#readEvent(JSON.parse(data)));
     listen('messages', ['message', 'skipped', 'unwatched'], (data) => this.#readMessage(data));
     // Proxies end a stream that is quiet. That is no trouble, unless the next attempt fails.
@@ -226,6 +226,7 @@ class Stream {
   #readEvent(event) {
     this.#compareClocks(timeOf(event.time));
     this.reports.event(event);
+    if (event.wave) return;
     if (event.message === 'the cluster is down') this.isDown = true;
     if (event.event === 'faults') {
       this.faultsSince ??= timeOf(event.time);

@@ -19,9 +19,18 @@ import Testing
         #expect(Set(used) == Set(PageFile.all.map(\.name)))
     }
 
-    @Test(arguments: [(SavedPage.mesh, 215_000), (.finding, 100_000)])
+    @Test(arguments: [(SavedPage.mesh, 232_000), (.finding, 100_000), (.spread, 22_000)])
     func aPageStaysSmall(page: SavedPage, maxBytes: Int) throws {
         #expect(try files(of: page).reduce(0) { $0 + $1.text.utf8.count } < maxBytes)
+    }
+
+    @Test func aPageGivesBackItsRunUnlessItIsCutShort() throws {
+        let page = SavedPage.spread.html(of: Array(#"["</script>"]"#.utf8))
+        let escaped = Array(#"["\u003C/script>"]"#.utf8)
+        #expect(SavedPage.run(in: page) == escaped)
+        let end = try #require(page.firstRange(of: escaped)).upperBound
+        #expect(SavedPage.run(in: Array(page[..<(end - 1)])) == nil)
+        #expect(SavedPage.run(in: escaped) == nil)
     }
 
     @Test func browsersLearnTheTypeOfAFile() {

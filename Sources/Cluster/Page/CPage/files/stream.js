@@ -63,6 +63,7 @@ class Stream {
       case 'add': await this.#ask('POST', '/v1/nodes', details.up_to && JSON.stringify(details)); break;
       case 'kill': await this.#ask('POST', `/v1/nodes/${node}/kill${details.seconds ? `?for=${details.seconds}` : ''}`); break;
       case 'remove': await this.#ask('DELETE', `/v1/nodes/${node}`); break;
+      case 'rebind': await this.#ask('POST', `/v1/nodes/${node}/rebind`); return `The NAT of ${node} has forgotten its mappings`;
       case 'send': return this.#send(node, details.data ?? JSON.stringify((await this.#askJSON('/v1/status')).sample) ?? anyPayment());
       case 'save': save(`${byId('name').textContent}.html`, await (details.run ? this.pageWith(details.run) : this.recording())); return;
       case 'heal': await this.#ask('DELETE', '/v1/faults'); break;
@@ -70,7 +71,7 @@ class Stream {
       case 'partition': await this.#changeFaults((faults) => ({ ...faults, partition: details.groups })); break;
       case 'slow-motion': await this.#changeFaults((faults, status) => slowed(faults, status, details.on)); break;
       case 'impair': await this.#changeFaults((faults) => impaired(faults, link.split(' '), details)); break;
-      default: await this.#ask('POST', `/v1/nodes/${node}/${verb}`);       // start, stop, restart, pause, resume, rebind
+      default: await this.#ask('POST', `/v1/nodes/${node}/${verb}`);       // start, stop, restart, pause, resume
     }
     this.#askStatus();
   }

@@ -3,6 +3,8 @@ import ClusterConfig
 import CommandKit
 import ControlAPI
 import Gossip
+import Supervision
+import WireModel
 
 extension Verb {
     static let link = Verb(
@@ -110,7 +112,16 @@ enum Link {
         try ends.check(in: status)
         if invocation.wantsJSON { return try invocation.console.print(status.mesh.faults.json) }
         let report = LinkReport(status.mesh.faults, ends.pairs(in: status), among: status.nodes.count)
-        for line in report.lines { try invocation.console.print(line) }
+        for line in report.lines + distance(ends, status) { try invocation.console.print(line) }
+    }
+
+    /// Returns a line with the round trip of a single link, if both of its nodes have a region.
+    private static func distance(_ ends: LinkEnds, _ status: ClusterStatus) -> [String] {
+        let pairs = ends.pairs(in: status)
+        func region(of name: String) -> Region? { status.nodes.first { $0.name == name }?.region }
+        guard pairs.count == 1, let one = region(of: pairs[0].0), let other = region(of: pairs[0].1) else { return [] }
+        let way = one == other ? "within \(one.rawValue)" : "between \(one.rawValue) and \(other.rawValue)"
+        return ["a round trip \(way) takes \(ReadableText.span(one.roundTrip(to: other))) without faults"]
     }
 }
 

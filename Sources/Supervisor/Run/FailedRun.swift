@@ -98,6 +98,7 @@ struct FailedRun {
         CurrentProcess.raiseDescriptorLimit()
         let (run, status) = try Record.recorded(since: nil, mesh.layout, limited)
         for caveat in status.caveats { invocation.console.note(caveat) }
+        if let complaint = status.lateness?.complaint { invocation.console.note(complaint) }
         let document = run.document(status, configuration: PublicConfiguration.text(in: original), savedAt: .now())
         _ = try RunFile("\(folder)/run.html", beside: original, replaces: false).write(document)
     }

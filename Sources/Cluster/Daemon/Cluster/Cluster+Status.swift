@@ -33,6 +33,7 @@ extension Cluster {
             for (index, node) in nodes.enumerated() { status.nodes[index].traffic = traffic(of: node) }
         }
         (status.unreached, status.caveats) = (interception.unreached, interception.caveats)
+        if nodes.contains(where: \.settings.place.delaysMessages) { status.lateness = interception.lateness.total }
         if interception.isActive {
             var open = OpenSockets(interception.book)
             for (index, node) in nodes.enumerated() { status.nodes[index].listens = open.described(of: node.number) }

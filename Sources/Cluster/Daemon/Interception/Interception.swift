@@ -14,6 +14,7 @@ import WireModel
 //     Connector          refuses, holds or relays one connection, as the pure ConnectRules decide
 //     WireReports        passes each report of the wire process to the part that needs it
 //     RelayedLinks       turns connections and datagrams into the links of the mesh; LinkHistory explains lost ones
+//     LatenessHistory    tells whether this machine keeps the network's times
 //     OpenSockets        tells where a node listens now
 //     WireRecovery       repairs what has happened while no daemon ran
 //
@@ -29,6 +30,7 @@ final class Interception {
     let traps: TrapRequests
     let transactionLoop: TransactionLoop
     var contacts = FaultContacts()
+    var lateness = LatenessHistory()
 
     init(_ cluster: Cluster) {
         self.cluster = cluster
@@ -54,7 +56,11 @@ final class Interception {
     var caveats: [String] { book.remarks.filter { !$0.limitsFaults }.map(\.text) + links.overflows }
 
     /// What `status` says about traffic that is not observed, and about mistakes that the observed traffic shows.
-    var notes: [String] { cluster.wire.notes + unreached + caveats + transactionLoop.notes + links.notes }
+    var notes: [String] {
+        cluster.wire.notes + unreached + caveats + networkNotes + transactionLoop.notes + links.notes
+    }
+
+    private var networkNotes: [String] { lateness.notes(now: cluster.loop.now) + links.fullUplinks }
 
     func added(_ node: Node) {
         guard keepsBook else { return }

@@ -21,6 +21,8 @@ final class RelayedLinks {
     private var datagrams: [Ends: Bool] = [:]
     /// How many datagrams were dropped since the faults have last changed, because too many waited.
     private var overflow: [Ends: Int] = [:]
+    /// How many datagrams each node's uplink has dropped since the node's process has started.
+    private var uplinkDrops: [String: Int] = [:]
     private(set) var hasSeenWebSocket = false
     /// Whether nodes have spoken anything but WebSocket and HTTP, the two protocols that carry transactions.
     private(set) var hasSeenOtherProtocol = false
@@ -93,7 +95,20 @@ final class RelayedLinks {
         cluster.observer?.linkChanged(from: from, to: to, isOpen: true)
     }
 
-    func overflowed(from: String, to: String, count: Int) { overflow[Ends(from: from, to: to), default: 0] += count }
+    func overflowed(from: String, to: String, count: Int, atUplink: Bool) {
+        if !atUplink {
+            overflow[Ends(from: from, to: to), default: 0] += count
+        } else if pids[from] != nil {
+            uplinkDrops[from, default: 0] += count
+        }
+    }
+
+    /// What `status` says about nodes that send more than their uplink takes.
+    var fullUplinks: [String] {
+        uplinkDrops.sorted { $0.value > $1.value }.prefix(Self.maxFindings).map { node, count in
+            "\(node) has sent faster than its uplink, which has dropped \(ReadableText.count(count, "datagram"))"
+        }
+    }
 
     /// What `status` says about datagrams that no fault has meant to lose.
     var overflows: [String] {
@@ -133,6 +148,7 @@ final class RelayedLinks {
         }
         if let before = pids[name], before != pid {
             history.exited(name, now: loop.now)
+            uplinkDrops[name] = nil
             expire { $0.from == name || $0.to == name }
         }
         pids[name] = pid

@@ -27,7 +27,9 @@ final class WireReports {
         case .book(let change): DaemonLog.noting { apply(try BookChange(change)) }
         case .sendsDatagrams(let from, let to, let areTyped):
             interception.links.sendsDatagrams(from: from, to: to, areTyped: areTyped)
-        case .overflowed(let from, let to, let count): interception.links.overflowed(from: from, to: to, count: count)
+        case .overflowed(let from, let to, let count, let atUplink):
+            interception.links.overflowed(from: from, to: to, count: count, atUplink: atUplink)
+        case .lateness(let lateness): interception.lateness.reported(lateness, now: cluster.loop.now)
         case .relaying(let id, let from, let to): interception.links.adopt(id, from: from, to: to)
         case .complete:
             isInHandover = false

@@ -103,7 +103,8 @@ final class MeshObserver {
             guard !entry.header.isLost, entry.type.elementsEqual("TRANSACTION".utf8),
                 let receiver = unproven.first(where: { entry.to.elementsEqual($0.utf8) })
             else { continue }
-            self[receiver]?.pool?.transactionReceived(after: .microseconds(entry.header.delayMicroseconds))
+            let microseconds = entry.header.delayMicroseconds + entry.header.latencyMicroseconds
+            self[receiver]?.pool?.transactionReceived(after: .microseconds(microseconds))
         }
     }
 }

@@ -12,7 +12,7 @@ package struct DatagramQueue {
     package enum Fate: Equatable {
         /// The caller sends the datagram now.
         case passes
-        /// ``deliverDue(now:)`` sends it later; after the release of its traps, if it has sprung any.
+        /// ``deliverDue(now:delivered:)`` sends it later; after the release of its traps, if it has sprung any.
         case waits(TrappedMessage?)
         case isLost
         /// It is lost because too much waits already.
@@ -22,11 +22,14 @@ package struct DatagramQueue {
     private struct Waiting {
         let bytes: [UInt8]
         let deliver: Delivery
+        /// The end of the faults' delay. The network's time follows.
         var arrival: Instant
+        let transit: Transit?
         var copies = 1
         /// The ids of the traps that hold it.
         var traps: [Int] = []
 
+        var due: Instant { transit.map { arrival + $0.latency } ?? arrival }
         var cost: Int { DatagramQueue.cost(ofBytes: bytes.count) }
     }
 
@@ -35,22 +38,25 @@ package struct DatagramQueue {
     /// How long a reordered datagram waits for another one to overtake it.
     package static let reorderTimeout = Duration.seconds(1)
 
-    private static func cost(ofBytes count: Int) -> Int { count + 160 }
+    /// Returns the memory that a datagram takes while it waits.
+    package static func cost(ofBytes count: Int) -> Int { count + 160 }
 
     private var onTheirWay = FIFOQueue<Waiting>()
     private var trapped: [Waiting] = []
     /// A reordered datagram, held until the next one has overtaken it.
     private var reordered: Waiting?
     private var usedBytes = 0
+    /// Until when a fault or a trap has last held up the queue. That wait is no lateness.
+    private var heldUntil = Instant.origin
 
     package init() {}
 
     /// Whether no datagram waits, be it for a time or in a trap.
     package var isEmpty: Bool { usedBytes == 0 }
 
-    /// When ``deliverDue(now:)`` has something to send; nil if nothing waits for a time.
+    /// When ``deliverDue(now:delivered:)`` has something to send; nil if nothing waits for a time.
     package var nextArrival: Instant? {
-        [onTheirWay.first?.arrival, reordered.map { $0.arrival + Self.reorderTimeout }].compactMap(\.self).min()
+        [onTheirWay.first?.due, reordered.map { $0.due + Self.reorderTimeout }].compactMap(\.self).min()
     }
 
     /// Decides about a datagram, and reports it.
@@ -67,8 +73,8 @@ package struct DatagramQueue {
         let (link, type) = (context.link, bytes.messageType)
         var context = context
         context.marks = .datagram
-        // A link without faults, traps or waiting datagrams needs none of the checks below.
-        if !isCut, !link.isImpaired, !context.hasTraps, isEmpty {
+        // A link without faults, distance, traps or waiting datagrams needs none of the checks below.
+        if !isCut, !link.isImpaired, context.transit == nil, !context.hasTraps, isEmpty {
             context.report(datagram: bytes, type: type, isLost: false)
             return .passes
         }
@@ -87,8 +93,9 @@ package struct DatagramQueue {
         if isReordered { context.marks.insert(.reordered) }
         context.report(datagram: bytes, type: type, isLost: false)
         let isUntouched = arrival <= context.now && caught == nil && !isDuplicated && !isReordered
-        if isUntouched, onTheirWay.isEmpty, reordered == nil { return .passes }
-        var waiting = Waiting(bytes: Array(bytes), deliver: delivery(), arrival: arrival, copies: isDuplicated ? 2 : 1)
+        if isUntouched, context.transit == nil, onTheirWay.isEmpty, reordered == nil { return .passes }
+        var waiting = Waiting(bytes: Array(bytes), deliver: delivery(), arrival: arrival, transit: context.transit)
+        if isDuplicated { waiting.copies = 2 }
         usedBytes += waiting.cost
         if let caught {
             waiting.traps = caught.traps.map(\.id)
@@ -103,15 +110,20 @@ package struct DatagramQueue {
     }
 
     /// Sends the datagrams whose time has come; a duplicated one twice.
-    package mutating func deliverDue(now: Instant) {
-        if let late = reordered, late.arrival + Self.reorderTimeout <= now {
+    ///
+    /// - Parameter delivered: called after each datagram that has crossed the network, with the time it was due.
+    package mutating func deliverDue(now: Instant, delivered: (Transit, Instant) -> Void = { _, _ in }) {
+        if let late = reordered, late.due + Self.reorderTimeout <= now {
+            heldUntil = now
             reordered = nil
             onTheirWay.append(late)
         }
-        while let next = onTheirWay.first, next.arrival <= now {
+        while let next = onTheirWay.first, next.due <= now {
             _ = onTheirWay.popFirst()
             usedBytes -= next.cost
             for _ in 0..<next.copies { next.bytes.withUnsafeBytes(next.deliver) }
+            heldUntil = max(heldUntil, next.due)
+            if let transit = next.transit { delivered(transit, heldUntil) }
         }
     }
 
@@ -119,12 +131,14 @@ package struct DatagramQueue {
     package mutating func hasten(_ link: LinkDirection, now: Instant) {
         if link.conditions?.impairment.reordering ?? 0 == 0, let waiting = reordered.take() {
             onTheirWay.append(waiting)
+            heldUntil = now
         }
         let latest = link.latestArrival(now: now)
         onTheirWay.modifyAll { $0.arrival = min($0.arrival, latest) }
     }
 
-    package mutating func releaseTraps(where isMeant: (_ id: Int) -> Bool) {
+    package mutating func releaseTraps(now: Instant, where isMeant: (_ id: Int) -> Bool) {
+        if !trapped.isEmpty { heldUntil = now }
         for index in trapped.indices { trapped[index].traps.removeAll(where: isMeant) }
         for released in trapped where released.traps.isEmpty { onTheirWay.append(released) }
         trapped.removeAll(where: \.traps.isEmpty)

@@ -65,12 +65,17 @@ package struct LinkConditions {
     package mutating func arrival(ofBytes count: Int, now: Instant) -> Instant {
         var sent = now
         if let rate = impairment.bytesPerSecond {
-            let (seconds, rest) = count.quotientAndRemainder(dividingBy: rate)
-            let transmission = Duration.seconds(seconds) + .nanoseconds(Double(rest) / Double(rate) * 1e9)
-            sent = max(now, freeAt) + transmission
+            sent = max(now, freeAt) + .transmission(ofBytes: count, perSecond: rate)
             freeAt = sent
         }
         return sent + .milliseconds(impairment.delayMilliseconds)
+    }
+}
+
+extension Duration {
+    static func transmission(ofBytes count: Int, perSecond rate: Int) -> Duration {
+        let (seconds, rest) = count.quotientAndRemainder(dividingBy: rate)
+        return .seconds(seconds) + .nanoseconds(Double(rest) / Double(rate) * 1e9)
     }
 }
 

@@ -13,6 +13,8 @@ package final class LinkDirection {
     package let to: String
     /// The bytes that ``from`` has sent, and those that were delivered to ``to``.
     package var bytes = ByteCounts()
+    /// Nil if the network takes no time. The arrivals that this type returns leave that time out.
+    package var path: NetworkPath?
     /// Nil without faults.
     package private(set) var conditions: LinkConditions?
     /// The faults that the latest ``apply(_:seed:)`` has replaced.

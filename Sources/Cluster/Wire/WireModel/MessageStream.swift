@@ -11,6 +11,7 @@ import WebSocket
 //     DatagramQueue     does the same job for the datagrams from one node to another
 //     StreamContext     gives both the time, and the three parts that they share:
 //       LinkDirection     the faults from one node to another; its LinkConditions decide about loss and delay
+//                         and its NetworkPath, with the sender's Uplink, about the time that the network takes
 //       ArmedTraps        the traps that wait for a message
 //       MessageRecorder   gathers the reports for the daemon
 //     TypeMember        finds the type of a JSON message, and EmbeddedText the words in a binary one

@@ -5,6 +5,10 @@ import ControlAPI
 package struct StreamContext {
     let link: LinkDirection
     let now: Instant
+    /// Nil if the network takes no time.
+    package var transit: Transit? {
+        didSet { header.latencyMicroseconds = Int((transit?.latency.nanoseconds ?? 0) / 1_000) }
+    }
     private let recorder: MessageRecorder
     private let traps: ArmedTraps
     /// What the reports of all these messages have in common.
@@ -63,6 +67,12 @@ package struct StreamContext {
         report(bytes, type: type, ofBytes: bytes.count, isLost: isLost)
     }
 
+    package func report(droppedByUplink datagram: UnsafeRawBufferPointer) {
+        var marked = self
+        marked.marks = [.datagram, MessageBatch.Marks(.uplinkFull)]
+        marked.report(datagram: datagram, type: datagram.messageType, isLost: true)
+    }
+
     /// Reports a message that is not text, with its first bytes.
     func report(binary start: UnsafeRawBufferPointer, ofBytes: Int, isLost: Bool = false) {
         var marked = self
@@ -80,6 +90,7 @@ package struct StreamContext {
     func report(_ text: UnsafeRawBufferPointer, type: UnsafeRawBufferPointer, ofBytes: Int, isLost: Bool = false) {
         var header = header
         (header.bytes, header.isLost) = (ofBytes, isLost)
+        if isLost { header.latencyMicroseconds = 0 }
         recorder.record(header, from: link.from, to: link.to, type: type, text: text, now: now)
     }
 }

@@ -17,8 +17,10 @@ package enum WireReport: Equatable, Sendable {
     case book(JSONValue)
     /// Reports a link's first datagram with a receiver, and again its first with a type. A cut or an exit resets both.
     case sendsDatagrams(from: String, to: String, areTyped: Bool)
-    /// So many more datagrams were dropped because too many waited.
-    case overflowed(from: String, to: String, count: Int)
+    /// So many more datagrams were dropped because too many waited: for the sender's uplink, or else on their way.
+    case overflowed(from: String, to: String, count: Int, atUplink: Bool = false)
+    /// The lateness of the messages that the network has delivered since the last such report.
+    case lateness(Lateness)
     /// Told to a later daemon: a connection that is being relayed.
     case relaying(id: Int, from: String, to: String)
     /// A later daemon now has everything.
@@ -49,7 +51,8 @@ package enum WireReport: Equatable, Sendable {
     /// Revision 2 has datagrams and the address book. Revision 3 reports what faults affected, summarises held messages,
     /// and knows of delayed syncs. Revision 4 has traps that hold all matching messages. Revision 5 has pipes.
     /// Revision 6 knows whether a client reads the messages. Revision 7 counts bytes.
-    package static let revision = 7
+    /// Revision 8 has the network.
+    package static let revision = 8
 
     /// The first byte of a batch, which is binary. No JSON text begins with it.
     private static let messagesMark: UInt8 = 1
@@ -81,7 +84,9 @@ package enum WireReport: Equatable, Sendable {
             self = .sendsDatagrams(from: from, to: to, areTyped: try fields.bool("typed"))
         case "overflowed":
             let (from, to) = (try fields.string("from"), try fields.string("to"))
-            self = .overflowed(from: from, to: to, count: try fields.integer("count"))
+            let atUplink = try fields.optional("uplink", fields.bool) ?? false
+            self = .overflowed(from: from, to: to, count: try fields.integer("count"), atUplink: atUplink)
+        case "lateness": self = .lateness(try Lateness(try fields.object("lateness")))
         case "relaying":
             self = .relaying(id: try fields.id(), from: try fields.string("from"), to: try fields.string("to"))
         case "complete": self = .complete
@@ -126,8 +131,12 @@ package enum WireReport: Equatable, Sendable {
         case .book(let change): document = ["type": "book", "change": change]
         case .sendsDatagrams(let from, let to, let areTyped):
             document = ["type": "datagrams", "from": .string(from), "to": .string(to), "typed": .bool(areTyped)]
-        case .overflowed(let from, let to, let count):
-            document = ["type": "overflowed", "from": .string(from), "to": .string(to), "count": .integer(count)]
+        case .overflowed(let from, let to, let count, let atUplink):
+            document = [
+                "type": "overflowed", "from": .string(from), "to": .string(to), "count": .integer(count),
+                "uplink": .bool(atUplink),
+            ]
+        case .lateness(let lateness): document = ["type": "lateness", "lateness": lateness.json]
         case .relaying(let id, let from, let to):
             document = ["type": "relaying", "id": .integer(id), "from": .string(from), "to": .string(to)]
         case .complete: document = ["type": "complete"]

@@ -14,8 +14,12 @@ final class DatagramLink {
     private var isCut: Bool
     /// What the daemon was told: nil until a datagram has had a receiver, then whether any had a type.
     private var areTyped: Bool?
-    /// How many datagrams were dropped because too many waited, and how many of those the daemon knows of.
-    private var overflow = (count: 0, reported: 0)
+    /// How many datagrams were dropped since the last report, because too many waited.
+    private var overflow = (onTheirWay: 0, atUplink: 0)
+    /// The datagrams that wait for the sender's uplink. They meet faults and traps, and are reported, at their turn.
+    private var backlog = FIFOQueue<(bytes: [UInt8], hasReceiver: Bool, delivery: DatagramQueue.Delivery)>()
+    private var backlogBytes = 0
+    private var awaitsUplink = false
     private var hasLoggedFailure = false
 
     init(_ link: LinkDirection, _ faults: Faults, _ wire: WireProcess) {
@@ -25,7 +29,7 @@ final class DatagramLink {
     }
 
     /// Whether the next datagram will pass untouched.
-    var isClear: Bool { !isCut && link.conditions == nil && wire.traps.isEmpty && queue.isEmpty }
+    var isClear: Bool { !isCut && link.conditions == nil && link.path == nil && wire.traps.isEmpty && queue.isEmpty }
 
     /// Takes a datagram, and returns true if the caller is to send it at once.
     func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {
@@ -50,12 +54,53 @@ final class DatagramLink {
         delivery: @autoclosure () -> DatagramQueue.Delivery
     ) -> Bool {
         link.bytes.sent += payload.count
-        let fate = queue.sent(payload, isCut: isCut, wire.context(on: link), delivery: delivery())
+        guard let uplink = link.path?.uplink, !isCut else {
+            return depart(payload, hasReceiver: hasReceiver, delivery: delivery())
+        }
+        guard backlogBytes < uplink.queueBytes else {
+            overflow.atUplink += 1
+            wire.context(on: link).report(droppedByUplink: payload)
+            wire.recorded()
+            return false
+        }
+        backlog.append((Array(payload), hasReceiver, delivery()))
+        backlogBytes += DatagramQueue.cost(ofBytes: payload.count)
+        if !exchange(&awaitsUplink, with: true) {
+            wire.network.enqueue(on: uplink) { [self] maxBytes in
+                sendBacklog(maxBytes: maxBytes)
+                awaitsUplink = !backlog.isEmpty
+                return awaitsUplink
+            }
+        }
+        return false
+    }
+
+    /// Lets datagrams depart until they have at least so many bytes.
+    private func sendBacklog(maxBytes: Int) {
+        var count = 0
+        while count < maxBytes, let next = backlog.popFirst() {
+            count += next.bytes.count
+            backlogBytes -= DatagramQueue.cost(ofBytes: next.bytes.count)
+            next.bytes.withUnsafeBytes {
+                if depart($0, hasReceiver: next.hasReceiver, delivery: next.delivery) { next.delivery($0) }
+            }
+        }
+    }
+
+    /// Puts a datagram on its way, and returns true if it arrives at once.
+    private func depart(
+        _ payload: UnsafeRawBufferPointer,
+        hasReceiver: Bool,
+        delivery: @autoclosure () -> DatagramQueue.Delivery
+    ) -> Bool {
+        var context = wire.context(on: link)
+        if link.path != nil, !isCut { context.transit = wire.network.transit(ofBytes: payload.count, on: link) }
+        let fate = queue.sent(payload, isCut: isCut, context, delivery: delivery())
         wire.recorded()
         switch fate {
         case .isLost: return false
         case .overflows:
-            overflow.count += 1
+            overflow.onTheirWay += 1
             return false
         case .waits(let caught):
             if let caught { wire.report(caught, on: link) }
@@ -74,9 +119,11 @@ final class DatagramLink {
     }
 
     func reportOverflow() {
-        guard overflow.count > overflow.reported else { return }
-        wire.report(.overflowed(from: link.from, to: link.to, count: overflow.count - overflow.reported))
-        overflow.reported = overflow.count
+        if overflow == (0, 0) { return }
+        for (count, atUplink) in [(overflow.onTheirWay, false), (overflow.atUplink, true)] where count > 0 {
+            wire.report(.overflowed(from: link.from, to: link.to, count: count, atUplink: atUplink))
+        }
+        overflow = (0, 0)
     }
 
     /// One of the two nodes has exited, so the next datagram makes a new link.
@@ -85,6 +132,7 @@ final class DatagramLink {
     /// Drops what waits on a link that is cut now, or releases what waits because of earlier faults.
     func apply(_ faults: Faults) {
         isCut = faults.isCut(link.from, link.to)
+        if isCut { sendBacklog(maxBytes: .max) }
         if isCut, !queue.isEmpty { link.note(.cut) }
         if isCut { (queue, areTyped) = (DatagramQueue(), nil) }
         queue.hasten(link, now: wire.loop.now)
@@ -92,12 +140,12 @@ final class DatagramLink {
     }
 
     func releaseTraps(where isMeant: (_ id: Int) -> Bool) {
-        queue.releaseTraps(where: isMeant)
+        queue.releaseTraps(now: wire.loop.now, where: isMeant)
         sendDue()
     }
 
     private func sendDue() {
-        queue.deliverDue(now: wire.loop.now)
+        queue.deliverDue(now: wire.loop.now) { wire.network.delivered($0, due: $1) }
         awaitNext()
     }
 

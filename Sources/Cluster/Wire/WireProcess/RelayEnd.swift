@@ -1,5 +1,7 @@
 import Basics
+import CLinux
 import EventLoop
+import Glibc
 import Posix
 import WireModel
 
@@ -11,11 +13,13 @@ final class RelayEnd: EventSource {
     /// Bytes on their way to the program.
     private struct Piece {
         let bytes: [UInt8]
+        /// The end of the faults' delay. The network's time follows.
         var arrival: Instant
+        let transit: Transit?
         /// The ids of the traps that hold the piece.
         var traps: [Int]
 
-        var due: Instant { traps.isEmpty ? arrival : .distantFuture }
+        var due: Instant { traps.isEmpty ? transit.map { arrival + $0.latency } ?? arrival : .distantFuture }
     }
 
     /// What this program says, and the direction in which it travels.
@@ -37,8 +41,18 @@ final class RelayEnd: EventSource {
     private var interest = Readiness.readable
     /// Whether reading waits until the other program has read.
     private var isPaused = false
+    /// Whether reading waits for a turn on the uplink. The bytes stay in the socket, which slows the program down.
+    private var awaitsUplink = false
+    /// When TCP's handshake would let this program send.
+    private let opening: Instant
+    /// Until when a fault, a trap or the program itself has last held up the output. That wait is no lateness.
+    private var heldUntil = Instant.origin
+    /// Whether the program's socket has refused bytes, and nothing was written since.
+    private var isFull = false
     /// Whether the program has closed its side.
     private var hasEnded = false
+    /// Whether a write has met the program's reset. The kernel reports it only once, so reading finds an orderly end.
+    private var hasReset = false
     /// Whether the connection ends for this program once the output is written.
     private var isFinishing = false
     private var hasFinished = false
@@ -46,6 +60,8 @@ final class RelayEnd: EventSource {
     private var isFreeingPort = false
     /// Whether the program gets a reset instead of an orderly end.
     private var endsByReset = false
+    /// Whether the other program's orderly end is crossing the network, so that it arrives before any reset.
+    private var expectsOrderlyEnd = false
 
     init(_ side: MessageStream.Side, _ socket: consuming FileDescriptor, _ link: LinkDirection, _ wire: WireProcess) {
         stream = MessageStream(side)
@@ -54,6 +70,7 @@ final class RelayEnd: EventSource {
         incoming = wire.link(from: link.to, to: link.from)
         self.wire = wire
         loop = wire.loop
+        opening = loop.now + (link.path?.handshake(of: side) ?? .zero)
     }
 
     func begin(_ connection: RelayedConnection, peer: RelayEnd) throws(SystemCallError) {
@@ -71,47 +88,85 @@ final class RelayEnd: EventSource {
     override func ready(_ readiness: Readiness) {
         if readiness.contains(.writable) { write() }
         let mayRead = interest.contains(.readable) || !readiness.isDisjoint(with: [.error, .hangUp])
-        if mayRead, isRegistered, !hasEnded { read() }
+        if mayRead, isRegistered, !hasEnded, !awaitsUplink {
+            if let uplink = link.path?.uplink { readInTurns(on: uplink) } else { read() }
+        }
         guard isRegistered, hasEnded, !readiness.isDisjoint(with: [.error, .hangUp]) else { return }
         programIsGone()
         // The program's kernel has answered the other one's bytes with a reset.
-        if readiness.contains(.error), peer?.hasEnded == false { peer?.finish(byReset: true) }
+        if readiness.contains(.error), peer?.hasEnded == false { passEnd(byReset: true) }
     }
 
     // MARK: Reading
 
-    private var context: StreamContext { wire.context(on: link) }
+    /// Puts so many bytes on their way, and returns their context.
+    private func depart(_ count: Int) -> StreamContext {
+        var context = wire.context(on: link)
+        if link.path != nil { context.transit = wire.network.transit(ofBytes: count, on: link, notBefore: opening) }
+        return context
+    }
 
-    private func read() {
-        guard let connection, let peer else { return }
-        switch try? socket.receive(into: wire.input) {
+    private func readInTurns(on uplink: Uplink) {
+        awaitsUplink = true
+        if loop.now < opening {
+            loop.schedule(at: opening) { [weak self] in self?.readInTurns(on: uplink) }
+        } else {
+            wire.network.enqueue(on: uplink) { [weak self] maxBytes in
+                guard let self, isRegistered else { return false }
+                awaitsUplink = read(maxBytes: min(maxBytes, RelayLimits.readBytes)) && !isPaused
+                updateInterest()
+                return awaitsUplink
+            }
+        }
+        updateInterest()
+    }
+
+    /// Reads once, and returns whether more bytes may be waiting.
+    @discardableResult
+    private func read(maxBytes: Int = RelayLimits.readBytes) -> Bool {
+        guard let connection, let peer else { return false }
+        switch try? socket.receive(into: .init(rebasing: wire.input[..<maxBytes])) {
         case .bytes(let count):
             link.bytes.sent += count
             forward(.init(rebasing: wire.input[..<count]), to: peer, over: connection)
+            return count == maxBytes
         case .wouldBlock: break
-        case .endOfFile:
+        case .endOfFile where !hasReset:
             hasEnded = true
             updateInterest()
             if stream.side == .accepter, !hasFinished { freePortSoon() }
-            stream.end(context) { pass($0, to: peer, at: $1, $2) }
+            let context = depart(0)
+            stream.end(context) { pass($0, to: peer, at: $1, context.transit, $2) }
             connection.report()
-            peer.finish()
+            passEnd(byReset: false)
             connection.closeIfDone()
-        case nil:
+        case .endOfFile, nil:
             // The program has crashed, or has closed the connection without reading everything.
             programIsGone()
-            peer.finish(byReset: true)
+            passEnd(byReset: true)
         }
+        return false
+    }
+
+    /// Ends the connection for the other program. The news crosses the network as an empty piece behind the data.
+    private func passEnd(byReset: Bool) {
+        if link.path != nil {
+            peer?.send(UnsafeRawBufferPointer(start: nil, count: 0), at: loop.now, depart(0).transit)
+            if !byReset { peer?.expectsOrderlyEnd = true }
+        }
+        peer?.finish(byReset: byReset)
     }
 
     private func forward(_ bytes: UnsafeMutableRawBufferPointer, to peer: RelayEnd, over connection: RelayedConnection)
     {
         if peer.isGone { return finish(byReset: true) }
         let stage = stream.repetitions.stage
-        stream.receive(bytes, context, opposite: &peer.stream) { pass($0, to: peer, at: $1, $2) }
+        let context = depart(bytes.count)
+        stream.receive(bytes, context, opposite: &peer.stream) { pass($0, to: peer, at: $1, context.transit, $2) }
         connection.report()
         if stream.repetitions.stage > stage { wire.repeats(connection) }
-        if peer.outputBytes > (link.conditions == nil ? RelayLimits.waitingBytes : RelayLimits.delayedBytes) {
+        let isInstant = link.conditions == nil && link.path == nil
+        if peer.outputBytes > (isInstant ? RelayLimits.waitingBytes : RelayLimits.delayedBytes) {
             isPaused = true
             updateInterest()
         }
@@ -121,10 +176,11 @@ final class RelayEnd: EventSource {
         _ bytes: UnsafeRawBufferPointer,
         to peer: RelayEnd,
         at arrival: Instant,
+        _ transit: Transit?,
         _ caught: TrappedMessage?
     ) {
-        guard let caught else { return peer.send(bytes, at: arrival) }
-        peer.send(bytes, at: arrival, heldBy: caught.traps.map(\.id))
+        guard let caught else { return peer.send(bytes, at: arrival, transit) }
+        peer.send(bytes, at: arrival, transit, heldBy: caught.traps.map(\.id))
         wire.report(caught, on: link)
     }
 
@@ -151,21 +207,15 @@ final class RelayEnd: EventSource {
 
     var hasOutput: Bool { !output.isEmpty }
 
-    /// Writes the bytes at an instant, or after those that were sent before.
-    private func send(_ bytes: UnsafeRawBufferPointer, at due: Instant, heldBy traps: [Int] = []) {
+    /// Writes the bytes at an instant plus the network's time, or after those that were sent before.
+    private func send(_ bytes: UnsafeRawBufferPointer, at due: Instant, _ transit: Transit?, heldBy traps: [Int] = []) {
         if isFinishing { return }
         var rest = bytes
-        if output.isEmpty, traps.isEmpty, due <= loop.now {
-            switch try? socket.send(bytes) {
-            case .bytes(let count):
-                incoming.bytes.received += count
-                rest = UnsafeRawBufferPointer(rebasing: bytes[count...])
-            // Reading the socket tells why it cannot be written.
-            case .wouldBlock, .endOfFile, nil: break
-            }
+        if output.isEmpty, traps.isEmpty, transit == nil, due <= loop.now {
+            rest = UnsafeRawBufferPointer(rebasing: bytes[(write(bytes) ?? 0)...])
             if rest.isEmpty { return }
         }
-        output.append(Piece(bytes: Array(rest), arrival: due, traps: traps))
+        output.append(Piece(bytes: Array(rest), arrival: due, transit: transit, traps: traps))
         outputBytes += rest.count
         awaitOutput()
     }
@@ -192,27 +242,43 @@ final class RelayEnd: EventSource {
     }
 
     func releaseTraps(where isMeant: (_ id: Int) -> Bool) {
+        if output.first?.traps.isEmpty == false { heldUntil = loop.now }
         output.modifyAll { $0.traps.removeAll(where: isMeant) }
         awaitOutput()
     }
 
     private func write() {
+        if isFull { heldUntil = loop.now }
         while let piece = output.first, piece.due <= loop.now {
-            let transfer = try? piece.bytes.withUnsafeBytes { bytes throws(SystemCallError) in
-                try socket.send(UnsafeRawBufferPointer(rebasing: bytes[writtenBytes...]))
+            isFull = true
+            guard let count = piece.bytes.withUnsafeBytes({ write(.init(rebasing: $0[writtenBytes...])) }) else {
+                break
             }
-            guard case .bytes(let count) = transfer else { break }
-            incoming.bytes.received += count
             outputBytes -= count
             writtenBytes += count
             if writtenBytes < piece.bytes.count { break }
             writtenBytes = 0
+            isFull = false
             _ = output.popFirst()
+            heldUntil = max(heldUntil, piece.due)
+            if let transit = piece.transit { wire.network.delivered(transit, due: heldUntil) }
         }
         // Half of the limit, so that the peer does not pause and resume with each piece.
         if outputBytes <= RelayLimits.waitingBytes / 2 { peer?.resume() }
         awaitOutput()
         finishIfWritten()
+    }
+
+    /// Returns how many bytes the socket has taken; nil if it is full or broken. Reading deals with a broken socket.
+    private func write(_ bytes: UnsafeRawBufferPointer) -> Int? {
+        do {
+            guard case .bytes(let count) = try socket.send(bytes) else { return nil }
+            incoming.bytes.received += count
+            return count
+        } catch {
+            if error.code == ECONNRESET { hasReset = true }
+            return nil
+        }
     }
 
     /// Waits for room, or for the next piece to be due.
@@ -227,6 +293,8 @@ final class RelayEnd: EventSource {
 
     private func finishIfWritten() {
         guard isFinishing, output.isEmpty else { return }
+        // Fails if the program has closed the connection itself.
+        if endsByReset, expectsOrderlyEnd { try? socket.shutdownWriting() }
         if endsByReset { connection?.reset() }
         if hasFinished || endsByReset || isFreeingPort { return }
         hasFinished = true
@@ -264,6 +332,8 @@ final class RelayEnd: EventSource {
 
     private func updateInterest() {
         var wanted: Readiness = isPaused || hasEnded ? [] : .readable
+        // epoll reports a hang-up whatever the interest. Edge triggering keeps that from waking the loop in every turn.
+        if awaitsUplink { wanted = Readiness(rawValue: EPOLLET.rawValue) }
         if let first = output.first, first.due <= loop.now { wanted.insert(.writable) }
         guard isRegistered, wanted != interest else { return }
         interest = wanted

@@ -6,7 +6,8 @@ enum RelayLimits {
     static let readBytes = 64 << 10
     /// How much waits for a program that reads slowly, before the other one has to wait.
     static let waitingBytes = 256 << 10
-    /// The same while a fault delays or limits the link.
+    /// The same while a fault or the network delays the link. It exceeds TCP's usual window, so distance alone slows a
+    /// stream less than in the world.
     static let delayedBytes = 8 << 20
     /// How long the first daemon may take to connect.
     static let daemonTimeout: Duration = .seconds(10)

@@ -12,6 +12,7 @@ import WireModel
 //     RelayedConnection   one connection between two programs; cuts it when a fault demands
 //     RelayEnd            one socket of a connection: reads into a MessageStream, and writes each piece when it is due
 //     DatagramLink        the datagrams from one node to another: passes them to a DatagramQueue, and sends them later
+//     WireNetwork         gives links their distance, lets them take turns on the uplinks, and measures lateness
 //     Pipes/              the messages of nodes that speak Maelstrom's protocol; PipeCarrier has their map
 //     KeptCalls           answers a node's intercepted calls, once it sends datagrams and while no daemon runs
 //
@@ -38,6 +39,7 @@ package final class WireProcess: EventSource {
     private var pipes: PipeCarrier?
     private var faults = Faults()
     let book = AddressBook()
+    private(set) lazy var network = WireNetwork(self)
     /// The connections on which transactions are repeated, and the nodes among their ends that form a loop.
     private var repeating: [Int: RelayedConnection] = [:]
     private var looping: Set<String> = []
@@ -177,6 +179,7 @@ package final class WireProcess: EventSource {
             case .sync(let request):
                 recorder.take(now: loop.now, all: true) { report(.messages(Array($0))) }
                 for link in datagramLinks.values { link.reportOverflow() }
+                network.reportLateness()
                 if let pipes { report(.pipes(.carried(pipes.traffic))) }
                 report(.synced(request: request))
             case .reportTraffic: reportTraffic()
@@ -212,8 +215,12 @@ package final class WireProcess: EventSource {
 
     private func apply(_ change: BookChange) {
         book.apply(change)
-        guard case .exited(let node) = change else { return }
-        for (ends, link) in datagramLinks where ends.x == node || ends.y == node { link.unlink() }
+        switch change {
+        case .added(let node, _), .placed(let node, _): reroute(NodeName.name(of: node))
+        case .exited(let node):
+            for (ends, link) in datagramLinks where ends.x == node || ends.y == node { link.unlink() }
+        default: break
+        }
     }
 
     // MARK: Pipes
@@ -245,8 +252,15 @@ package final class WireProcess: EventSource {
         if let known = links[from]?[to] { return known }
         let link = LinkDirection(from: from, to: to)
         link.apply(faults.impairment(from: from, to: to), seed: faults.seed)
+        if !book.places.isEmpty { network.route(link) }
         links[from, default: [:]][to] = link
         return link
+    }
+
+    /// Updates the links from and to a node that may have a new place.
+    private func reroute(_ node: String) {
+        for link in links[node, default: [:]].values { network.route(link) }
+        for link in links.values.compactMap({ $0[node] }) { network.route(link) }
     }
 
     /// A program has reached the next stage of repeating transactions.

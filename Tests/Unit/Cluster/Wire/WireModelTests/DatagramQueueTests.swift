@@ -24,7 +24,8 @@ private struct Datagrams {
 
     @discardableResult
     mutating func send(_ text: String, isCut: Bool = false) -> DatagramQueue.Fate {
-        let context = StreamContext(on: link, now: now, microseconds: 7, recorder: recorder, traps: traps)
+        var context = StreamContext(on: link, now: now, microseconds: 7, recorder: recorder, traps: traps)
+        context.transit = link.path?.transit(ofBytes: text.utf8.count, now: now)
         let delivery: DatagramQueue.Delivery = { [inbox] in inbox.texts.append(String(decoding: $0, as: UTF8.self)) }
         return Array(text.utf8).withUnsafeBytes { queue.sent($0, isCut: isCut, context, delivery: delivery) }
     }
@@ -76,6 +77,19 @@ private struct Datagrams {
         #expect(way.arrived() == ["b", "c"])
     }
 
+    @Test(arguments: [0, 500])
+    func distanceIsNoFaultAndOutlastsHealing(delay: Int) {
+        var way = Datagrams { $0.delayMilliseconds = delay }
+        way.link.path = .between(.singapore, .sydney)
+        way.send("a")
+        #expect(way.queue.nextArrival == way.now + .milliseconds(48 + delay))
+        #expect(way.link.takeContacts().isEmpty == (delay == 0))
+        way.link.apply(.none, seed: 1)
+        way.queue.hasten(way.link, now: way.now)
+        #expect(way.arrived(after: .milliseconds(47)) == [])
+        #expect(way.arrived(after: .milliseconds(1)) == ["a"])
+    }
+
     @Test func aDuplicatedDatagramArrivesTwice() {
         var way = Datagrams { $0.duplication = 1 }
         way.send("a")
@@ -96,9 +110,9 @@ private struct Datagrams {
         let held = TrappedMessage(traps: [Trap(id: 4, nth: 0)], type: "", summary: #"datagram of 1 byte ("a")"#)
         #expect(way.send("a") == .waits(held))
         #expect(way.send("b") == .passes)
-        way.queue.releaseTraps { $0 == 5 }
+        way.queue.releaseTraps(now: way.now) { $0 == 5 }
         #expect(way.arrived() == [])
-        way.queue.releaseTraps { $0 == 4 }
+        way.queue.releaseTraps(now: way.now) { $0 == 4 }
         #expect(way.arrived() == ["a"])
     }
 

@@ -1,0 +1,23 @@
+import Basics
+import ControlAPI
+
+/// Adds up the lateness that the wire process reports, and knows whether the machine is in trouble now.
+struct LatenessHistory {
+    /// How long a report counts as recent.
+    private static let window = Duration.seconds(5)
+
+    private(set) var total = Lateness()
+    private var recent: [(at: Instant, lateness: Lateness)] = []
+
+    mutating func reported(_ lateness: Lateness, now: Instant) {
+        total.add(lateness)
+        recent.removeAll { now - $0.at >= Self.window }
+        recent.append((now, lateness))
+    }
+
+    /// Returns what `status` says about the last seconds.
+    func notes(now: Instant) -> [String] {
+        let sum = recent.filter { now - $0.at < Self.window }.reduce(into: Lateness()) { $0.add($1.lateness) }
+        return sum.complaint.map { [$0] } ?? []
+    }
+}

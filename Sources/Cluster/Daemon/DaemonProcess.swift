@@ -78,6 +78,7 @@ private struct RunningDaemon {
     private let server: ControlServer
     private let signals: SignalSource
     private let hosts: HostClaim?
+    private let gateways: HostClaim?
 
     /// - Parameter isForStopping: whether the daemon only stops the nodes of an earlier one.
     init(_ layout: Layout, isForStopping: Bool) throws(APIError) {
@@ -88,6 +89,9 @@ private struct RunningDaemon {
             setup.plan.hosts == .separate && setup.canStart && (try? TemporaryRoot(around: layout))?.isForRun != false
         hosts = needsHosts ? try HostClaim(layout, recorded: record?.hosts) : nil
         setup.plan.hostBlock = hosts?.block ?? record?.hosts ?? setup.plan.hostBlock
+        // Servers of the machine see the gateways, so even a copy needs addresses of its own for them.
+        let hasNAT = setup.canStart && setup.plan.overrides.values.contains { $0.nat != nil }
+        gateways = hasNAT ? try HostClaim(layout, recorded: nil) : nil
         let need = record.map { DescriptorNeed($0.nodes.count, of: setup.plan) }
         if let record, setup.canStart {
             try need?.check()
@@ -105,7 +109,7 @@ private struct RunningDaemon {
             limits.acceptedConnections = setup.plan.nodeNumbers.count + ClientConnections.maxTotal
             let transport = Transport(loop: loop, limits: limits)
             for path in socketPaths { try transport.listen(privatelyAt: path) }
-            let cluster = try Cluster(layout, setup, transport)
+            let cluster = try Cluster(layout, setup, transport, gateways: gateways?.block)
             cluster.stoppedBefore = stopped
             let server = ControlServer(cluster, transport)
             signals = try SignalSource([.terminate, .interrupt], loop: loop) { signal in

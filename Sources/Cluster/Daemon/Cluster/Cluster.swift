@@ -78,7 +78,8 @@ final class Cluster {
     /// The control socket, as seen from the folder of a node.
     var socketPathInNodes: String
 
-    init(_ layout: Layout, _ setup: ClusterSetup, _ transport: Transport) throws(SystemCallError) {
+    init(_ layout: Layout, _ setup: ClusterSetup, _ transport: Transport, gateways: HostBlock?) throws(SystemCallError)
+    {
         self.layout = layout
         self.setup = setup
         configurationCheck = ConfigurationCheck(layout, setup.plan)
@@ -87,7 +88,7 @@ final class Cluster {
         copy = try TemporaryCopy(of: layout)
         let plan = setup.plan
         let ownLoopback = copy.flatMap { Loopback.Copy(in: $0.enclosure, directory: layout.directory) }
-        loopback = Loopback(hosts: plan.separateHosts, copy: ownLoopback)
+        loopback = Loopback(hosts: plan.separateHosts, copy: ownLoopback, gateways: gateways)
         formation = ClusterFormation(isPartial: plan.mesh.topology == .partial || plan.expectedLinks == .connected)
         waiters = Waiters(loop)
         census = ProcessCensus(layout, runsOwnPrograms: plan.runsOwnPrograms)

@@ -13,6 +13,7 @@ extension ControlServer {
         }
         try cluster.wire.require(for: "NATs")
         cluster.interception.book.record(.rebound(node: node.number))
+        cluster.events.record(.faults, node: node.name, message: "\(node.name): its NAT has forgotten all mappings")
         let sync = cluster.syncNodes()
         cluster.waiters.once({ [cluster] in cluster.wire.hasSynced(sync) }) { [cluster] in
             reply(.success(node.status(now: cluster.loop.now).json))

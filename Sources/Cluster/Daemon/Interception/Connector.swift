@@ -11,7 +11,7 @@ import WireModel
 final class Connector {
     private unowned let cluster: Cluster
     private let links: RelayedLinks
-    private let redirection: Redirection
+    let redirection: Redirection
     var rules: ConnectRules
     var hanging = HangingAttempts()
     private var held: [ObjectIdentifier: HeldConnection] = [:]
@@ -32,6 +32,8 @@ final class Connector {
         _ dial: Dial,
         answer: (InterceptedCall.Result?) -> Void
     ) throws(SystemCallError) {
+        let guarded = cluster.interception.guardedDials
+        if dial.from == dial.to { return try guarded.connect(socket, dial, answer: answer) }
         let (from, to) = dial.names
         links.dialled(from: from, to: to)
         let cut = cluster.faults.cut(from, to)
@@ -41,11 +43,12 @@ final class Connector {
         case .hang:
             hanging.add(socket: try TCPSocket.inode(of: socket), from: from, to: to)
             try redirection.hang(socket, insteadOf: dial.dialled, answer: answer)
+        case .dialTarget where dial.crossing != nil: try guarded.connect(socket, dial, answer: answer)
         case .dialTarget: try relayOrHold(socket, dial, answer: answer)
         }
     }
 
-    private func relayOrHold(
+    func relayOrHold(
         _ socket: borrowing FileDescriptor,
         _ dial: Dial,
         answer: (InterceptedCall.Result?) -> Void
@@ -55,6 +58,7 @@ final class Connector {
         do {
             target = try Self.reachTarget(of: dial, for: socket)
         } catch let error where error.isConnectionRefused {
+            if from == to { return answer(dial.refuse(socket)) }
             cluster.observer?[to]?.refusedDial(at: dial.target, from: from)
             guard stepAfterRefusal(from: from, to: to, at: dial.target) == .hold else {
                 return answer(dial.refuse(socket))
@@ -67,36 +71,41 @@ final class Connector {
                 self?.hold(program, dial)
             }
         }
+        try relay(socket, to: target, dial, answer: answer)
+    }
+
+    /// Connects a program's socket to a connection that has reached the target.
+    func relay(
+        _ socket: borrowing FileDescriptor,
+        to target: consuming FileDescriptor,
+        _ dial: Dial,
+        answer: (InterceptedCall.Result?) -> Void
+    ) throws(SystemCallError) {
         // Both programs see the same port as the source of the connection.
         let port = dial.source.port == 0 ? try target.localAddress().port : nil
         let box = DescriptorBox(target)
         try redirection.redirect(socket, insteadOf: dial.dialled, from: port, answer: answer) { [weak self] program in
             guard let self, let target = box.take() else { return }
-            relay(program, target, from: from, to: to)
+            relay(program, target, dial)
         }
     }
 
     /// Connects to the target; nil if the connection is not established at once, as is usual on the loopback.
-    private static func reachTarget(of dial: Dial, for program: borrowing FileDescriptor) throws(SystemCallError)
+    static func reachTarget(of dial: Dial, for program: borrowing FileDescriptor) throws(SystemCallError)
         -> FileDescriptor?
     {
         let socket = try program.sharingPort(if: dial.source.port != 0) { () throws(SystemCallError) in
             try dial.beginConnecting(to: dial.target)
         }
-        if (try? socket.peerAddress()) != nil { return socket }
-        if let error = try socket.pendingError(about: "\(dial.target)") { throw error }
-        return nil
+        return try dial.ifEstablished(socket)
     }
 
-    private func relay(
-        _ dialler: consuming FileDescriptor,
-        _ accepter: consuming FileDescriptor,
-        from: String,
-        to: String
-    ) {
+    func relay(_ dialler: consuming FileDescriptor, _ accepter: consuming FileDescriptor, _ dial: Dial) {
+        let (from, to) = dial.names
         let id = links.makeID()
         cluster.wire.process.send(.relay(id: id, from: from, to: to), owning: [dialler.take(), accepter.take()])
         links.opened(id, from: from, to: to)
+        if let crossing = dial.crossing { cluster.interception.guardedDials.opened(id, crossing) }
     }
 
     // MARK: What the rules ask
@@ -129,11 +138,10 @@ final class Connector {
     }
 
     private func hold(_ program: consuming FileDescriptor, _ dial: Dial) {
-        let (from, to) = dial.names
         let connection = HeldConnection(program, dial, loop: cluster.loop) { [weak self] connection, ends in
             self?.held[ObjectIdentifier(connection)] = nil
             guard let self, let ends else { return }
-            relay(ends.dialler, ends.accepter, from: from, to: to)
+            relay(ends.dialler, ends.accepter, dial)
         }
         held[ObjectIdentifier(connection)] = connection
         connection.dialSoon()
@@ -155,6 +163,13 @@ final class Connector {
 
 extension Dial {
     var names: (from: String, to: String) { (NodeName.name(of: from), NodeName.name(of: to)) }
+
+    /// Returns the daemon's half of the connection; nil if the target has not answered yet.
+    func ifEstablished(_ socket: consuming FileDescriptor) throws(SystemCallError) -> FileDescriptor? {
+        if (try? socket.peerAddress()) != nil { return socket }
+        if let error = try socket.pendingError(about: "\(target)") { throw error }
+        return nil
+    }
 
     /// Begins the daemon's half of the connection, from the address and the port that the program has bound.
     ///

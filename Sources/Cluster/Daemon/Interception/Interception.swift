@@ -12,6 +12,7 @@ import WireModel
 //     InterceptedNodes   spawns nodes with the filter on their system calls, and has a NodeCalls for each
 //     NodeCalls          receives the suspended calls of one node; the target WireCalls answers them, with an AddressBook
 //     Connector          refuses, holds or relays one connection, as the pure ConnectRules decide
+//     GuardedDials       leads a connection through NATs and firewalls
 //     WireReports        passes each report of the wire process to the part that needs it
 //     RelayedLinks       turns connections and datagrams into the links of the mesh; LinkHistory explains lost ones
 //     LatenessHistory    tells whether this machine keeps the network's times
@@ -26,6 +27,7 @@ final class Interception {
     let book: AddressBook
     let nodes: InterceptedNodes
     let connector: Connector
+    let guardedDials: GuardedDials
     let links: RelayedLinks
     let traps: TrapRequests
     let transactionLoop: TransactionLoop
@@ -38,9 +40,13 @@ final class Interception {
         nodes = InterceptedNodes(cluster)
         links = RelayedLinks(cluster)
         connector = Connector(cluster, links, book)
+        guardedDials = GuardedDials(cluster, book)
         traps = TrapRequests(cluster.wire.process)
         transactionLoop = TransactionLoop(cluster)
-        book.changed = { [unowned cluster] in cluster.wire.share($0) }
+        book.changed = { [unowned cluster, unowned guardedDials] change in
+            guardedDials.tables.apply(change)
+            cluster.wire.share(change)
+        }
     }
 
     /// Whether the calls of new processes are intercepted. Addresses are translated even without a wire process.
@@ -57,7 +63,8 @@ final class Interception {
 
     /// What `status` says about traffic that is not observed, and about mistakes that the observed traffic shows.
     var notes: [String] {
-        cluster.wire.notes + unreached + caveats + networkNotes + transactionLoop.notes + links.notes
+        cluster.wire.notes + cluster.wire.unguarded + unreached + caveats + networkNotes + transactionLoop.notes
+            + links.notes
     }
 
     private var networkNotes: [String] { lateness.notes(now: cluster.loop.now) + links.fullUplinks }
@@ -101,8 +108,10 @@ final class Interception {
         }
     }
 
-    /// Closes all connections between nodes, and drops the messages that are delayed or held in them.
+    /// Closes all connections between nodes, and drops the messages that are delayed or held in them. NATs and
+    /// firewalls forget all flows.
     func discardConnections() {
+        for node in book.places.keys where book.isGuarded(node) { book.record(.rebound(node: node)) }
         guard cluster.nodes.count > 1 else { return }
         var apart = Faults()
         DaemonLog.noting { try apart.divide(into: cluster.nodes.map { [$0.name] }) }
@@ -115,6 +124,7 @@ final class Interception {
         for calls in nodes.all { calls.takeBackFromWire() }
         traps.releaseAll()
         links.wireExited()
+        for id in book.crossings.keys { guardedDials.closed(id) }
         transactionLoop.reported(senders: [])
     }
 }

@@ -146,20 +146,3 @@ final class Redirection {
         return blackhole
     }
 }
-
-/// A listener that never accepts and whose queue is full, so that the kernel ignores every further attempt to connect.
-private final class Blackhole {
-    let address: SocketAddress
-    private let listener: FileDescriptor
-    private let first: FileDescriptor
-    private let second: FileDescriptor
-
-    init(_ family: SocketAddress.IPFamily) throws(SystemCallError) {
-        listener = try StreamSocket.listen(on: family.loopback, backlog: 0)
-        address = try listener.localAddress()
-        first = try StreamSocket.make(for: address)
-        second = try StreamSocket.make(for: address)
-        _ = try first.connect(to: address)
-        _ = try second.connect(to: address)
-    }
-}

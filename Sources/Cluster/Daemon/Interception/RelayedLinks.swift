@@ -55,6 +55,8 @@ final class RelayedLinks {
     }
 
     func opened(_ id: Int, from: String, to: String) {
+        // The wire also carries connections from a NAT to programs that are no nodes.
+        if from == to { return }
         let ends = Ends(from: from, to: to)
         let connection = LinkHistory.Connection(ends: ends, openedAt: loop.now)
         if connections.updateValue(connection, forKey: id) == nil { counts[ends, default: 0] += 1 }

@@ -27,6 +27,7 @@ final class WireHandle {
     var knowsDetours: Bool { revision >= 7 }
     var knowsSentDatagrams: Bool { revision >= 7 }
     var countsBytes: Bool { revision >= 7 }
+    var knowsPlaces: Bool { revision >= 8 }
 
     /// - Parameter exited: called when the process has exited, except through ``end()``.
     init(

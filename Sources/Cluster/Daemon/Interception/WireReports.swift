@@ -40,7 +40,9 @@ final class WireReports {
         case .traffic(let nodes):
             cluster.wire.traffic.answered(nodes)
             cluster.meshChanged()
-        case .closed(let id): interception.links.closed(id)
+        case .closed(let id):
+            interception.links.closed(id)
+            interception.guardedDials.closed(id)
         case .speaks(let id, let form): interception.links.speaks(id, form)
         case .sprung(let id, let from, let to, let type, let summary):
             interception.traps.sprung(id, from: from, to: to, type: type, summary: summary)
@@ -54,7 +56,8 @@ final class WireReports {
     private func apply(_ change: BookChange) {
         switch change {
         // This daemon's configuration decides about these.
-        case .loopback, .added: break
+        case .loopback, .added, .placed: break
+        case .crossed(let id, let crossing?): cluster.interception.guardedDials.opened(id, crossing)
         default: cluster.interception.book.apply(change)
         }
     }

@@ -3,6 +3,7 @@ import ClusterFiles
 import ControlAPI
 import EventLoop
 import Posix
+import Supervision
 import WireCalls
 import WireModel
 
@@ -47,6 +48,21 @@ final class WireSupervisor {
     /// What `status` says if the wire is missing.
     var notes: [String] {
         obstacle.map { ["messages and faults need the connections of the nodes to be observed: \($0)"] } ?? []
+    }
+
+    /// What `status` says if other nodes can reach a program that it calls private.
+    var unguarded: [String] {
+        if isActive, process.knowsPlaces { return [] }
+        let names = cluster.nodes.filter { !$0.settings.place.canBeDialled && cluster.observer?[$0.name] != nil }.map(
+            \.name
+        )
+        if names.isEmpty { return [] }
+        let reason =
+            isActive
+            ? "for datagrams, because the upgrade has kept an older wire process; start again with: "
+                + "supervisor down --keep && supervisor up"
+            : "without the wire"
+        return ["other nodes can still reach \(ReadableText.few(names)): being private is not enforced \(reason)"]
     }
 
     /// What an outdated wire process lets pass.
@@ -105,7 +121,11 @@ final class WireSupervisor {
 
     /// Keeps the address book of the wire process equal to the daemon's.
     func share(_ change: BookChange) {
-        if case .connected = change, !process.knowsDetours { return }
+        switch change {
+        case .connected: if !process.knowsDetours { return }
+        case .placed, .rebound, .crossed: if !process.knowsPlaces { return }
+        default: break
+        }
         if sharesBook { process.send(.book(change.json)) }
     }
 
@@ -160,7 +180,7 @@ final class WireSupervisor {
 
     /// Finishes a start or a takeover, once the wire process has returned everything that it kept.
     func handoverCompleted() {
-        if process.isOfOtherVersion {
+        if process.isOfOtherVersion || cluster.setup.plan.hasNetwork && !process.knowsPlaces {
             // The nodes survive the replacement, because the old process has returned their intercepted calls.
             process.end()
             processExited()
@@ -171,6 +191,8 @@ final class WireSupervisor {
         // A new wire process reports at once, when the first nodes are just starting and have nothing to repair.
         guard exchange(&hasTakenOver, with: false), isActive else { return }
         shareBook()
+        // The book names only unusual places, and the earlier daemon may have had other ones.
+        for node in cluster.nodes { share(.placed(node: node.number, node.settings.place)) }
         // The wire process does not know of exits that no daemon has seen.
         for node in cluster.nodes where node.process == nil { cluster.interception.exited(node) }
         recovery.enterUnknownListeners()

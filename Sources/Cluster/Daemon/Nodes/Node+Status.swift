@@ -22,6 +22,7 @@ extension Node {
         )
         status.host = settings.host
         status.nat = settings.place.nat
+        if status.nat != nil { status.gateway = cluster.loopback.gateways?.host(of: number) }
         status.region = settings.place.region
         status.uplinkBytesPerSecond = settings.place.uplinkBytesPerSecond
         if case .known(let id) = settings.id { status.id = id }

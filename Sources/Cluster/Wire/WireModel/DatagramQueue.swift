@@ -63,10 +63,12 @@ package struct DatagramQueue {
     ///
     /// - Parameters:
     ///   - isCut: whether a fault has cut the link.
+    ///   - reportsOnlyLoss: whether the caller reports the datagram at its arrival.
     ///   - delivery: evaluated only if the datagram has to wait.
     package mutating func sent(
         _ bytes: UnsafeRawBufferPointer,
         isCut: Bool,
+        reportsOnlyLoss: Bool = false,
         _ context: StreamContext,
         delivery: @autoclosure () -> Delivery
     ) -> Fate {
@@ -75,7 +77,7 @@ package struct DatagramQueue {
         context.marks = .datagram
         // A link without faults, distance, traps or waiting datagrams needs none of the checks below.
         if !isCut, !link.isImpaired, context.transit == nil, !context.hasTraps, isEmpty {
-            context.report(datagram: bytes, type: type, isLost: false)
+            if !reportsOnlyLoss { context.report(datagram: bytes, type: type, isLost: false) }
             return .passes
         }
         if isCut { link.note(.cut) }
@@ -91,7 +93,7 @@ package struct DatagramQueue {
         let isReordered = reordered == nil && caught == nil && link.draw(.reorder, \.reordering)
         if isDuplicated { context.marks.insert(.duplicated) }
         if isReordered { context.marks.insert(.reordered) }
-        context.report(datagram: bytes, type: type, isLost: false)
+        if !reportsOnlyLoss { context.report(datagram: bytes, type: type, isLost: false) }
         let isUntouched = arrival <= context.now && caught == nil && !isDuplicated && !isReordered
         if isUntouched, context.transit == nil, onTheirWay.isEmpty, reordered == nil { return .passes }
         var waiting = Waiting(bytes: Array(bytes), deliver: delivery(), arrival: arrival, transit: context.transit)

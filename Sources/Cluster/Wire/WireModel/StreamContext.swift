@@ -43,6 +43,15 @@ package struct StreamContext {
         return delayed
     }
 
+    /// Reports a datagram that has passed no ``DatagramQueue``, or whose report the queue has left to its caller.
+    ///
+    /// - Parameter reason: nil if it has arrived.
+    package func report(datagram bytes: UnsafeRawBufferPointer, droppedFor reason: DropReason?) {
+        var marked = self
+        marked.marks = [.datagram, reason.map(MessageBatch.Marks.init) ?? []]
+        marked.report(datagram: bytes, type: bytes.messageType, isLost: reason != nil)
+    }
+
     var hasTraps: Bool { !traps.isEmpty }
 
     func springTraps(_ message: MessageText) -> TrappedMessage? {
@@ -65,12 +74,6 @@ package struct StreamContext {
     func report(datagram bytes: UnsafeRawBufferPointer, type: UnsafeRawBufferPointer, isLost: Bool) {
         guard !type.isEmpty || bytes.isText else { return report(binary: bytes, ofBytes: bytes.count, isLost: isLost) }
         report(bytes, type: type, ofBytes: bytes.count, isLost: isLost)
-    }
-
-    package func report(droppedByUplink datagram: UnsafeRawBufferPointer) {
-        var marked = self
-        marked.marks = [.datagram, MessageBatch.Marks(.uplinkFull)]
-        marked.report(datagram: datagram, type: datagram.messageType, isLost: true)
     }
 
     /// Reports a message that is not text, with its first bytes.

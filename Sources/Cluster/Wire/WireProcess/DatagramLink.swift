@@ -17,7 +17,7 @@ final class DatagramLink {
     /// How many datagrams were dropped since the last report, because too many waited.
     private var overflow = (onTheirWay: 0, atUplink: 0)
     /// The datagrams that wait for the sender's uplink. They meet faults and traps, and are reported, at their turn.
-    private var backlog = FIFOQueue<(bytes: [UInt8], hasReceiver: Bool, delivery: DatagramQueue.Delivery)>()
+    private var backlog = FIFOQueue<(bytes: [UInt8], hasReceiver: Bool?, delivery: DatagramQueue.Delivery)>()
     private var backlogBytes = 0
     private var awaitsUplink = false
     private var hasLoggedFailure = false
@@ -45,12 +45,35 @@ final class DatagramLink {
         return passes
     }
 
+    /// Takes a datagram that the receiver's NAT or firewall filters at its arrival.
+    ///
+    /// A hole may open while the datagram is on its way, so one that would be dropped now is reported only then. If a
+    /// hole closes meanwhile, the datagram is reported again, as lost.
+    func carryToFilter(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) {
+        let hasReceiver = try? wire.gateways.admit(route).hasReceiver
+        let arrive: DatagramQueue.Delivery = { [unowned self] payload in
+            do throws(DropReason) {
+                let admitted = try wire.gateways.admit(route)
+                send(payload, admitted)
+                if hasReceiver == nil { wire.report(payload, on: link, droppedFor: nil) }
+                guard admitted.hasReceiver else { return }
+                link.bytes.received += payload.count
+                if hasReceiver == nil { noteReceiver(of: payload) }
+            } catch {
+                wire.report(payload, on: link, droppedFor: error)
+            }
+        }
+        if carry(payload, hasReceiver: hasReceiver, delivery: arrive) { arrive(payload) }
+    }
+
     /// Takes a message and counts its bytes as sent. The caller counts those that arrive.
     ///
-    /// - Parameter delivery: sends the datagram if it has had to wait.
+    /// - Parameters:
+    ///   - hasReceiver: nil if only the arrival will tell. The caller reports the message then.
+    ///   - delivery: sends the datagram if it has had to wait.
     func carry(
         _ payload: UnsafeRawBufferPointer,
-        hasReceiver: Bool,
+        hasReceiver: Bool?,
         delivery: @autoclosure () -> DatagramQueue.Delivery
     ) -> Bool {
         link.bytes.sent += payload.count
@@ -59,8 +82,7 @@ final class DatagramLink {
         }
         guard backlogBytes < uplink.queueBytes else {
             overflow.atUplink += 1
-            wire.context(on: link).report(droppedByUplink: payload)
-            wire.recorded()
+            wire.report(payload, on: link, droppedFor: .uplinkFull)
             return false
         }
         backlog.append((Array(payload), hasReceiver, delivery()))
@@ -90,12 +112,12 @@ final class DatagramLink {
     /// Puts a datagram on its way, and returns true if it arrives at once.
     private func depart(
         _ payload: UnsafeRawBufferPointer,
-        hasReceiver: Bool,
+        hasReceiver: Bool?,
         delivery: @autoclosure () -> DatagramQueue.Delivery
     ) -> Bool {
         var context = wire.context(on: link)
         if link.path != nil, !isCut { context.transit = wire.network.transit(ofBytes: payload.count, on: link) }
-        let fate = queue.sent(payload, isCut: isCut, context, delivery: delivery())
+        let fate = queue.sent(payload, isCut: isCut, reportsOnlyLoss: hasReceiver == nil, context, delivery: delivery())
         wire.recorded()
         switch fate {
         case .isLost: return false
@@ -107,11 +129,14 @@ final class DatagramLink {
             awaitNext()
         case .passes: break
         }
-        if hasReceiver, areTyped != true, areTyped != payload.hasType {
-            areTyped = payload.hasType
-            reportLink()
-        }
+        if hasReceiver == true { noteReceiver(of: payload) }
         return fate == .passes
+    }
+
+    private func noteReceiver(of payload: UnsafeRawBufferPointer) {
+        guard areTyped != true, areTyped != payload.hasType else { return }
+        areTyped = payload.hasType
+        reportLink()
     }
 
     func reportLink() {

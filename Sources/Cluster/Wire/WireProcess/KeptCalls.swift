@@ -109,6 +109,10 @@ final class KeptCalls: EventSource {
 extension KeptCalls: NodeTraffic {
     /// Without a daemon, connections are not relayed. The next daemon closes them, so that the programs dial again.
     func connect(_ socket: borrowing FileDescriptor, _ dial: Dial, answer: (InterceptedCall.Result?) -> Void) {
+        // Only a daemon can lead a connection through a NAT, or into a private node.
+        if wire.book.isGuarded(dial.to) || wire.book.gateway(of: dial.from) != nil {
+            return answer(dial.refuse(socket))
+        }
         let to = NodeName.name(of: dial.to)
         guard wire.isCut(node, to) else { return answer(dial.connectDirectly(socket)) }
         wire.link(from: node, to: to).note(.cut)
@@ -118,7 +122,7 @@ extension KeptCalls: NodeTraffic {
     func isClear(_ route: DatagramRoute) -> Bool { wire.datagrams(from: route.from, to: route.to).isClear }
 
     func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {
-        wire.datagrams(from: route.from, to: route.to).carry(payload, route)
+        wire.carry(payload, route)
     }
 
     /// Only a daemon explains why a node fails.

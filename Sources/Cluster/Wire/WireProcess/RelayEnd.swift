@@ -27,6 +27,8 @@ final class RelayEnd: EventSource {
     let link: LinkDirection
     /// The direction in which this program receives.
     private let incoming: LinkDirection
+    /// False for a connection that passes the wire only because of a NAT. Its bytes are neither read nor delayed.
+    private let isBetweenNodes: Bool
     private let socket: FileDescriptor
     private let loop: EventLoop
     private unowned let wire: WireProcess
@@ -67,6 +69,7 @@ final class RelayEnd: EventSource {
         stream = MessageStream(side)
         self.socket = socket
         self.link = link
+        isBetweenNodes = link.from != link.to
         incoming = wire.link(from: link.to, to: link.from)
         self.wire = wire
         loop = wire.loop
@@ -161,9 +164,13 @@ final class RelayEnd: EventSource {
     {
         if peer.isGone { return finish(byReset: true) }
         let stage = stream.repetitions.stage
-        let context = depart(bytes.count)
-        stream.receive(bytes, context, opposite: &peer.stream) { pass($0, to: peer, at: $1, context.transit, $2) }
-        connection.report()
+        if isBetweenNodes {
+            let context = depart(bytes.count)
+            stream.receive(bytes, context, opposite: &peer.stream) { pass($0, to: peer, at: $1, context.transit, $2) }
+            connection.report()
+        } else {
+            peer.send(UnsafeRawBufferPointer(bytes), at: loop.now, nil)
+        }
         if stream.repetitions.stage > stage { wire.repeats(connection) }
         let isInstant = link.conditions == nil && link.path == nil
         if peer.outputBytes > (isInstant ? RelayLimits.waitingBytes : RelayLimits.delayedBytes) {

@@ -46,6 +46,9 @@ package final class WireProcess: EventSource {
     private var loopCheck: TimerID?
     let recorder = MessageRecorder(maxBatchBytes: RelayLimits.unreadBytes)
     let traps = ArmedTraps()
+    private(set) lazy var gateways = DatagramGateways(book, loop) { [unowned self] payload, from, to, reason in
+        report(payload, on: LinkDirection(from: from, to: to), droppedFor: reason)
+    }
     private var isWatched = true
     private var nextReport: (timer: TimerID, isUrgent: Bool)?
 
@@ -155,8 +158,9 @@ package final class WireProcess: EventSource {
             case .book(let change): apply(try BookChange(change))
             case .datagram(let route, let payload):
                 let route = try DatagramRoute(route)
-                let link = datagrams(from: route.from, to: route.to)
-                payload.withUnsafeBytes { if link.carry($0, route) { link.send($0, route) } }
+                payload.withUnsafeBytes {
+                    if carry($0, route) { datagrams(from: route.from, to: route.to).send($0, route) }
+                }
             case .answering(let pid, let call): kept[pid]?.latest = call
             case .holding(let pid, let call): kept[pid]?.noteHeldSync(call)
             case .relay(let id, let from, let to):
@@ -205,6 +209,15 @@ package final class WireProcess: EventSource {
 
     // MARK: Datagrams
 
+    /// Takes a datagram, and returns true if the caller is to send it at once.
+    func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {
+        if route.crossing == nil { return datagrams(from: route.from, to: route.to).carry(payload, route) }
+        if let route = gateways.leave(payload, route) {
+            datagrams(from: route.from, to: route.to).carryToFilter(payload, route)
+        }
+        return false
+    }
+
     func datagrams(from: Int, to: Int) -> DatagramLink {
         let ends = SIMD2(from, to)
         if let known = datagramLinks[ends] { return known }
@@ -215,8 +228,14 @@ package final class WireProcess: EventSource {
 
     private func apply(_ change: BookChange) {
         book.apply(change)
+        gateways.tables.apply(change)
         switch change {
         case .added(let node, _), .placed(let node, _): reroute(NodeName.name(of: node))
+        case .rebound(let node):
+            let name = NodeName.name(of: node)
+            for connection in connections.values where connection.ends.contains(where: { $0.link.from == name }) {
+                connection.reset()
+            }
         case .exited(let node):
             for (ends, link) in datagramLinks where ends.x == node || ends.y == node { link.unlink() }
         default: break
@@ -289,6 +308,7 @@ package final class WireProcess: EventSource {
     func closed(_ connection: RelayedConnection) {
         if repeating.removeValue(forKey: connection.id) != nil { findLoop() }
         guard connections.removeValue(forKey: connection.id) != nil else { return }
+        if !book.crossings.isEmpty { book.apply(.crossed(connection: connection.id, nil)) }
         report(.closed(id: connection.id))
     }
 
@@ -324,6 +344,11 @@ package final class WireProcess: EventSource {
         for trap in caught.traps {
             report(.sprung(trap: trap.id, from: link.from, to: link.to, type: caught.type, summary: caught.summary))
         }
+    }
+
+    func report(_ datagram: UnsafeRawBufferPointer, on link: LinkDirection, droppedFor reason: DropReason?) {
+        context(on: link).report(datagram: datagram, droppedFor: reason)
+        recorded()
     }
 
     private func reportTraffic() {

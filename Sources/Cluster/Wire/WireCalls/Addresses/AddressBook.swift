@@ -39,6 +39,8 @@ package final class AddressBook {
     package private(set) var remarks: [Remark] = []
     /// The nodes whose place in the network is not the usual one.
     package private(set) var places: [Int: NetworkPlace] = [:]
+    /// The open connections that cross a NAT or a firewall, by their ids. A later daemon fills its tables from these.
+    package private(set) var crossings: [Int: Crossing] = [:]
     /// Called with each change that is made here, and not with those that ``apply(_:)`` takes over.
     package var changed: (BookChange) -> Void = { _ in }
     private var members: [Int: Member] = [:]
@@ -105,6 +107,7 @@ package final class AddressBook {
     package func destination(_ dialled: SocketAddress, _ transport: IPProtocol, from caller: Int?) -> Destination {
         let port = dialled.port ?? 0
         var wanted = dialled.asPeer
+        if let node = node(behind: wanted) { return Destination(node: node, address: wanted, binding: nil) }
         if let caller, loopback.hosts != nil, wanted.isLocalhost {
             let own = loopback.address(of: caller, port: port)
             if index[key(transport, published: own)] != nil || expected[own] != nil { wanted = own }
@@ -169,7 +172,7 @@ package final class AddressBook {
     }
 
     /// Records a remark, unless it is known.
-    func remark(_ text: String, on nodes: [Int], limitsFaults: Bool = true) {
+    package func remark(_ text: String, on nodes: [Int], limitsFaults: Bool = true) {
         let alike = remarks.filter { $0.limitsFaults == limitsFaults }
         guard alike.count < Self.maxRemarks, !alike.contains(where: { $0.text == text }) else { return }
         record(.remark(Remark(text: text, nodes: nodes, limitsFaults: limitsFaults)))
@@ -189,6 +192,7 @@ package final class AddressBook {
         case .expected(let node, let address):
             if has(node: node), expected.count < Self.maxOthers { expected[address] = node }
         case .rebound: break
+        case .crossed(let id, let crossing): crossings[id] = crossing
         case .bound(let binding): insert(binding)
         case .connected(let detour): detours.insert(detour)
         case .boundUnixSocket(let node, let path): if unixSockets.count < Self.maxOthers { unixSockets[path] = node }
@@ -208,6 +212,7 @@ package final class AddressBook {
             + expected.map { .expected(node: $0.value, $0.key) } + members.keys.flatMap(sockets).map(BookChange.bound)
             + unixSockets.map { .boundUnixSocket(node: $0.value, path: $0.key) } + remarks.map(BookChange.remark)
             + detours.all.map(BookChange.connected) + places.map { .placed(node: $0.key, $0.value) }
+            + crossings.map(BookChange.crossed)
     }
 
     private func key(_ transport: IPProtocol, published address: SocketAddress) -> Key {

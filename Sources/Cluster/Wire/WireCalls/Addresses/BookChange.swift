@@ -71,6 +71,8 @@ package enum BookChange: Equatable {
     case placed(node: Int, NetworkPlace)
     /// The node's NAT or firewall has forgotten all that has passed it.
     case rebound(node: Int)
+    /// A connection crosses a NAT or a firewall; nil once it has closed.
+    case crossed(connection: Int, Crossing?)
     /// A node has had a socket at this published address, and is expected there again.
     case expected(node: Int, SocketAddress)
     case bound(Binding)
@@ -99,6 +101,9 @@ extension BookChange {
             let (text, nodes) = (try fields.string("text"), try fields.integers("nodes"))
             self = .remark(Remark(text: text, nodes: nodes, limitsFaults: try fields.bool("limits")))
         case "rebound": self = .rebound(node: try fields.integer("node"))
+        case "crossed":
+            let crossing = fields.has("crossing") ? try Crossing(try fields.object("crossing")) : nil
+            self = .crossed(connection: try fields.integer("id"), crossing)
         case "exited": self = .exited(node: try fields.integer("node"))
         case "removed": self = .removed(node: try fields.integer("node"))
         default: throw fields.bad("change", "a change of the address book")
@@ -110,6 +115,7 @@ extension BookChange {
         case .loopback(let loopback):
             [
                 "change": "loopback", "hosts": .optional(loopback.hosts?.base, JSONValue.integer),
+                "gateways": .optional(loopback.gateways?.base, JSONValue.integer),
                 "port": .optional(loopback.copy?.closedPort, JSONValue.integer),
                 "ports": .optional(loopback.copy?.ports.folder, JSONValue.string),
                 "directory": .optional(loopback.copy?.directory, JSONValue.string),
@@ -137,6 +143,8 @@ extension BookChange {
                 "limits": .bool(remark.limitsFaults),
             ]
         case .rebound(let node): ["change": "rebound", "node": .integer(node)]
+        case .crossed(let id, let crossing):
+            ["change": "crossed", "id": .integer(id), "crossing": crossing?.json ?? .null]
         case .exited(let node): ["change": "exited", "node": .integer(node)]
         case .removed(let node): ["change": "removed", "node": .integer(node)]
         }
@@ -154,7 +162,8 @@ extension Loopback {
                 directory: try fields.string("directory")
             )
         }
-        self.init(hosts: hosts, copy: copy)
+        let gateways = try fields.optionalInteger("gateways").map { HostBlock(base: UInt32($0)) }
+        self.init(hosts: hosts, copy: copy, gateways: gateways)
     }
 }
 

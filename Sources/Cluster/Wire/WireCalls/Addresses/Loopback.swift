@@ -46,11 +46,14 @@ package struct Loopback: Equatable {
     /// Nil if the nodes share the machine's addresses.
     package let hosts: HostBlock?
     package let copy: Copy?
+    /// The outer addresses of the nodes' NATs; nil if no node can have one.
+    package let gateways: HostBlock?
 
     /// - Parameter copy: nil for a cluster that uses the machine's loopback.
-    package init(hosts: HostBlock? = nil, copy: Copy? = nil) {
+    package init(hosts: HostBlock? = nil, copy: Copy? = nil, gateways: HostBlock? = nil) {
         self.hosts = hosts
         self.copy = copy
+        self.gateways = gateways
     }
 
     /// Whether every address is what it seems.
@@ -91,6 +94,11 @@ package struct Loopback: Equatable {
     package func published(_ asked: SocketAddress, by node: Int) -> SocketAddress {
         let meansOwnHost = asked.isAny || asked.isLocalhost || asked.isGroup
         return hosts != nil && meansOwnHost ? address(of: node, port: asked.port ?? 0) : asked
+    }
+
+    /// Returns an actual address without the translation of a copy.
+    func asked(for actual: SocketAddress) -> SocketAddress {
+        copy?.ports.port(at: actual.port ?? 0).map(actual.with) ?? actual
     }
 
     /// Returns where the first socket with a published address is. On separate hosts, a further one gets any port there.

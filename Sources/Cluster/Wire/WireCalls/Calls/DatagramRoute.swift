@@ -5,19 +5,35 @@ import Posix
 /// The way of a datagram from one node to another.
 package struct DatagramRoute: Equatable, Sendable {
     package let from: Int
+    /// The sender itself if the datagram leaves its NAT for a program that is no node.
     package let to: Int
     /// The address that the receiver has to see the datagram come from.
-    let source: SocketAddress
+    var source: SocketAddress
     /// The address that it would come from if the sender's own socket sent it.
-    let actualSource: SocketAddress
+    var actualSource: SocketAddress
     /// The actual address of the receiver.
-    let destination: SocketAddress
+    private(set) var destination: SocketAddress
     /// Whether the receiver has a socket there.
-    package let hasReceiver: Bool
+    package private(set) var hasReceiver: Bool
     /// Whether the sender's own socket has already sent the datagram. The wire then only reports it.
     var isSent = false
     /// The header for the duplicate; nil with ``isSent``, and in a route from the daemon of an earlier release.
     var header: Datagram.Header?
+    /// Nil if no NAT or firewall is on the way.
+    package var crossing: Crossing?
+
+    var staysOnHost: Bool { to == from && crossing == nil }
+
+    /// Leads the datagram to a socket whose address is translated.
+    mutating func redirect(to receiver: AddressBook.Destination) {
+        destination = receiver.address
+        hasReceiver = receiver.binding != nil
+        // A socket that is connected to the sender's actual port receives from no other.
+        if let peer = receiver.binding?.peer, peer == actualSource || peer == source.with(port: actualSource.port ?? 0)
+        {
+            source = peer
+        }
+    }
 
     /// Sends a datagram without the sender's socket, which may be closed by now. Keeping a duplicate of that socket
     /// instead would keep its port from the node's next process.
@@ -45,10 +61,6 @@ extension DatagramRoute {
         if !loopback.isPlain {
             let asked = chosen?.with(port: sender.asked.port ?? 0) ?? sender.asked
             source = loopback.published(asked, by: sender.node).asSource(towards: target)
-            // A socket that is connected to the sender's actual port receives from no other.
-            if let peer = destination.binding?.peer, peer == actual || peer == source.with(port: actual.port ?? 0) {
-                source = peer
-            }
         }
         self.init(
             from: sender.node,
@@ -58,6 +70,7 @@ extension DatagramRoute {
             destination: target,
             hasReceiver: destination.binding != nil
         )
+        if !loopback.isPlain { redirect(to: destination) }
     }
 
     package init(_ json: JSONValue) throws(DocumentError) {
@@ -71,6 +84,7 @@ extension DatagramRoute {
             hasReceiver: try fields.bool("received"),
             isSent: try fields.optional("sent", fields.bool) ?? false
         )
+        if fields.has("crossing") { crossing = try Crossing(try fields.object("crossing")) }
         guard fields.has("hops") else { return }
         header = Datagram.Header(
             hopLimit: Int32(try fields.integer("hops", in: -1...255)),
@@ -83,7 +97,7 @@ extension DatagramRoute {
             "from": .integer(from), "to": .integer(to), "source": .address(source), "actual": .address(actualSource),
             "destination": .address(destination), "received": .bool(hasReceiver), "sent": .bool(isSent),
             "hops": .optional(header?.hopLimit, JSONValue.integer),
-            "class": .optional(header?.trafficClass, JSONValue.integer),
+            "class": .optional(header?.trafficClass, JSONValue.integer), "crossing": crossing?.json ?? .null,
         ]
     }
 }

@@ -16,6 +16,8 @@ extension SocketCalls {
             return calls.proceed(call.id)
         }
         let asked = given.unmapped
+        // A gateway is another machine. STUN clients bind their outer address to find out whether there is a NAT.
+        if book.node(behind: asked) != nil { return calls.end(call.id, .addressNotAvailable) }
         // A TCP socket without a port of its own is entered if it listens. Go probes the stack with such sockets.
         if asked.port == 0, transport == .tcp { return calls.proceed(call.id) }
         do throws(SystemCallError) {
@@ -47,7 +49,7 @@ extension SocketCalls {
         let known = book.socket(of: node, .tcp, actuallyAt: local.unmapped)
         do throws(SystemCallError) {
             try socket.listen(backlog: call.number)
-            let asked = known?.asked ?? asked(for: local.unmapped)
+            let asked = known?.asked ?? loopback.asked(for: local.unmapped)
             _ = try enter(socket, .tcp, asked: asked, origin: local.port == 0 ? .kernel : .program)
             calls.end(call.id, .success)
             traffic?.opened(asked, .tcp, error: nil)
@@ -125,11 +127,6 @@ extension SocketCalls {
         let inodes = rivals.filter(\.isExclusive).map(\.inode)
         if inodes.isEmpty { return false }
         return try TCPSocket.serving(.udp).contains { inodes.contains($0.inode) }
-    }
-
-    /// Returns a socket's own address without the translation of a copy.
-    func asked(for local: SocketAddress) -> SocketAddress {
-        loopback.copy?.ports.port(at: local.port ?? 0).map(local.with) ?? local
     }
 
     /// Enters a socket that has its port in the book, and returns the entry; nil for a socket of a command.

@@ -5,13 +5,16 @@ import Posix
 /// A call of `connect` from one node to another.
 package struct Dial {
     package let from: Int
+    /// The caller itself if it dials its own gateway, or through its NAT a program that is no node.
     package let to: Int
     /// The address as the program has given it.
     package let dialled: SocketAddress
     /// The actual address of the target.
-    package let target: SocketAddress
+    package internal(set) var target: SocketAddress
     /// Where the target has to see the connection come from. The wildcard and port 0 leave the choice to the kernel.
-    package let source: SocketAddress
+    package internal(set) var source: SocketAddress
+    /// Nil if no NAT or firewall is on the way.
+    package internal(set) var crossing: Crossing?
 
     /// Lets the kernel refuse the connection, so that a nonblocking socket learns of it later, as it does in a network.
     package func refuse(_ socket: borrowing FileDescriptor) -> InterceptedCall.Result? {
@@ -36,25 +39,35 @@ extension SocketCalls {
         if socket.ipProtocol == .udp { return finish(call, try connectDatagrams(socket, to: dialled, call)) }
         guard socket.isUnusedTCP, dialled.isOfThisMachine else { return calls.proceed(call.id) }
         let destination = book.destination(dialled, .tcp, from: host)
-        let local = try socket.localAddress()
+        var local = try socket.localAddress()
         // The kernel refuses an address of the other family.
         guard socket.canReach(dialled, from: local) || loopback.hosts != nil else { return calls.proceed(call.id) }
         // Servers trust clients on their own host, and know them by the address of `localhost`.
         let isLocalClient = destination.node == host && (dialled.isLocalhost || dialled.isAny)
         if !isLocalClient { try bindToOwnHost(socket, at: local, towards: destination) }
-        guard let node, let traffic, let to = destination.node, to != node else {
+        let crosses = node.map { book.crosses(from: $0, to: destination) } ?? false
+        guard let node, let traffic, crosses || destination.node ?? node != node else {
             // Even an address that stays as it is gets dialled here: a node could begin to listen there before the
             // kernel has carried out the call, and that connection would pass all faults.
             let result = socket.connect(to: destination.address, insteadOf: dialled)
             try book.note(socket, dialled: dialled, actual: destination.address)
             return finish(call, result)
         }
-        let asked = book.socket(of: node, .tcp, actuallyAt: local.unmapped)?.asked ?? asked(for: local.unmapped)
+        if crosses, local.port == 0 {
+            // A table needs the port before the connection exists.
+            let own = loopback.published(local.unmapped, by: node).asSource(towards: destination.address)
+            try socket.bind(to: own.mapped(like: local))
+            local = try socket.localAddress()
+        }
+        let asked =
+            book.socket(of: node, .tcp, actuallyAt: local.unmapped)?.asked ?? loopback.asked(for: local.unmapped)
         let source = loopback.hosts == nil ? asked : loopback.address(of: node, port: asked.port ?? 0)
         if let port = local.port, port != 0, port == source.port, !socket.reusesAddress {
             book.exclusiveSources.insert(port)
         }
-        let dial = Dial(from: node, to: to, dialled: dialled, target: destination.address, source: source)
+        let to = destination.node ?? node
+        var dial = Dial(from: node, to: to, dialled: dialled, target: destination.address, source: source)
+        if crosses { dial.crossing = book.crossing(from: node, at: asked, to: destination, dialled: dialled) }
         do {
             try traffic.connect(socket, dial) { finish(call, $0) }
         } catch let error where !error.isOutOfDescriptors || !loopback.isPlain {

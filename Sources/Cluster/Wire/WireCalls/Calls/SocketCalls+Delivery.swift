@@ -17,7 +17,7 @@ extension SocketCalls {
         guard loopback.copy != nil else { return try datagram.send(from: socket) }
         let target = destination.address
         let actual = (datagram.chosenSource?.with(port: local.port ?? 0) ?? local).asSource(towards: target)
-        let published = asked(for: actual)
+        let published = loopback.asked(for: actual)
         let isMissed = Datagram.hasReceiver(at: target, from: actual) == false
         // A service of the machine has to see the actual port, because nobody translates its answer.
         if published != actual, isMissed || destination.isInCopy || destination.node != nil,
@@ -51,6 +51,10 @@ extension SocketCalls {
                     + "and which faults do not reach; `hosts: separate` in cluster.yaml carries them",
                 on: [node]
             )
+            if receivers.contains(where: { $0.node != node && book.isGuarded($0.node) }) {
+                let text = "datagrams to \(group.unmapped) also reach private nodes, because the hosts are shared"
+                book.remark(text, on: [node], limitsFaults: false)
+            }
             return false
         }
         // Without SO_BROADCAST, the kernel returns EACCES.
@@ -65,6 +69,10 @@ extension SocketCalls {
         let segments = datagram.segments(from: socket)
         var reached: Set<SocketAddress> = []
         for receiver in receivers where receiver.node != node || !group.isMulticast || socket.loopsMulticast {
+            // No NAT forwards a datagram for a group, and no private node has asked for one.
+            if let node, node != receiver.node, book.isGuarded(receiver.node) || book.gateway(of: node) != nil {
+                continue
+            }
             let address = receiver.actual.isAny ? everybody.with(port: receiver.actual.port ?? 0) : receiver.actual
             if reached.contains(address) { continue }
             reached.insert(address)
@@ -84,14 +92,15 @@ extension SocketCalls {
     /// Sends a datagram to a node from the program's own socket if that changes nothing, and otherwise in its name.
     func deliver(
         _ datagram: Datagram,
-        to destination: AddressBook.Destination,
+        _ route: DatagramRoute,
         from socket: borrowing FileDescriptor,
         _ sender: Binding,
         of call: InterceptedCall
     ) throws(SystemCallError) {
-        var route = DatagramRoute(from: sender, as: datagram.chosenSource, to: destination, loopback)
+        var route = route
         // A zero-copy datagram goes to the sink, because the kernel may read our buffer after we have freed it.
-        let mayLeave = !datagram.isZeroCopy && (route.to == route.from || traffic?.isClear(route) == true)
+        let mayLeave =
+            !datagram.isZeroCopy && route.crossing == nil && (route.staysOnHost || traffic?.isClear(route) == true)
         if mayLeave, loopback.copy != nil, sender.peer != nil || socket.receivesErrors,
             Datagram.hasReceiver(at: route.destination, from: route.source) == false
         {
@@ -128,7 +137,7 @@ extension SocketCalls {
     /// Gives each segment to the ``NodeTraffic``, and sends those that no fault delays or drops.
     private func pass(_ segments: [UnsafeRawBufferPointer], _ route: DatagramRoute) throws(SystemCallError) {
         for segment in segments {
-            if route.to == route.from || traffic?.carry(segment, route) == true {
+            if route.staysOnHost || traffic?.carry(segment, route) == true {
                 try route.send(segment, noting: book)
             }
         }

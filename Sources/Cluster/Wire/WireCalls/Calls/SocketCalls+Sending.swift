@@ -60,7 +60,9 @@ extension SocketCalls {
             !dialled.isGroup
         else { return false }
         let destination = book.destination(dialled, .udp, from: host)
-        guard let to = destination.node, to != sender.node, destination.address == dialled else { return false }
+        guard let to = destination.node, to != sender.node, destination.address == dialled,
+            !book.crosses(from: sender.node, to: destination)
+        else { return false }
         var route = DatagramRoute(from: sender, as: datagram.chosenSource, to: destination, loopback)
         guard route.source == route.actualSource, traffic.isClear(route) else { return false }
         route.isSent = true
@@ -97,9 +99,11 @@ extension SocketCalls {
         }
         if dialled.isGroup { return try carry(datagram, toGroup: dialled, from: socket, of: call) }
         let destination = book.destination(dialled, .udp, from: host)
-        let isBetweenNodes = node != nil && destination.node != nil && !destination.isInCopy
+        var crosses = node.map { book.crosses(from: $0, to: destination) } ?? false
+        if crosses, try answersClient(at: destination, from: socket) { crosses = false }
+        let isCarried = crosses || node != nil && destination.node != nil && !destination.isInCopy
         let mayBeInCopy = loopback.copy != nil && dialled.isLoopback
-        guard isBetweenNodes || mayBeInCopy || destination.address != dialled.asPeer else { return false }
+        guard isCarried || mayBeInCopy || destination.address != dialled.asPeer else { return false }
         if datagram.isUnfinished, unfinished.count < Self.maxUnfinished {
             unfinished[try TCPSocket.inode(of: socket)] = (dialled, Array(datagram.payload))
             return true
@@ -107,12 +111,33 @@ extension SocketCalls {
         let local = try boundAddress(of: socket)
         var datagram = datagram
         if destination.address != dialled.asPeer { datagram.send(to: destination.address.mapped(like: local)) }
-        if isBetweenNodes, let sender = try sender(socket, at: local.unmapped, of: call) {
-            try deliver(datagram, to: destination, from: socket, sender, of: call)
+        if isCarried, let sender = try sender(socket, at: local.unmapped, of: call) {
+            var route = DatagramRoute(from: sender, as: datagram.chosenSource, to: destination, loopback)
+            if crosses {
+                let asked = datagram.chosenSource?.with(port: sender.asked.port ?? 0) ?? sender.asked
+                route.crossing = book.crossing(from: sender.node, at: asked, to: destination, dialled: dialled)
+            }
+            try deliver(datagram, route, from: socket, sender, of: call)
         } else {
             try send(datagram, unobservedTo: destination, from: socket, at: local.unmapped)
         }
         return true
+    }
+
+    /// Returns whether a datagram is for a check or a user's client that is connected to the node's inner address. Such a
+    /// client stands inside the NAT, and would not get an answer from the gateway.
+    private func answersClient(
+        at destination: AddressBook.Destination,
+        from socket: borrowing FileDescriptor
+    ) throws(SystemCallError) -> Bool {
+        guard destination.binding == nil, book.node(behind: destination.address) == nil,
+            let gateway = node.flatMap(book.gateway),
+            Datagram.hasReceiver(at: destination.address, from: gateway) == false
+        else { return false }
+        let actual = try socket.localAddress().unmapped.asSource(towards: destination.address)
+        return [actual, loopback.asked(for: actual)].contains {
+            Datagram.hasReceiver(at: destination.address, from: $0) == true
+        }
     }
 
     /// Returns a socket's own address. Binds the socket first if it has none, as the kernel would when sending.
@@ -136,7 +161,7 @@ extension SocketCalls {
         // The kernel may have given the port of a closed socket to this one.
         if let known, known.inode == (try TCPSocket.inode(of: socket)) { return known }
         remarkIfUnwatched(call.descriptor)
-        return try enter(socket, .udp, asked: asked(for: local), origin: .sending)
+        return try enter(socket, .udp, asked: loopback.asked(for: local), origin: .sending)
     }
 }
 

@@ -6,6 +6,7 @@ import Posix
 //
 //     Addresses/   Loopback translates addresses for separate hosts and for copies, whose ports are in a PortMap; the
 //                  AddressBook knows which node is at an address; MachineServices decides what else a copy may reach
+//     NAT/         what private nodes and NATs let pass; NATTable has the map
 //     Calls/       SocketCalls carries out one call on a duplicate of the program's socket, and leaves traffic between
 //                  nodes to a NodeTraffic; NameService answers questions for the names of nodes; CommandCalls serves a
 //                  program that is no node; InterceptionTest finds out whether the machine allows all this
@@ -94,14 +95,15 @@ package final class SocketCalls {
 
     /// Ends the calls that a killed process may have received without answering. The kernel ignores the other answers.
     ///
-    /// Nobody knows any more what these calls were, so they proceed only if neither a fault nor a translation can apply.
+    /// Nobody knows any more what these calls were, so they proceed only if no fault, translation or firewall can apply.
     ///
     /// - Parameters:
     ///   - held: calls that the caller has received itself, and answers later.
     ///   - isCut: whether a fault has cut any link of the node.
     package func endLostCalls(from first: UInt64, count: UInt64, except held: Set<UInt64> = [], isCut: Bool) {
+        let mayProceed = !isCut && loopback.isPlain && book.places.values.allSatisfy(\.canBeDialled)
         for id in (0...count).map({ first &+ $0 }) where !held.contains(id) {
-            if isCut || !loopback.isPlain { calls.end(id, isCut ? .refused : .interrupted) } else { calls.proceed(id) }
+            if mayProceed { calls.proceed(id) } else { calls.end(id, isCut ? .refused : .interrupted) }
         }
     }
 

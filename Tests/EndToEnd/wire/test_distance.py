@@ -35,7 +35,8 @@ def connect(dialler, accepter, name="c"):
 
 def test_a_datagram_takes_the_distance_and_a_fault_on_top(hosts):
     one, two, _ = hosts
-    for words, delay in [("link 1 2 --delay 30ms", 0.03), ("heal", 0)]:
+    # The daemon reads a node's first datagram, and the wire process the others.
+    for words, delay in [("status", 0), ("link 1 2 --delay 30ms", 0.03), ("heal", 0)]:
         hosts.do(words)
         began = time.monotonic()
         one.send(two, words)

@@ -179,9 +179,10 @@ extension NodeCalls: NodeTraffic {
         try cluster.interception.connector.connect(socket, dial, answer: answer)
     }
 
-    /// Only the wire process knows which datagrams wait, but none do without faults and traps.
+    /// Only the wire process knows which datagrams wait, but none do without faults, traps and a network.
     func isClear(_ route: DatagramRoute) -> Bool {
         cluster.faults.isEmpty && cluster.interception.traps.isEmpty && cluster.wire.process.knowsSentDatagrams
+            && cluster.interception.book.places[route.from]?.delaysMessages != true
     }
 
     func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {

@@ -11,6 +11,9 @@ final class RelayedLinks {
     private typealias Ends = LinkHistory.Ends
 
     private static let maxFindings = 4
+    /// How many round trips pass before a connection counts as a link: one for TCP, one for an upgrade or TLS, and one for
+    /// the programs' greetings. Otherwise `up` would call a mesh formed in which no byte has arrived yet.
+    private static let roundTripsToLink = 3
 
     private unowned let cluster: Cluster
     private let loop: EventLoop
@@ -61,7 +64,9 @@ final class RelayedLinks {
         let connection = LinkHistory.Connection(ends: ends, openedAt: loop.now)
         if connections.updateValue(connection, forKey: id) == nil { counts[ends, default: 0] += 1 }
         history.opened(ends)
-        cluster.observer?.linkChanged(from: from, to: to, isOpen: true)
+        guard let one = cluster.node(from)?.settings.place.region, let other = cluster.node(to)?.settings.place.region
+        else { return link(ends) }
+        loop.schedule(after: one.roundTrip(to: other) * Self.roundTripsToLink) { [unowned self] in link(ends) }
     }
 
     func speaks(_ id: Int, _ form: StreamProtocol) {
@@ -170,6 +175,11 @@ final class RelayedLinks {
 
     private func awaitExpiry() {
         if !expiry.isSet, let next = history.nextExpiry { expiry.set(to: next) }
+    }
+
+    private func link(_ ends: Ends) {
+        guard isOpen(ends) || history.lingers(ends) else { return }
+        cluster.observer?.linkChanged(from: ends.from, to: ends.to, isOpen: true)
     }
 
     private func unlink(_ ends: Ends) {

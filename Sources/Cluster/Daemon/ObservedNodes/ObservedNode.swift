@@ -183,8 +183,10 @@ final class ObservedNode: NodeDriver {
     private func takesDatagrams(at addresses: [SocketAddress]) -> Bool {
         let book = node.cluster.interception.book
         return addresses.contains { address in
-            (hasFoundDatagramPort || book.socket(.udp, at: address)?.node == node.number)
-                && (try? TCPSocket.inode(serving: address, .udp)) != nil
+            guard hasFoundDatagramPort || book.socket(.udp, at: address)?.node == node.number else { return false }
+            // Looking up one socket is cheap, but misses a connected one, and some kernels cannot do it.
+            return Datagram.hasReceiver(at: address, from: address) == true
+                || (try? TCPSocket.inode(serving: address, .udp)) != nil
         }
     }
 

@@ -58,13 +58,13 @@ def world(network, tmp_path_factory):
 
 @pytest.fixture
 def server():
-    """Makes sockets outside the cluster."""
+    """Makes sockets outside the cluster. They avoid 127.0.0.1, where a node would find its own ports first."""
     made = []
 
-    def make(kind=socket.SOCK_DGRAM, host="127.0.0.1"):
+    def make(kind=socket.SOCK_DGRAM, host="127.0.0.3", port=0):
         made.append(socket.socket(type=kind))
         made[-1].settimeout(10)
-        made[-1].bind((host, 0))
+        made[-1].bind((host, port))
         if kind == socket.SOCK_STREAM:
             made[-1].listen()
         return made[-1]
@@ -158,6 +158,18 @@ def test_a_connected_socket_gets_the_answer(world, server, host):
     assert (source[0], node("take(own)")) == (gateway(node), [["answer", *address]])
 
 
+def test_without_raw_sockets_a_server_on_all_addresses_still_answers(cluster, server):
+    _, node = hosts = Hosts(cluster, 2, config("symmetric"), launcher=["setpriv", "--bounding-set=-net_raw"])
+    outside = server(host="0.0.0.0")
+    address = ("127.0.0.1", outside.getsockname()[1])
+    node(f"own = udp(); own.connect({address}); own.send(b'connected'); inbox.sendto(b'addressed', {address})")
+    for _ in range(2):
+        outside.sendto(*outside.recvfrom(99))
+    assert node("own.recv(99).decode(), own.getpeername()") == ["connected", list(address)]
+    assert node.texts() == ["addressed"]
+    assert "let that server bind 127.0.0.1" in json.dumps(hosts.synced_status())
+
+
 def test_clients_reach_the_inner_address_and_nodes_do_not(world, server):
     public, node, client = world.nodes[0], behind(world, "full-cone"), server()
     node.send(public, "hello")
@@ -170,6 +182,12 @@ def test_clients_reach_the_inner_address_and_nodes_do_not(world, server):
     client.send(b"echo")
     node("inbox.sendto(*inbox.recvfrom(99))")
     assert client.recv(99) == b"echo"
+
+
+def test_a_server_may_take_the_port_of_a_closed_socket(world, server):
+    node = behind(world, "restricted")
+    port = node("own = udp(port=0); port = own.getsockname()[1]; own = udp(); port")
+    assert mapped(node, server(host="127.0.0.1", port=port))[0] == gateway(node)
 
 
 def test_a_nat_hairpins(world, server):

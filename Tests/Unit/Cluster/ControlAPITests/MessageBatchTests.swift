@@ -74,6 +74,14 @@ import Testing
         #expect([entry.from, entry.to] == [String(sample.from.dropLast()), sample.to])
     }
 
+    @Test(arguments: DropReason.allCases) func aReasonAndALatencyAreReadBack(_ reason: DropReason) throws {
+        var sample = Copy(MessageBatch.Header(microseconds: 1, bytes: 1, marks: [.binary, .init(reason)]))
+        sample.header.latencyMicroseconds = 70_000
+        let read = try entries(batch([sample, sample]).bytes[...])
+        #expect(read == [sample, sample])
+        #expect(read.first?.header.marks.reason == reason)
+    }
+
     @Test func aBatchThatEndsTooEarlyIsDamaged() throws {
         let bytes = batch(Self.samples).bytes
         // Between two entries, the beginning is a whole batch.

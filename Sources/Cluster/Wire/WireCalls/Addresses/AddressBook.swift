@@ -112,7 +112,10 @@ package final class AddressBook {
             let own = loopback.address(of: caller, port: port)
             if index[key(transport, published: own)] != nil || expected[own] != nil { wanted = own }
         }
-        if let binding = Self.find(wanted, { index[key(transport, published: $0)] }) {
+        let binding = Self.find(wanted) { index[key(transport, published: $0)] }
+        if let binding, isReplaced(binding, at: dialled.asPeer) {
+            wanted = dialled.asPeer
+        } else if let binding {
             let address = binding.actual.isAny ? wanted.with(port: binding.actual.port ?? 0) : binding.actual
             return Destination(node: binding.node, address: address, binding: binding)
         }
@@ -121,6 +124,15 @@ package final class AddressBook {
         }
         guard port != 0, wanted.isOfThisMachine else { return Destination(node: nil, address: wanted, binding: nil) }
         return destination(wanted, transport, in: copy)
+    }
+
+    /// Returns whether the kernel has given the port of a node's closed socket to another program, whose traffic a NAT
+    /// would then drop. Asking the kernel is slow, so this spares clusters without a NAT, and the nodes' own addresses.
+    private func isReplaced(_ binding: Binding, at address: SocketAddress) -> Bool {
+        guard loopback.gateways != nil, binding.origin == .sending || binding.origin == .kernel,
+            loopback.node(at: address) == nil, let inode = try? TCPSocket.inode(serving: address, binding.transport)
+        else { return false }
+        return inode != binding.inode
     }
 
     /// Finds where an address of this machine leads in a copy, if no node has published it.

@@ -99,6 +99,15 @@ extension SocketCalls {
         if destination.node != nil { remarkIfUnwatched(call.descriptor) }
         if loopback.isPlain { return nil }
         try bindToOwnHost(socket, at: try socket.localAddress(), towards: destination)
+        // If a server's port cannot be borrowed, a NAT needs a raw socket to forward its answers. Without the right to
+        // one, a sink stands in as the peer, and the answers come from there.
+        if let node, destination.node == nil, book.crosses(from: node, to: destination),
+            InterceptedCall.watchedDescriptors.contains(call.descriptor), !Datagram.canBorrow(dialled.asPeer)
+        {
+            let sink = try book.sinks.address(like: destination.address)
+            let probe = Datagram(UnsafeRawBufferPointer(start: nil, count: 0), to: sink)
+            if (try? probe.sendRaw(as: sink)) == nil { return try setPeer(of: socket, to: sink, insteadOf: dialled) }
+        }
         // A socket receives only from its peer, and datagrams of nodes come from their published ports. So the peer keeps
         // the port that was dialled, if the wire sees what the socket sends and can answer from there. The wire misses
         // what is sent after a socket was passed to another process, so the user's own cluster must not be at that port.
@@ -117,9 +126,15 @@ extension SocketCalls {
     /// Translates the peer of a UDP socket that gets a descriptor whose writes are not seen. In a copy, these would
     /// reach the user's own cluster.
     func connectToActualPeer(_ socket: borrowing FileDescriptor) throws(SystemCallError) {
-        guard !loopback.isPlain, let peer = try? socket.peerAddress(), !peer.isGroup else { return }
+        guard !loopback.isPlain, let peer = try intendedPeer(of: socket), !peer.isGroup else { return }
         let actual = book.destination(peer, .udp, from: host).address
-        if actual != peer.unmapped { _ = try setPeer(of: socket, to: actual, insteadOf: peer) }
+        if actual != (try socket.peerAddress().unmapped) { _ = try setPeer(of: socket, to: actual, insteadOf: peer) }
+    }
+
+    /// Returns where a connected UDP socket sends to. Behind a NAT, its peer may only stand in for a server.
+    func intendedPeer(of socket: borrowing FileDescriptor) throws(SystemCallError) -> SocketAddress? {
+        guard let node, book.gateway(of: node) != nil else { return try? socket.peerAddress() }
+        return try dialledAddress(of: socket)
     }
 
     private func setPeer(

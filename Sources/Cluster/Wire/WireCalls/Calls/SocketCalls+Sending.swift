@@ -88,7 +88,7 @@ extension SocketCalls {
                 return true
             }
         }
-        guard let dialled = datagram.isAddressed ? datagram.address : try? socket.peerAddress(),
+        guard let dialled = datagram.isAddressed ? datagram.address : try intendedPeer(of: socket),
             let port = dialled.port,
             port != 0
         else { return false }

@@ -83,11 +83,14 @@ package final class DatagramGateways {
                 return dropped(payload, "\(source)", NodeName.name(of: node), error)
             }
             let receiver = book.destination(inner, .udp, from: nil)
-            try send(
-                Datagram(payload, to: receiver.address),
-                as: receiver.binding?.peer == actual ? actual : source,
-                to: node
-            )
+            var shown = source
+            if let binding = receiver.binding, let peer = binding.peer,
+                book.detours.dialled(by: binding.inode, connectedTo: peer) == source
+            {
+                // The wire has connected the socket elsewhere, and it receives only from there.
+                shown = peer
+            }
+            try send(Datagram(payload, to: receiver.address), as: shown, to: node)
         }
     }
 
@@ -99,8 +102,7 @@ package final class DatagramGateways {
             if (try? datagram.sendRaw(as: source)) != nil { return }
             let cure = error.isAddressInUse ? "bind \(source.host) instead of all addresses" : "use a port above 1023"
             book.remark(
-                "datagrams from \(source) reach nodes behind a NAT from another port, and connected sockets not at all; "
-                    + "let that server \(cure)",
+                "datagrams from \(source) reach nodes behind a NAT from another port; let that server \(cure)",
                 on: [node],
                 limitsFaults: false
             )

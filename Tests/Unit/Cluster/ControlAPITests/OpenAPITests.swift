@@ -40,9 +40,14 @@ import Testing
         mesh.hook = "ready"
         var node = NodeStatus(name: "node-1", number: 1, state: .ready, port: 4001, isPublic: true, directory: "/x")
         node.isSlowToStart = true
+        node.nat = .symmetric
+        node.gateway = "127.9.4.1"
+        node.region = .tokyo
+        node.uplinkBytesPerSecond = 100
         let daemon = ClusterStatus.Supervisor(pid: 1, version: "1", uptimeSeconds: 1)
         var status = ClusterStatus(name: "mesh", directory: "/x", supervisor: daemon, mesh: mesh, nodes: [node])
         (node.protocolID, status.sample, status.pipeTraffic) = ("n0", ["type": "read"], PipeTraffic())
+        status.lateness = Lateness()
         let progress = MeshProgress(ready: 1, nodes: 1, mesh: mesh)
         let event = ClusterEvent(
             cursor: 1,

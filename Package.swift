@@ -8,7 +8,7 @@ let executables: [Target] = [
     // `supervisor` depends on `node-worker` only so that running one builds both.
     .executable(
         "Sources/Supervisor",
-        on: ["Bench", "CExamples", "Check", "Daemon", "HuntRunner", "NodeWorker", "Simulate", "WireProcess"],
+        on: ["CExamples", "Check", "Daemon", "NodeWorker", "Simulate", "Spread", "WireProcess"],
         .unoptimised
     ),
     .executable("Sources/NodeWorker", on: ["BuiltInNode"]),
@@ -18,6 +18,7 @@ let executables: [Target] = [
 
 /// What a person does with a cluster.
 let tools: [Target] = [
+    .library("Tools/Spread", on: ["Bench", "HuntRunner"], .unoptimised),
     .library("Tools/Hunt/HuntRunner", on: ["Inspect", "Workload"], .unoptimised),
     .library("Tools/Hunt/Workload", on: ["HuntModel", "MaelstromLines", "Transport", "WireCalls"]),
     .library("Tools/Hunt/HuntModel", on: ["ControlAPI", "MaelstromModel"]),
@@ -74,7 +75,7 @@ let tests: [Target] =
     [
         "Supervisor",
         "Tools/Hunt/Workload", "Tools/Hunt/HuntModel", "Tools/Check", "Tools/Simulate", "Tools/Inspect",
-        "Tools/CommandKit",
+        "Tools/CommandKit", "Tools/Spread",
         "Cluster/Daemon", "Cluster/Wire/WireProcess", "Cluster/Wire/WireCalls", "Cluster/Wire/WireModel",
         "Cluster/Page/PageFiles", "Cluster/ClusterFiles", "Cluster/ClusterConfig", "Cluster/ControlAPI",
         "Cluster/Supervision", "Cluster/Maelstrom/MaelstromLines", "Cluster/Maelstrom/MaelstromModel",

@@ -1,11 +1,11 @@
 import Basics
-import Bench
 import Check
 import ClusterFiles
 import CommandKit
 import HuntRunner
 import Inspect
 import Simulate
+import Spread
 import Posix
 
 // The way of a command line: ArgumentParser finds the Verb in `Verb.all`, and Program calls it with an Invocation. A

@@ -2,6 +2,7 @@ import Basics
 import CommandKit
 import ControlAPI
 import Posix
+import Spread
 import Supervision
 
 extension Verb {
@@ -16,6 +17,8 @@ extension Verb {
             --formed and --converged are about the nodes that should run: those that are stopped or paused do not count. They
             fail at once if no wait can help: because a node has failed, or because your own program keeps its transactions
             elsewhere than in transactions.json. Programs that make no links count as formed once they are ready.
+
+            If hunt.yaml says how to read, --converged waits until the reads of all ready nodes show the same values.
             """,
         examples: [
             ("wait --formed --converged", "until all nodes are linked and hold the same transactions"),
@@ -36,16 +39,23 @@ enum Wait {
         "the state to wait for (ready)"
     )
 
+    /// The pause between two rounds of reads doubles within this range.
+    private static let readPauses = Duration.milliseconds(20)...Duration.milliseconds(500)
+    private static let maxLines = 10
+
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let condition = try WaitCondition(invocation)
         let client = try ControlClient(invocation)
-        let watch = try ClusterWatch(client, needsPools: condition.needsConverged)
         let deadline = invocation.deadlineForNodes()
         var progress = WaitProgress(
             since: MonotonicClock.now(),
             until: deadline,
             isWatched: invocation.console.isPrivate
         )
+        if condition.needsConverged, let cluster = try LiveCluster(ifDescribed: client, invocation) {
+            return try waitForReads(of: cluster, condition.withoutPools, &progress, invocation)
+        }
+        let watch = try ClusterWatch(client, needsPools: condition.needsConverged)
         let (isDone, status) = try watch.look(until: deadline, every: progress.interval) { status throws(Failure) in
             try condition.requireChance(in: status)
             if condition.holds(in: status) { return true }
@@ -58,7 +68,48 @@ enum Wait {
         if condition.needsMesh, status.progress.isLinkless {
             invocation.console.note(Shortfall(status).noLinks.message)
         }
+        if condition.needsConverged, !status.hasPools {
+            invocation.console.note("no values were compared; for that, say in hunt.yaml how to write and read")
+        }
         if invocation.wantsJSON { try invocation.console.print(status.json) }
+    }
+
+    /// Reads the nodes again and again, since no event tells when a program's data has changed.
+    private static func waitForReads(
+        of cluster: LiveCluster,
+        _ condition: WaitCondition,
+        _ progress: inout WaitProgress,
+        _ invocation: Invocation
+    ) throws(Failure) {
+        var advice = "Wait longer with: supervisor wait --converged --timeout 2m"
+        var pause = readPauses.lowerBound
+        var missing = ["some nodes have not answered a read"]
+        var status = try cluster.control.status()
+        while true {
+            try condition.requireChance(in: status)
+            guard let agreement = try cluster.agreement(in: status, until: progress.deadline) else { break }
+            missing = agreement.differences + (condition.holds(in: status) ? [] : condition.missing(in: status))
+            if let hint = agreement.advice { advice = hint }
+            if missing.isEmpty {
+                if !agreement.hasValues { invocation.console.note("the nodes agree, but no read shows a value") }
+                status.mesh.isConverged = true
+                if invocation.wantsJSON { try invocation.console.print(status.json) }
+                return
+            }
+            if let note = progress.note(on: missing, now: MonotonicClock.now()) { invocation.console.note(note) }
+            try cluster.pause(for: min(pause, max(.zero, progress.deadline - MonotonicClock.now())))
+            if MonotonicClock.now() >= progress.deadline { break }
+            pause = min(pause * 2, readPauses.upperBound)
+            status = try cluster.control.status()
+        }
+        if missing.count > maxLines { missing[maxLines...] = ["and \(missing.count - maxLines) more"] }
+        throw Failure(
+            .timedOut,
+            (["timed out: the mesh has not converged"] + missing).joined(separator: "\n  "),
+            advice: status.mesh.faults.isEmpty
+                ? advice
+                : "Clear the faults with: supervisor heal"
+        )
     }
 }
 
@@ -67,7 +118,7 @@ struct WaitProgress {
     private static let maxReasons = 3
 
     let interval: Duration
-    private let deadline: Instant
+    let deadline: Instant
     private var last: (time: Instant, note: String?)
 
     /// - Parameter isWatched: whether the notes go to a terminal. A log gets fewer.
@@ -91,8 +142,8 @@ struct WaitProgress {
 
 /// The condition that `wait` waits for.
 struct WaitCondition: Equatable, Sendable {
-    private let needsFormed: Bool
-    let needsConverged: Bool
+    private var needsFormed: Bool
+    private(set) var needsConverged: Bool
     private let state: NodeState
     /// The nodes that must have the state; nil for none.
     private let nodes: NodeSelection?
@@ -111,6 +162,14 @@ struct WaitCondition: Equatable, Sendable {
 
     var needsMesh: Bool { needsFormed || needsConverged }
 
+    /// The condition that remains for the status if reads decide on convergence.
+    var withoutPools: WaitCondition {
+        var condition = self
+        condition.needsConverged = false
+        condition.needsFormed = true
+        return condition
+    }
+
     func holds(in status: ClusterStatus) -> Bool {
         let shortfall = Shortfall(status)
         if needsFormed, !shortfall.isFormed { return false }
@@ -122,19 +181,14 @@ struct WaitCondition: Equatable, Sendable {
     func requireChance(in status: ClusterStatus) throws(Failure) {
         let shortfall = Shortfall(status)
         if needsMesh, let failure = shortfall.failedNodes { throw failure }
-        if needsConverged, let sample = status.sample {
-            throw Failure(
-                .failed,
-                "cannot tell whether the nodes have converged: they keep no transactions.json, and take requests such as \(sample.text())",
-                advice: "Ask each node with: supervisor send --node NODE REQUEST"
-            )
-        }
         // Unknown pools are an error only once a link exists. Before that, the programs may turn out to make no links.
         if needsConverged, status.mesh.isConverged == nil, status.mesh.links + status.mesh.linksCut > 0 {
-            throw shortfall.unknownPools
+            throw shortfall.unknownPools.advisingToDescribe
         }
         let isReached = needsConverged ? shortfall.isConverged : shortfall.isFormed
-        if needsMesh, shortfall.isLinkless, !isReached { throw shortfall.noLinks }
+        if needsMesh, shortfall.isLinkless, !isReached {
+            throw needsConverged ? shortfall.noLinks.advisingToDescribe : shortfall.noLinks
+        }
     }
 
     /// Returns at least one reason why the condition does not hold.

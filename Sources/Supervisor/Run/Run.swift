@@ -108,11 +108,6 @@ struct Run {
         }
     }
 
-    /// Starts and stops the daemon without a deadline or Ctrl-C, which would leave it running.
-    private var daemon: DaemonStart {
-        DaemonStart(mesh.layout, invocation.console, DaemonWaiter(mesh.layout, invocation.console, until: nil))
-    }
-
     private func perform(_ request: SpawnRequest) throws(Failure) -> GuardedCommand.Outcome {
         var request = request
         request.environment.merge(variables(try form())) { _, new in new }
@@ -134,7 +129,7 @@ struct Run {
     }
 
     private func form() throws(Failure) -> ClusterStatus {
-        _ = try daemon.start()
+        _ = try mesh.daemon(invocation.console).start()
         let client = try ControlClient(mesh.layout, DaemonWaiter(invocation, mesh.layout, interruption))
         let formation = try Formation(client, invocation.console)
         _ = try client.addNodes(AddNodes(.configured))
@@ -169,13 +164,5 @@ struct Run {
         return variables
     }
 
-    private func cleanUp() throws(Failure) {
-        // The command may have taken the cluster down, or killed its daemon.
-        if let running = try daemon.answeringDaemon() {
-            _ = try running.client.shutDown(keep: false)
-        } else if mesh.layout.hasRecord {
-            _ = try daemon.start(isForStopping: true).shutDown(keep: false)
-        }
-        try mesh.delete()
-    }
+    private func cleanUp() throws(Failure) { try mesh.stopAndDelete(invocation.console) }
 }

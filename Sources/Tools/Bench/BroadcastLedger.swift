@@ -13,7 +13,11 @@ package struct BroadcastLedger {
         var answer = Answer.none
         /// The number of nodes that have the transaction.
         var seenCount: UInt16 = 0
+        var isSampled = false
     }
+
+    /// For how many transactions every arrival is kept. The default run has no more.
+    static let maxSamples = 10_000
 
     /// The number of measured nodes.
     package let nodeCount: Int
@@ -32,6 +36,11 @@ package struct BroadcastLedger {
     /// Latencies from the due time to SUCCESS, and to arrival from the last node.
     package private(set) var successLatencies: [Duration] = []
     package private(set) var broadcastLatencies: [Duration] = []
+    /// The seconds to each arrival, for a sample of the transactions, by their numbers.
+    private var samples: [Int: [Double]] = [:]
+    /// Each transaction is in the sample with this chance, which halves whenever the sample is full.
+    private var sampleChance = 1.0
+    private var random = SeededGenerator(seed: 1)
     package private(set) var firstDue: Instant?
     package private(set) var lastComplete: Instant?
 
@@ -54,6 +63,27 @@ package struct BroadcastLedger {
         let words = (entries.count * nodeCount + 63) / 64
         while seen.count < words { seen.append(0) }
         firstDue = firstDue ?? due
+        if Double.random(in: 0..<1, using: &random) < sampleChance { sample(entries.count - 1) }
+    }
+
+    private mutating func sample(_ number: Int) {
+        entries[number].isSampled = true
+        samples[number] = []
+        guard samples.count > Self.maxSamples else { return }
+        sampleChance /= 2
+        for number in samples.keys.sorted() where Bool.random(using: &random) {
+            entries[number].isSampled = false
+            samples[number] = nil
+        }
+    }
+
+    /// The spread of the sampled transactions that are complete or lost.
+    package var curve: SpreadCurve {
+        let counted = samples.filter { number, _ in
+            let entry = entries[number]
+            return isOwed(entry) || entry.answer == .none && entry.seenCount == nodeCount
+        }
+        return SpreadCurve(counted.values.map { ($0, nodeCount) })
     }
 
     /// A source has answered its oldest unanswered transaction.
@@ -82,6 +112,7 @@ package struct BroadcastLedger {
             duplicateCount += 1
             return
         }
+        if entries[number].isSampled { samples[number]?.append((now - entries[number].due).seconds) }
         guard entries[number].seenCount == nodeCount else { return }
         broadcastLatencies.append(now - entries[number].due)
         lastComplete = now

@@ -14,6 +14,13 @@ package struct BroadcastLoad: Equatable, Sendable {
     package let size: Int
     /// The nodes that receive the transactions in turn; nil for all.
     package let sources: [String]?
+
+    package init(rate: Int?, seconds: Int, size: Int, sources: [String]?) {
+        self.rate = rate
+        self.seconds = seconds
+        self.size = size
+        self.sources = sources
+    }
 }
 
 /// Quantiles of latencies.

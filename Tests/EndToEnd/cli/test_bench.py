@@ -22,6 +22,9 @@ def test_every_transaction_is_seen_on_every_node_once(mesh: Cluster) -> None:
     assert report["sent"] == report["stored_on_all"] > 0
     assert (report["lost"], report["refused"], report["not_answered"]) == (0, 0, 0)
     assert report["messages_per_transaction"] >= 2
+    spread = report["spread"]
+    assert spread["all_seconds"] * 1000 == pytest.approx(report["all_nodes_milliseconds"]["p50"], abs=0.002)
+    assert spread["never_share"] == 0 and spread["bytes_per_byte"] > 1 and spread["resolution_seconds"] is None
     for latency in ("success_milliseconds", "all_nodes_milliseconds"):
         assert 0 < report[latency]["p50"] <= report[latency]["p99"] <= report[latency]["max"]
     assert all(len(mesh.pool(number)) == report["sent"] for number in (1, 2, 3))

@@ -69,14 +69,25 @@ def test_send_has_a_sample_for_each_workload(piped, workload):
     assert reply["type"].endswith("_ok")
 
 
+@pytest.mark.parametrize("workload", WORKLOADS)
+def test_a_value_is_followed_where_reads_can_show_it(piped, workload):
+    cluster = piped(workload)
+    cluster.do("up", 2)
+    if workload in ("echo", "unique-ids", "txn-rw-register"):
+        assert "cannot tell whether the nodes have converged" in cluster.run("wait", "--converged").stderr
+        return
+    assert "read from 2 of 2" in cluster.do("send", "--trace")
+    cluster.do("wait", "--converged")
+
+
 def test_what_does_not_fit_these_nodes_is_refused(piped):
     cluster = piped("lin-kv")
     cluster.do("up", 2)
     for arguments, sentence in [
         (["send", '{"amount": 5}'], "takes the body of a request with its type"),
         (["send", '{"type": "read", "key": 1}'], "has answered with an error"),
-        (["send", "--trace"], "--trace follows TRANSACTION"),
-        (["wait", "--converged"], "cannot tell whether the nodes have converged"),
+        (["send", "--trace", '{"type": "read", "key": 1}'], "--trace follows TRANSACTION"),
+        (["bench", "broadcast", "--churn", "50%/min"], "fixed at their start"),
         (["check"], "these speak Maelstrom's protocol"),
         (["export", "compose"], "cannot be exported"),
     ]:

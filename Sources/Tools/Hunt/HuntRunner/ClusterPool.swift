@@ -65,7 +65,7 @@ final class ClusterPool {
 
 extension Machine {
     /// The machine that this process runs on.
-    static var current: Machine? {
+    package static var current: Machine? {
         Machine { path in
             (try? File.read(path, limitInBytes: 1 << 20)).map { String(decoding: $0, as: UTF8.self) }
         }

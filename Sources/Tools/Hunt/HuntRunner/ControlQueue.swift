@@ -5,8 +5,8 @@ import EventLoop
 import Posix
 
 /// Sends requests to a daemon without blocking, so that one thread can drive several clusters.
-final class ControlQueue {
-    typealias Done = (Result<[UInt8], Failure>) -> Void
+package final class ControlQueue {
+    package typealias Done = (Result<[UInt8], Failure>) -> Void
 
     private final class Exchange: EventSource {
         let request: PendingRequest
@@ -40,7 +40,7 @@ final class ControlQueue {
     /// The latest request that has succeeded, whose connection is free for the next.
     private var answered: PendingRequest?
 
-    init(_ layout: Layout, _ waiter: DaemonWaiter, _ loop: EventLoop) {
+    package init(_ layout: Layout, _ waiter: DaemonWaiter, _ loop: EventLoop) {
         self.layout = layout
         self.waiter = waiter
         self.loop = loop
@@ -53,12 +53,12 @@ final class ControlQueue {
     }
 
     /// Sends a request whose answer may never come, and which holds up no other.
-    func sendAside(_ call: APICall, done: @escaping Done) {
+    package func sendAside(_ call: APICall, done: @escaping Done) {
         if let exchange = begin(call, done) { others.append(exchange) }
     }
 
     /// Forgets all requests. The one that the daemon is carrying out still comes before the next.
-    func cancel() {
+    package func cancel() {
         for exchange in others { loop.deregister(exchange) }
         (waiting, others) = ([], [])
         current?.done = nil

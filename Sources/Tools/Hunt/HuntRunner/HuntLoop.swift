@@ -5,26 +5,26 @@ import Posix
 import Transport
 
 /// The event loop that drives all clusters of a hunt, until Ctrl-C or `--timeout` ends it.
-final class HuntLoop {
+package final class HuntLoop {
     private final class Interruption: EventSource {
         var hasCome = false
 
         override func ready(_ readiness: Readiness) { hasCome = true }
     }
 
-    let transport: Transport
-    let signals: SignalWatch
+    package let transport: Transport
+    package let signals: SignalWatch
     private let interruption = Interruption()
     private let deadline: Instant
 
-    init(until deadline: Instant?) throws(Failure) {
+    package init(until deadline: Instant?) throws(Failure) {
         self.deadline = deadline ?? .distantFuture
         transport = Transport(loop: try reporting(EventLoop()))
         signals = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
         try reporting(transport.loop.register(signals.rawValue, source: interruption, interest: .readable))
     }
 
-    func turn() throws(Failure) {
+    package func turn() throws(Failure) {
         try reporting(transport.loop.turn(until: deadline))
         if interruption.hasCome { throw .interrupted }
         if transport.loop.now >= deadline { throw Failure(.timedOut, "timed out before the hunt had ended") }
@@ -39,7 +39,7 @@ final class HuntLoop {
     }
 
     /// Starts something that ends with a call of its argument, and turns until then.
-    func wait<Value>(for start: (@escaping (Value) -> Void) -> Void) throws(Failure) -> Value {
+    package func wait<Value>(for start: (@escaping (Value) -> Void) -> Void) throws(Failure) -> Value {
         var result: Value?
         start { result = $0 }
         while true {

@@ -67,10 +67,22 @@ package final class WorkloadClient {
 
     /// Takes over who is in the cluster, and reads the ids that the hook `init` has printed since the last call.
     package func follow(_ roster: Roster) throws(SystemCallError) {
-        members = roster.members
         // The newcomers of the previous life are gone, with their ids.
         if roster.newcomer == nil { nodes.removeAll { $0.number > roster.founders } }
-        for node in roster.present.filter({ $0 > nodes.count }).map(plan.cluster.node) {
+        try follow(members: roster.present)
+        members = roster.members
+    }
+
+    /// Forgets the id of a node whose number a newcomer has taken.
+    package func renew(_ number: Int) throws(SystemCallError) {
+        for index in nodes.indices where nodes[index].number == number { nodes[index] = plan.cluster.node(number) }
+        try follow(members: members)
+    }
+
+    /// Takes over the nodes that a cluster has, with their ids.
+    package func follow(members: [Int]) throws(SystemCallError) {
+        self.members = members
+        for node in Set(members).subtracting(nodes.map(\.number)).sorted().map(plan.cluster.node) {
             nodes.append(node)
             try loopback.reserve(node.listeningPorts)
             book.apply(.added(node: node.number, ports: node.listeningPorts))

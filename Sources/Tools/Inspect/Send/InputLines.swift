@@ -5,7 +5,7 @@ import Posix
 /// Reads text from a descriptor line by line, however it was saved.
 package struct InputLines: ~Copyable {
     /// Of a longer line only the start is kept, which is still longer than this.
-    static let maxLineBytes = 1 << 20
+    package static let maxLineBytes = 1 << 20
 
     private let input: FileDescriptor
     private var decoder = TextDecoder()

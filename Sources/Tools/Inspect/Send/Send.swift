@@ -14,39 +14,12 @@ import Posix
 //     TransactionSpread   finds the transaction's way in these messages
 //     SpreadReport        prints that way as a tree
 
-extension Verb {
-    package static let send = Verb(
-        name: "send",
-        summary: "submit transactions to the mesh",
-        operands: "[JSON]",
-        operandCount: 0...1,
-        options: [Send.node, Send.trace],
-        details: """
-            Prints the id of each transaction once a node has stored it, or once your own program has received it as a
-            TRANSACTION message. `-` reads transactions from standard input, one per line; it names the lines that are
-            refused, and sends the others. Without JSON it sends a valid sample. For nodes that speak Maelstrom's
-            protocol, JSON is the body of a request, and the command prints that of the reply.
-
-            --trace shows how one transaction spreads: which node has it after how long, and from whom. Times begin with the
-            first message that carries it. The command waits until every node that can be reached has the transaction, or
-            until --timeout (30s).
-            """,
-        examples: [
-            ("send", "a sample"),
-            ("send '{\"toAddress\":\"04ab\",\"amount\":5}' --node node-2", "your own, to node-2"),
-            ("send - < transactions.jsonl", "all lines of a file"),
-            ("send --trace", "a sample, and its way through the mesh"),
-        ],
-        run: Send.run
-    )
-}
-
-enum Send {
-    static let node = CommandOption("node", value: "NODE", "the node to submit to (any)")
-    static let trace = CommandOption("trace", "show how the transaction spreads")
+package enum Send {
+    package static let node = CommandOption("node", value: "NODE", "the node to submit to (any)")
+    package static let trace = CommandOption("trace", "show how the transaction spreads")
     static let duplicateNote = "already stored: the same content is the same transaction; change it to send a new one"
 
-    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+    package static func run(_ invocation: Invocation) throws(Failure) {
         let node = try invocation.arguments[node].map { text throws(Failure) in
             try NodeSelection.name(text, of: invocation.verb)
         }
@@ -62,7 +35,8 @@ enum Send {
                 throw Failure(
                     .failed,
                     "--trace follows TRANSACTION messages, and these nodes send none",
-                    advice: "Watch what they send with: supervisor messages --follow"
+                    advice: "Watch what they send with: supervisor messages --follow\n"
+                        + "Or follow a new value by reading the nodes, with: supervisor send --trace"
                 )
             }
             let transaction = if let text { Array(text.utf8) } else { try sample(client, node) }

@@ -69,7 +69,7 @@ struct TransactionSpread {
         if message.count > 1 { missed += message.count }
         guard let isCatchingUp = carries(message), let sent = Timestamp.microseconds(in: message.time) else { return }
         start = min(start, sent)
-        let arrived = sent + Int64((message.delaySeconds * 1e6).rounded())
+        let arrived = sent + Int64(((message.latencySeconds ?? message.delaySeconds) * 1e6).rounded())
         guard !message.isLost, message.to != origin, arrived < steps[message.to]?.arrived ?? .max else { return }
         steps[message.to] = Step(
             node: message.to,

@@ -62,4 +62,14 @@ import Testing
         ledger.seen(50, by: 0, at: at(2))
         #expect(ledger.completeCount == 49, "a number that was never sent is nobody's")
     }
+
+    @Test func aLongRunKeepsAnEvenSample() throws {
+        var ledger = BroadcastLedger(nodeCount: 1, sourceCount: 1)
+        for number in 0..<30_000 {
+            ledger.sent(to: 0, due: .origin)
+            ledger.seen(number, by: 0, at: Instant.origin + .milliseconds(number))
+        }
+        #expect(ledger.curve.valueCount <= BroadcastLedger.maxSamples)
+        #expect((14...16).contains(try #require(ledger.curve.seconds(toPercent: 100))))
+    }
 }

@@ -20,6 +20,11 @@ struct DescribedDialect: Dialect {
         return traits
     }
 
+    var valueTraits: ValueTraits {
+        let isCommand = if case .command = read?.form { true } else { false }
+        return ValueTraits(readsByCommand: isCommand, findsAnyValue: read?.rules.each != nil)
+    }
+
     func send(_ asked: NodeRequest, from client: WorkloadClient, for exchange: Exchange) {
         let (operation, key, node) = (asked.operation, asked.key, asked.node)
         guard var request = request(for: operation) else { return exchange.fail("hunt.yaml has no \(operation.name)") }

@@ -5,6 +5,7 @@ import HuntModel
 /// The way in which the clients of a hunt talk to nodes. ``HuntPlan`` chooses one, and no other code asks which it is.
 package protocol Dialect {
     var traits: DialectTraits { get }
+    var valueTraits: ValueTraits { get }
 
     /// Sends a request to a node, and finishes the exchange with its answer.
     func send(_ request: NodeRequest, from client: WorkloadClient, for exchange: Exchange)
@@ -20,7 +21,19 @@ package protocol Dialect {
     func qualified(_ breach: Breach, in history: History) -> Breach
 }
 
+/// What `send` and `bench` have to know of a dialect, beyond what a hunt does.
+package struct ValueTraits {
+    /// Whether each read starts a process.
+    package var readsByCommand = false
+    /// Whether a read may find other values than words such as `v12`.
+    package var findsAnyValue = false
+    /// How much larger a transaction is than the value in it; 0 if values are not sent as transactions.
+    package var envelopeBytes = 0
+}
+
 extension Dialect {
+    var valueTraits: ValueTraits { ValueTraits() }
+
     func operation(sentFor operation: ClientOperation, key: String) -> ClientOperation { operation }
     func qualified(_ breach: Breach, in history: History) -> Breach { breach }
 

@@ -23,6 +23,8 @@ final class GossipDialect: Dialect {
     /// The programs that have stored a transaction without answering.
     private var silent: Set<[String]> = []
 
+    var valueTraits: ValueTraits { ValueTraits(envelopeBytes: transaction("").utf8.count) }
+
     func send(_ request: NodeRequest, from client: WorkloadClient, for exchange: Exchange) {
         guard let value = request.operation.value else {
             return exchange.finish(read(at: request.node, in: client.layout))
@@ -64,13 +66,15 @@ final class GossipDialect: Dialect {
         )
     }
 
+    private func message(_ value: String) -> String { #"{"type":"TRANSACTION","data":\#(transaction(value))}"# }
+
     /// Returns a transaction with the five members of the teaching network.
-    private func message(_ value: String) -> String {
+    private func transaction(_ value: String) -> String {
         let receiver = Self.mark + value
         let hash = SHA256.hash(Array("null\(receiver)1\(timeStamp)".utf8))
         let data =
             #""amount":1,"fromAddress":null,"hash":"\#(hash)","timeStamp":\#(timeStamp),"toAddress":"\#(receiver)""#
-        return #"{"type":"TRANSACTION","data":{\#(data)}}"#
+        return "{\(data)}"
     }
 
     private func received(_ text: String, from node: NodeSettings, for exchange: Exchange) {

@@ -48,7 +48,7 @@ package struct HuntPlan {
     /// What the nodes call node-1; nil if they use that name.
     private(set) var nameInMessages: String?
     /// Has the lists to which the variables of a command may refer.
-    var cluster = ClusterPlan()
+    package var cluster = ClusterPlan()
 
     package var checkers: [any Checker] { [keep] + furtherCheckers }
     package var needsMessages: Bool { checkers.contains(where: \.needs.messages) }

@@ -1,78 +1,10 @@
 import Basics
+import Bench
 import CommandKit
 import ControlAPI
 import JSON
-import Posix
 
-extension Verb {
-    package static let bench = Verb(
-        name: "bench",
-        summary: "measure how fast transactions spread in the running mesh",
-        operands: "broadcast",
-        operandCount: 1...1,
-        options: [Bench.rate, Bench.seconds, Bench.size, Bench.from],
-        details: """
-            Submits transactions over WebSocket like a client, and joins the mesh as a peer to see each transaction arrive from
-            each node; this also works with your own program. Prints throughput, latency, messages per transaction, losses and
-            duplicates. Exits with code 1 if a transaction was lost. The transactions stay in the nodes' pools.
-            """,
-        examples: [
-            ("bench broadcast", "1,000 per second for 10 s, to all nodes in turn"),
-            ("bench broadcast --rate max --seconds 20 --from 1", "as fast as possible, to node-1"),
-        ],
-        run: Bench.run
-    )
-}
-
-enum Bench {
-    static let rate = CommandOption("rate", value: "COUNT", "transactions per second, or max (1000)")
-    static let seconds = CommandOption("seconds", value: "COUNT", "how long to submit transactions (10)")
-    static let size = CommandOption("size", value: "BYTES", "the size of each transaction (200)")
-    static let from = CommandOption(
-        "from",
-        value: "NODE",
-        choices: ["all"],
-        "submit to this node, or to all in turn (all)"
-    )
-
-    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
-        let subject = invocation.arguments.operands[0]
-        guard subject == "broadcast" else {
-            throw .usage("cannot measure \"\(subject)\"; expected broadcast", of: invocation.verb)
-        }
-        let load = try BroadcastLoad(invocation)
-        CurrentProcess.raiseDescriptorLimit()
-        let status = try ControlClient(invocation).status()
-        var line = LiveLine(invocation.console)
-        defer { line.clear() }
-        let bench = try BroadcastBench(load, status) { line.draw($0) }
-        let report = BroadcastReport(bench, copies: try bench.run())
-        line.clear()
-        try report.show(invocation)
-    }
-}
-
-extension BroadcastLoad {
-    fileprivate init(_ invocation: Invocation) throws(Failure) {
-        let (arguments, verb) = (invocation.arguments, invocation.verb)
-        let isUnlimited = arguments[Bench.rate] == "max"
-        let rate = isUnlimited ? nil : try arguments.number(Bench.rate, in: 1...1_000_000, of: verb) ?? 1_000
-        let seconds = try arguments.number(Bench.seconds, in: 1...3_600, of: verb) ?? 10
-        if let rate, rate * seconds > Self.maxTransactions {
-            let most = Self.maxTransactions
-            throw .usage("--rate times --seconds is \(rate * seconds) transactions; the limit is \(most)", of: verb)
-        }
-        let sources = try NodeSelection([arguments[Bench.from] ?? "all"], of: verb)
-        self.init(
-            rate: rate,
-            seconds: seconds,
-            size: try arguments.number(Bench.size, in: BenchTransactions.smallest...65_536, of: verb) ?? 200,
-            sources: sources.typedNames
-        )
-    }
-}
-
-/// The results of `bench broadcast`.
+/// The results of `bench broadcast` for nodes that it has joined as a peer.
 struct BroadcastReport {
     private let load: BroadcastLoad
     private let sources: [String]
@@ -108,23 +40,39 @@ struct BroadcastReport {
         copies.map { Double(max(0, $0)) / Double(max(1, ledger.sentCount)) }
     }
 
-    /// Prints the report; throws if a transaction was lost.
-    func show(_ invocation: Invocation) throws(Failure) {
-        if invocation.wantsJSON {
-            try invocation.console.print(json)
-        } else {
-            try invocation.console.print(lines(invocation.console.style).joined(separator: "\n"))
-        }
-        if let firstError { invocation.console.note("refused: \(firstError)") }
-        let unwatched = nodes.filter { !watched.contains($0) }
-        if !unwatched.isEmpty {
-            invocation.console.note(
-                "not measured, because they sent the bench nothing: \(ReadableText.list(unwatched))"
+    func result(_ style: Style) -> SpreadResult {
+        let values = ledger.completeCount + ledger.lostCount
+        let missed = ledger.lostCount == 0 ? 0 : ledger.missing.reduce(0, +)
+        var result = SpreadResult(
+            curve: ledger.curve,
+            nodes: watched.count,
+            values: values,
+            valueBytes: load.size,
+            pairs: (values * watched.count, missed),
+            timeout: BroadcastBench.timeout,
+            deliveries: watched.count == nodes.count ? values * (watched.count - 1) - missed : nil
+        )
+        result.head = lines(style)
+        result.document = json
+        result.failure = failure
+        if result.curve.valueCount < values {
+            result.notes.append(
+                "The times to reach the nodes are those of a sample of \(Self.grouped(result.curve.valueCount)) values."
             )
         }
-        guard ledger.lostCount > 0 else { return }
+        return result
+    }
+
+    var notes: [String] {
+        let unwatched = nodes.filter { !watched.contains($0) }
+        let unmeasured = "not measured, because they sent the bench nothing: \(ReadableText.list(unwatched))"
+        return (firstError.map { ["refused: \($0)"] } ?? []) + (unwatched.isEmpty ? [] : [unmeasured])
+    }
+
+    private var failure: Failure? {
+        guard ledger.lostCount > 0 else { return nil }
         let behind = zip(watched, ledger.missing).filter { $0.1 > 0 }.map { "\($0.0) lacks \($0.1)" }
-        throw Failure(
+        return Failure(
             .failed,
             "lost \(ReadableText.count(ledger.lostCount, "transaction")): \(ReadableText.list(behind))",
             advice: "Check whether they still arrive with: supervisor wait --converged"

@@ -1,0 +1,260 @@
+import Basics
+import ClusterConfig
+import CommandKit
+import ControlAPI
+import HuntModel
+import Inspect
+import JSON
+import Posix
+import Workload
+
+extension Verb {
+    package static let send = Verb(
+        name: "send",
+        summary: "submit transactions to the mesh",
+        operands: "[JSON]",
+        operandCount: 0...1,
+        options: [Send.node, Send.trace],
+        details: """
+            Prints the id of each transaction once a node has stored it, or once your own program has received it as a
+            TRANSACTION message. `-` reads transactions from standard input, one per line; it names the lines that are
+            refused, and sends the others. Without JSON it sends a valid sample. For nodes that speak Maelstrom's
+            protocol, JSON is the body of a request, and the command prints that of the reply.
+
+            --trace shows how one transaction spreads: which node has it after how long, and from whom. Times begin with the
+            first message that carries it. The command waits until every node that can be reached has the transaction, or
+            until --timeout (30s).
+
+            If hunt.yaml says how to write and read, the command writes its argument as {value}, or invents one such as
+            v1234567. --trace then reads each node until it shows the value.
+            """,
+        examples: [
+            ("send", "a sample"),
+            ("send '{\"toAddress\":\"04ab\",\"amount\":5}' --node node-2", "your own, to node-2"),
+            ("send - < transactions.jsonl", "all lines of a file"),
+            ("send --trace", "a sample, and its way through the mesh"),
+        ],
+        run: SendValue.run
+    )
+}
+
+/// `send` for nodes that hunt.yaml describes.
+struct SendValue {
+    /// The numbers of invented values. They lie above those of a hunt's stories, and fit into any integer of 32 bits.
+    static let numbers = 1_000_000...8_999_999
+    /// How often the page hears of new sightings.
+    private static let reportInterval: Duration = .milliseconds(50)
+
+    private let invocation: Invocation
+    private let status: ClusterStatus
+    private let poller: ValuePoller
+    private let writers: [Int]
+    private var cluster: LiveCluster { poller.cluster }
+    private var plan: HuntPlan { cluster.plan }
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let text = invocation.arguments.operands.first
+        let isTraced = invocation.arguments.has(Send.trace)
+        guard let (plan, status) = try description(for: text, isTraced: isTraced, invocation) else {
+            return try sendTransactions(invocation)
+        }
+        let cluster = try LiveCluster(plan, status, in: invocation.layout(), invocation)
+        let send = try SendValue(cluster, status, invocation)
+        if text == "-" { return try send.sendLines() }
+        let value = text ?? "v\(Int.random(in: numbers))"
+        try isTraced ? send.trace(value) : send.send(value)
+    }
+
+    /// Returns nil if the daemon submits what the user has typed: a transaction, or a request in Maelstrom's protocol.
+    private static func description(for text: String?, isTraced: Bool, _ invocation: Invocation) throws(Failure) -> (
+        HuntPlan, ClusterStatus
+    )? {
+        let layout = try invocation.layout()
+        let tracesSample = isTraced && text == nil
+        guard try HuntPlan.exists(in: layout) || tracesSample, !(isTraced && text == "-") else { return nil }
+        let status = try ControlClient(invocation).status()
+        let mayBeTransaction = text == "-" || text?.first { !$0.isWhitespace } == "{"
+        if status.takesTransactions ? status.hasPools && mayBeTransaction : !tracesSample { return nil }
+        return try HuntPlan.describing(status, in: layout).map { ($0, status) }
+    }
+
+    private static func sendTransactions(_ invocation: Invocation) throws(Failure) {
+        do {
+            try Send.run(invocation)
+        } catch {
+            // The status only chooses the advice. Without a daemon, the first error says more.
+            guard [.failed, .usage].contains(error.exitCode), (try? HuntPlan.exists(in: invocation.layout())) == false,
+                (try? ControlClient(invocation).status())?.takesSubmissions == false
+            else { throw error }
+            throw error.advisingToDescribe
+        }
+    }
+
+    private init(_ cluster: LiveCluster, _ status: ClusterStatus, _ invocation: Invocation) throws(Failure) {
+        self.invocation = invocation
+        self.status = status
+        let named = try invocation.arguments[Send.node].map { text throws(Failure) in
+            [try NodeSelection.name(text, of: invocation.verb)]
+        }
+        writers = try status.writers(named)
+        // The command's own deadline ends the reads.
+        poller = ValuePoller(cluster, timeout: .seconds(APICall.maxSeconds))
+        if !cluster.plan.keep.needs.writes.storesValues, !invocation.arguments.operands.isEmpty {
+            throw .usage(
+                "with `keep: \(cluster.plan.keep.name)`, a write takes no value; leave it out",
+                of: invocation.verb
+            )
+        }
+    }
+
+    // MARK: Writing
+
+    /// Writes a value, and prints it. If the nodes count or make ids, it prints their answer instead.
+    private func write(_ text: String) throws(Failure) -> (value: ValueLedger.Value, id: String) {
+        let (call, value) = try poller.write(
+            text,
+            key: ClientRequest.key(1),
+            trying: writers,
+            until: invocation.deadline
+        )
+        guard let value else { throw poller.failure(ofWrite: call) }
+        let id = plan.keep.needs.writes.storesValues ? text : call.answer.values.first ?? call.answer.text
+        if !invocation.wantsJSON { try invocation.console.print(ReadableText.harmless(id)) }
+        return (value, id)
+    }
+
+    /// Returns why reads cannot find a value; nil if they may.
+    private func obstacle(toFinding text: String) -> String? {
+        let isUsual = text.count > 1 && text.hasPrefix("v") && text.dropFirst().allSatisfy { $0.isASCII && $0.isNumber }
+        if isUsual || plan.dialect.valueTraits.findsAnyValue { return nil }
+        return "reads find only values such as v12; to follow or compare others, add `each` to read in hunt.yaml"
+    }
+
+    private func send(_ text: String) throws(Failure) {
+        let (value, id) = try write(text)
+        if invocation.wantsJSON { try invocation.console.print(["ids": .strings([id])] as JSONValue) }
+        if let obstacle = obstacle(toFinding: text) { return invocation.console.note(obstacle) }
+        let wave = wave(of: value)
+        guard plan.showsWrites, try report(wave) else { return }
+        // A page is watching. The caller must not wait for the wave, which a partition may hold up.
+        try reporting(CurrentProcess.continueInBackground(exitingWith: 0))
+        // An event loop hears only the signals of the process that has made it.
+        let own = try LiveCluster(plan, status, in: cluster.control.layout, invocation, since: cluster.origin)
+        let end = max(invocation.deadlineForNodes(), MonotonicClock.now() + plan.settle)
+        try SendValue(own, status, invocation).follow(value, wave, until: end, onlyWhileWatched: true)
+    }
+
+    private func sendLines() throws(Failure) {
+        var input = InputLines(of: try reporting(.standardInput()))
+        var ids: [String] = []
+        var failures = 0
+        for number in 1... {
+            let signals = cluster.loop.signals.rawValue
+            let sources = [input.rawValue, signals]
+            if !input.hasLine, try reporting(Readable.which(of: sources, until: .distantFuture)).contains(signals) {
+                throw .interrupted
+            }
+            guard let line = try input.nextLine() else { break }
+            let text = String(decoding: line, as: UTF8.self)
+            if text.allSatisfy(\.isWhitespace) { continue }
+            do throws(Failure) {
+                guard line.count <= InputLines.maxLineBytes else {
+                    throw Failure(.failed, "the line is longer than \(InputLines.maxLineBytes) bytes")
+                }
+                ids.append(try write(text).id)
+            } catch let error where error.exitCode == .failed {
+                failures += 1
+                invocation.console.report(Failure(.failed, "line \(number): \(error.message)"))
+            }
+        }
+        if invocation.wantsJSON { try invocation.console.print(["ids": .strings(ids)] as JSONValue) }
+        if let obstacle = ids.lazy.compactMap(obstacle).first { invocation.console.note(obstacle) }
+        if failures == 0 { return }
+        let all = ReadableText.count(failures + ids.count, "write")
+        throw Failure(ids.isEmpty ? .failed : .someOnly, "\(failures) of \(all) failed")
+    }
+
+    // MARK: Following
+
+    private func wave(of value: ValueLedger.Value) -> Wave {
+        let sent = Int(Timestamp.now().milliseconds) - Int((cluster.now - value.write.lowerBound) / .milliseconds(1))
+        return Wave(
+            of: value.count.map(String.init) ?? value.text,
+            from: NodeName.name(of: value.origin),
+            sentMilliseconds: sent
+        )
+    }
+
+    /// Returns whether a page or a recording waits for more.
+    private func report(_ wave: Wave) throws(Failure) -> Bool {
+        do {
+            let answer = try cluster.control.request(APICall(.reportWave, body: wave.json.bytes()))
+            return try ControlClient.read(FieldReader(parsing: answer).bool("watched"))
+        } catch let error where error == .oldDaemon {
+            // The page of such a daemon could not draw the wave.
+            return false
+        }
+    }
+
+    private func follow(_ value: ValueLedger.Value, _ wave: Wave, until end: Instant, onlyWhileWatched: Bool)
+        throws(Failure)
+    {
+        poller.follow(value, at: status.readyNumbers)
+        var wave = wave
+        var reported = 0
+        while !poller.ledger.open.isEmpty {
+            try poller.poll(for: Self.reportInterval)
+            if MonotonicClock.now() >= end { return }
+            wave.seen = poller.ledger.values[0].arrivals.dropFirst(reported).map {
+                Wave.Sighting(at: NodeName.name(of: $0.node), afterSeconds: $0.time.upperBound.seconds)
+            }
+            reported += wave.seen.count
+            if try !report(wave), onlyWhileWatched { return }
+        }
+    }
+
+    private func trace(_ text: String) throws(Failure) {
+        try plan.requireReads(toTell: "how a value spreads")
+        if let obstacle = obstacle(toFinding: text) { throw .usage(obstacle, of: invocation.verb) }
+        let (written, id) = try write(text)
+        let wave = wave(of: written)
+        _ = try report(wave)
+        try follow(written, wave, until: invocation.deadlineForNodes(), onlyWhileWatched: false)
+        let value = poller.ledger.values[0]
+        let lacking = value.awaited.keys.sorted()
+        try show(value, id: id, lacking: lacking.map(NodeName.name))
+        guard let first = lacking.first else { return }
+        let evidence = poller.lastReads[first].map { "\n" + cluster.evidence($0) } ?? ""
+        throw Failure(
+            .timedOut,
+            "timed out: no read has shown the value on \(ReadableText.few(lacking.map(NodeName.name)))\(evidence)",
+            advice: status.mesh.faults.isEmpty
+                ? "Wait for it with: supervisor wait --converged" : "Clear the faults with: supervisor heal"
+        )
+    }
+
+    private func show(_ value: ValueLedger.Value, id: String, lacking: [String]) throws(Failure) {
+        let origin = NodeName.name(of: value.origin)
+        if invocation.wantsJSON {
+            let seen = value.arrivals.map { node, time -> JSONValue in
+                [
+                    "node": .string(NodeName.name(of: node)), "after_seconds": .seconds(time.upperBound),
+                    "lacked_seconds": .seconds(time.lowerBound),
+                ]
+            }
+            let document: JSONValue = [
+                "ids": .strings([id]), "origin": .string(origin), "seen": .array(seen), "lacking": .strings(lacking),
+            ]
+            return try invocation.console.print(document)
+        }
+        var table = Table([("NODE", .left), ("LACKED IT AT", .right), ("HAD IT AT", .right)])
+        for (node, time) in value.arrivals {
+            let lacked = time.lowerBound > .zero ? ReadableText.span(time.lowerBound) : "-"
+            table.append([NodeName.name(of: node), lacked, ReadableText.span(time.upperBound)].map { Table.Cell($0) })
+        }
+        let nodes = ReadableText.count(status.readyNumbers.count, "ready node")
+        let summary =
+            "written to \(origin), and read from \(value.arrivals.count) of \(nodes); reads do not show who passed it on"
+        try invocation.console.print((table.lines(invocation.console.style) + [summary]).joined(separator: "\n"))
+    }
+}

@@ -1,0 +1,95 @@
+import Bench
+import HuntModel
+import Testing
+
+@testable import Spread
+
+private func read(
+    _ values: [String],
+    at node: Int = 2,
+    _ seconds: ClosedRange<Int> = 0...0,
+    _ outcome: Outcome = .acknowledged
+) -> Call {
+    let time = Duration.seconds(seconds.lowerBound)...Duration.seconds(seconds.upperBound)
+    return Call(.read, key: "k1", node: "node-\(node)", time: time, NodeAnswer(outcome, "busy", values: values))
+}
+
+struct ValueLedgerTests {
+    private var ledger = ValueLedger(timeout: .seconds(30), minPause: .seconds(1), keepsValues: nil)
+    private let place = ValueLedger.Place(node: 2, key: "k1")
+
+    private mutating func write(_ text: String, count: Int? = nil) {
+        ledger.written(
+            .init(text: text, key: "k1", count: count, origin: 2, write: .seconds(10) ... .seconds(11)),
+            for: [2]
+        )
+    }
+
+    @Test mutating func anArrivalLiesBetweenTwoAnsweredReads() {
+        write("v1")
+        #expect(ledger.saw(read(["v11"], 12...13), at: place) == .seconds(1))
+        #expect(ledger.saw(read([], 14...15, .unknown), at: place) != nil)
+        #expect(ledger.saw(read(["v1"], 16...17), at: place) == nil)
+        #expect(ledger.values[0].arrivals.map(\.time) == [.seconds(2) ... .seconds(7)])
+        #expect(ledger.open.isEmpty)
+    }
+
+    @Test mutating func onlyAReadThatBeganAfterTheTimeoutMisses() {
+        write("v1")
+        #expect(ledger.saw(read([], 39...50), at: place) == .seconds(2))
+        #expect(ledger.saw(read([], 52...53), at: place) == nil)
+        #expect(ledger.values[0].misses.count == 1)
+    }
+
+    @Test mutating func aNodeThatLeavesDoesNotCount() {
+        write("v1")
+        ledger.left(2)
+        _ = ledger.saw(read([], 52...53), at: place)
+        #expect(ledger.open.isEmpty && ledger.values[0].misses.isEmpty && ledger.departures == 1)
+    }
+
+    @Test mutating func aCounterHasAWriteFromItsCountOn() {
+        write("v1", count: 5)
+        #expect(ledger.saw(read(["4"], 12...13), at: place) != nil)
+        #expect(ledger.saw(read(["6"], 14...15), at: place) == nil)
+    }
+
+    @Test(arguments: [["v2"], ["v1", "v2"]]) mutating func theSecondWriteShowsWhetherValuesStay(shown: [String]) {
+        write("v1")
+        _ = ledger.saw(read(["v1"], 12...13), at: place)
+        write("v2")
+        #expect(ledger.keepsValues == nil)
+        _ = ledger.saw(read(shown, 14...15), at: place)
+        #expect(ledger.keepsValues == (shown.count == 2))
+    }
+}
+
+struct SpreadFiguresTests {
+    @Test func theCurveIsThatOfTheMedianValue() {
+        let curve = SpreadCurve([([3, 1, 2], 3), ([10, 20, 30], 3), ([4, 5], 3), ([], 0)])
+        #expect(curve.points.map(\.seconds) == [4, 5, 30] && curve.points.map(\.percent) == [33, 66, 100])
+        #expect(curve.seconds(toPercent: 50, quantile: 1) == 20)
+        #expect(curve.seconds(toPercent: 90, quantile: 1) == nil)
+        #expect(SpreadCurve([]).points.isEmpty)
+    }
+
+    @Test func readsAreComparedAsThePromiseSays() {
+        func differences(_ other: Call, _ writes: CheckerNeeds.Writes = .add, isOrdered: Bool = false) -> [String] {
+            Agreement([read(["v1", "v2"], at: 1), other], writes, isOrdered: isOrdered).differences
+        }
+        #expect(differences(read(["v2", "v1"])).isEmpty)
+        #expect(
+            differences(read(["v2", "v1"]), isOrdered: true) == ["node-2 has the values in another order than node-1"]
+        )
+        #expect(differences(read(["v2", "v3"])) == ["node-1 lacks v3", "node-2 lacks v1"])
+        #expect(differences(read([]), .replace) == ["node-2 has nothing, but node-1 has v1 v2"])
+        #expect(differences(read([], 0...0, .unknown)) == ["a read of node-2 fails: busy"])
+    }
+
+    @Test func churnIsAShareInATime() {
+        #expect(["50%/min", "50 % / m", "3000%/h", "5%/s"].map(BenchOptions.sharePerMinute) == [0.5, 0.5, 0.5, 3])
+        #expect(
+            ["50%", "5/min", "-1%/min", "nan%/s", "101%/s", "%/", ""].compactMap(BenchOptions.sharePerMinute).isEmpty
+        )
+    }
+}

@@ -127,6 +127,15 @@ def test_a_private_node_gets_only_what_it_has_asked_for(cluster, kind):
     assert "lost: node-3 is private" in hosts.do("messages")
 
 
+def test_a_client_with_the_former_port_of_a_private_node_gets_its_answers(cluster, server):
+    one, private = Hosts(cluster, 2, LINKLESS + "overrides: {node-2: {public: false}}\n")
+    private(f"brief = socket.socket(type=socket.SOCK_DGRAM); brief.sendto(b'hello', {one.address}); brief.close()")
+    [[_, host, port]] = one.take()
+    client = server(host=host, port=port)
+    one(f"udp().sendto(b'answer', {host, port})")
+    assert client.recv(99) == b"answer"
+
+
 def test_status_says_that_only_the_wire_enforces_privacy(cluster):
     hosts = Hosts(cluster, 2, f"wire: off\n{LINKLESS}overrides: {{node-2: {{public: false}}}}")
     assert "can still reach node-2" in " ".join(hosts.do("status").split())

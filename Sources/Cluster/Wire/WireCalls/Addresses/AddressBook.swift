@@ -127,9 +127,10 @@ package final class AddressBook {
     }
 
     /// Returns whether the kernel has given the port of a node's closed socket to another program, whose traffic a NAT
-    /// would then drop. Asking the kernel is slow, so this spares clusters without a NAT, and the nodes' own addresses.
+    /// or a firewall would then drop. Asking the kernel is slow, so this asks only where one of them can be involved.
     private func isReplaced(_ binding: Binding, at address: SocketAddress) -> Bool {
-        guard loopback.gateways != nil, binding.origin == .sending || binding.origin == .kernel,
+        guard loopback.gateways != nil || isGuarded(binding.node),
+            binding.origin == .sending || binding.origin == .kernel,
             loopback.node(at: address) == nil, let inode = try? TCPSocket.inode(serving: address, binding.transport)
         else { return false }
         return inode != binding.inode

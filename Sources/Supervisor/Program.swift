@@ -99,7 +99,7 @@ extension Verb {
         ("Run a cluster", [.up, .add, .status, .down, .remove, .wait, .initialise, .config]),
         ("Watch it", [.ui, .top, .logs, .events, .messages, .record, .lesson]),
         ("Work with nodes", [.send, .exec, .attach, .start, .stop, .restart, .restore]),
-        ("Break it", [.kill, .pause, .resume, .partition, .link, .heal]),
+        ("Break it", [.kill, .pause, .resume, .partition, .link, .rebind, .heal]),
         ("Test and measure", [.runCommand, .checkNode, .hunt, .maelstrom, .bench, .simulate]),
         ("Other verbs", [.export, .completions, .help, .version]),
     ]
@@ -116,7 +116,7 @@ extension Verb {
 
     /// Whether the verb deletes, replaces or stops something in the user's cluster.
     fileprivate var destroys: Bool {
-        [Verb.down, .remove, .stop, .restart, .kill, .pause, .restore, .partition, .link, .heal].contains {
+        [Verb.down, .remove, .stop, .restart, .kill, .pause, .restore, .partition, .link, .rebind, .heal].contains {
             $0.name == name
         }
     }

@@ -15,7 +15,8 @@ struct NodeSet: Sendable {
     /// `node-1 to node-3`, and what is special about them.
     var description: String {
         let numbers = nodes.count == 1 ? nodes[0].name : "\(nodes[0].name) to \(nodes[nodes.count - 1].name)"
-        return numbers + (nodes[0].isPublic ? "" : ", private: no other node can connect")
+        if nodes[0].isPublic { return numbers }
+        return numbers + (nodes[0].isBuiltIn ? ", private: no other node can connect" : ", private")
     }
 
     /// The name of each node's pod.

@@ -5,7 +5,7 @@ import Supervision
 extension NodeExporter {
     /// Returns a sentence for everything in cluster.yaml and the template that the export leaves to the user.
     func omissions() throws(TemplateError) -> [String] {
-        try programs() + privilegedPorts() + files() + hooks() + keys()
+        try programs() + privilegedPorts() + files() + hooks() + keys() + network()
     }
 
     private func programs() -> [String] {
@@ -63,6 +63,28 @@ extension NodeExporter {
             let filled = name == .ready ? try self.command(command, of: 1, isInside: false) : []
             let text = filled.isEmpty ? "" : ", in node-1: \(filled.map(ReadableText.forShell).joined(separator: " "))"
             notes.append("hooks.\(name.rawValue): run its command yourself \(time)\(text)")
+        }
+        return notes
+    }
+
+    /// Names the settings that only the wire carries out.
+    private func network() -> [String] {
+        let nodes = (1...plan.nodes).map(plan.node)
+        let settings: [(key: String, isSet: (NetworkPlace) -> Bool)] = [
+            ("regions", { $0.region != nil }), ("uplink", { $0.uplinkBytesPerSecond != nil }),
+            ("jitter", { $0.jitter > .zero }), ("nat", { $0.nat != nil }),
+            ("nat_timeout", { $0.natTimeout != NetworkPlace().natTimeout }),
+        ]
+        let keys = settings.filter { nodes.map(\.place).contains(where: $0.isSet) }.map(\.key)
+        let unguarded = nodes.filter { !$0.isPublic && !$0.program.isBuiltIn }.map(\.name)
+        var notes: [String] = []
+        if !keys.isEmpty {
+            notes.append("\(ReadableText.list(keys)): not exported, because the nodes use the real network")
+        }
+        if !unguarded.isEmpty {
+            notes.append(
+                "public: the firewall of \(ReadableText.few(unguarded)) is not exported; the program only gets PUBLIC=false"
+            )
         }
         return notes
     }

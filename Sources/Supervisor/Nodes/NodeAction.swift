@@ -5,7 +5,7 @@ import CommandKit
 import ControlAPI
 import JSON
 
-/// The common part of `start`, `stop`, `restart`, `kill`, `pause` and `resume`: requests the operation for each node, then
+/// The common part of `start`, `stop`, `restart`, `kill`, `pause` and their like: requests the operation for each node, then
 /// waits until the status shows its effect.
 struct NodeAction: Sendable {
     enum Outcome {
@@ -30,7 +30,12 @@ struct NodeAction: Sendable {
     @Sendable func run(_ invocation: Invocation) throws(Failure) {
         let selection = try NodeSelection(invocation)
         let client = try ControlClient(invocation)
-        let names = try selection.names(in: client)
+        var names = try selection.names(in: client)
+        if operation == .rebind, case .all = selection {
+            // If no node has a NAT, the daemon's refusal for the first one says what to write.
+            let behindNAT = try client.status().nodes.filter { $0.nat != nil }.map(\.name)
+            names = behindNAT.isEmpty ? Array(names.prefix(1)) : behindNAT
+        }
         try perform(on: names, client, invocation.console, until: invocation.deadlineForNodes()).show(invocation)
     }
 

@@ -57,6 +57,16 @@ extension Verb {
         examples: [("resume node-2", "resume node-2"), ("resume all", "resume all paused nodes")]
     )
 
+    static let rebind = forNodes(
+        NodeAction(operation: .rebind, participle: "rebound") { _, _ in .done },
+        "make the NATs of nodes forget their mappings",
+        details: """
+            As when a phone changes networks, the node's connections are reset, and it sends from new ports. Its gateway
+            keeps its address. The node needs a `nat` in cluster.yaml; `all` means all that have one.
+            """,
+        examples: [("rebind node-2", "see whether the others find node-2 again")]
+    )
+
     private static func forNodes(
         _ action: NodeAction,
         _ summary: String,

@@ -86,6 +86,11 @@ enum Check {
             )
         }
         invocation.noteUnused(by: plan, in: layout)
+        if plan.hasNetwork {
+            invocation.console.note(
+                "`check` leaves out regions, uplinks, jitter and NAT; `supervisor hunt` tests with them"
+            )
+        }
         if let advice = OriginalNode.advice(in: layout) {
             throw Failure(.configuration, "there is no program in node-1 that is recognised", advice: advice)
         }

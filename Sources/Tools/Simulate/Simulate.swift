@@ -41,6 +41,10 @@ enum Simulate {
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let options = try SimulateOptions(invocation)
         let file = try recordFile(options, invocation)
+        // A simulation needs no cluster.yaml, so a missing or wrong one is no error.
+        if (try? invocation.layout().loadPlan())?.hasNetwork == true {
+            invocation.console.note("`simulate` leaves out the regions, uplinks, jitter and NAT of cluster.yaml")
+        }
         let start = MonotonicClock.now()
         if options.seedCount == 1 {
             var progress = SimulationProgress(invocation.console, nodes: options.settings.natives)

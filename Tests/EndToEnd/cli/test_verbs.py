@@ -19,7 +19,7 @@ from eventually import eventually
 from transactions import transaction
 
 VERBS = (
-    "init config check run hunt up ui lesson add remove down status top start stop restart kill pause resume restore exec attach logs events messages record send wait partition heal link bench simulate export completions version help"
+    "init config check run hunt up ui lesson add remove down status top start stop restart kill pause resume restore exec attach logs events messages record send wait partition heal link rebind bench simulate export completions version help"
 ).split()
 DONE, NO_CLUSTER, WRONG_CONFIGURATION, TIME_RAN_OUT, SOME_ONLY = 0, 3, 4, 5, 6
 

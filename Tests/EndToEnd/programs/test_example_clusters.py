@@ -29,7 +29,7 @@ BETWEEN_NAMED_PORTS = 1000
 EXAMPLES = {
     "etcd": "etcd", "nats": "nats-server", "redis-cluster": "redis-server", "serf": "serf",
     "node-js": "node", "python": "python3", "go": "go", "backup": "python3", "swim": "python3", "glomers": "python3",
-    "ipfs": "ipfs", "bittorrent": "/usr/bin/python3", "dht": "dhtnode",
+    "ipfs": "ipfs", "bittorrent": "/usr/bin/python3", "dht": "dhtnode", "punch": "python3",
 }  # fmt: skip
 #: Datagrams with the old tags of each member of `swim` arrive after those with the new ones.
 LATE_DATAGRAMS = """nodes 3

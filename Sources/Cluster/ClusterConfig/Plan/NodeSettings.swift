@@ -93,7 +93,7 @@ package struct NodeSettings: Equatable, Sendable {
     /// `localhost`, or the node's own address with separate hosts.
     package var host = NodeSettings.sharedHost
     package var port: Int
-    /// `ws://localhost:4003`, or `http://localhost:4003` without WebSocket. A private node does not listen there.
+    /// `ws://localhost:4003`, or `http://localhost:4003` without WebSocket. Other nodes may be unable to dial it.
     package var address: String
     package var place: NetworkPlace
     package var usesWebSocket: Bool
@@ -119,8 +119,8 @@ package struct NodeSettings: Equatable, Sendable {
         }
     }
 
-    /// All ports on which the node may listen. A private node uses only its named ports.
-    package var listeningPorts: [Int] { (isPublic ? [port] : []) + namedPorts.map(\.port) }
+    /// All ports on which the node may listen. Only the built-in node is known not to listen when it is private.
+    package var listeningPorts: [Int] { (isPublic || !program.isBuiltIn ? [port] : []) + namedPorts.map(\.port) }
 }
 
 extension ClusterPlan {

@@ -137,7 +137,7 @@ final class Cluster {
         let settings = node.settings
         names[node.name] = node.name
         if settings.isPublic, let address = try? WebSocketURL(settings.address) { names[address.place] = node.name }
-        let reach: NodeReach = !settings.isPublic ? .dialsOnly : settings.usesWebSocket ? .webSocket : .http
+        let reach: NodeReach = !settings.place.canBeDialled ? .dialsOnly : settings.usesWebSocket ? .webSocket : .http
         formation.nodeAdded(node.name, reach: reach, isNative: observer == nil)
         interception.added(node)
     }

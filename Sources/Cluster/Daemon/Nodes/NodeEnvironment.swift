@@ -38,7 +38,9 @@ struct NodeEnvironment {
         }
         for port in settings.namedPorts { variables[port.variable] = String(port.port) }
         // The built-in node would tell its peers to dial `localhost`.
-        if plan.hosts == .separate, settings.program.isBuiltIn { variables["ADVERTISE"] = settings.address }
+        if plan.hosts == .separate, settings.program.isBuiltIn {
+            variables["ADVERTISE"] = settings.place.nat == nil ? settings.address : "none"
+        }
         variables.merge(additions.dotEnv) { _, own in own }
         variables.merge(settings.environment) { _, own in own }
         variables["NODE_ID"] = settings.ownID ?? settings.name

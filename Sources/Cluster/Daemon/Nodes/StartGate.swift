@@ -65,7 +65,7 @@ final class StartGate {
         }
         guard node.driver.startCondition == .knownPeer else { return false }
         let seeds = cluster.setup.plan.mesh.knownPeers.compactMap { number in
-            cluster.nodes.first { $0.number == number && $0.settings.isPublic }
+            cluster.nodes.first { $0.number == number && $0.settings.place.canBeDialled }
         }
         if seeds.contains(where: { $0 !== node && $0.lifecycle.state == .ready }) { return false }
         let coming = seeds.prefix { $0 !== node }.filter(isComing)

@@ -44,6 +44,8 @@ final class ObservedNode: NodeDriver {
     private var isListenerFinal = false
     /// Whether the kernel's table has shown that the process has its port for UDP; only without an address book.
     private var hasFoundDatagramPort = false
+    /// Whether the process is private and has not served its port yet. It may obey `PUBLIC=false`, and never listen.
+    private var mayOnlyDial = false
     /// Whether the probe has settled for the UDP port.
     private var servesOnlyDatagrams = false
     /// Why the process, which still runs, has not got its port.
@@ -77,6 +79,7 @@ final class ObservedNode: NodeDriver {
         }
         harm = ProbeHarm()
         probe = makeProbe(of: process.pid)
+        mayOnlyDial = !node.settings.isPublic && probe is PortProbe
         if probe == nil { node.readinessChanged(true) }
     }
 
@@ -105,7 +108,7 @@ final class ObservedNode: NodeDriver {
     // MARK: Questions
 
     var complaint: String? { probe?.complaint }
-    var isHealthChecked: Bool { probe != nil }
+    var isHealthChecked: Bool { probe != nil && !mayOnlyDial }
     /// A thread that the probe has crashed may have closed the listener, so that no connection can wait.
     var owesAnswer: Bool {
         probe?.isKeptWaiting == true || harm.explainsHang && harm.error != nil && node.lifecycle.state == .unready
@@ -125,7 +128,12 @@ final class ObservedNode: NodeDriver {
 
     // MARK: Requests
 
-    var intake: Intake { node.settings.isPublic ? .receives : .never }
+    var intake: Intake { node.settings.isPublic || mayListen ? .receives : .never }
+
+    /// Whether the program listens on its port; true if the kernel cannot tell.
+    private var mayListen: Bool {
+        (try? node.addresses(of: node.settings.port).contains { try AcceptQueue.count(at: $0) != nil }) ?? true
+    }
 
     func submit(_ submission: Submission, answer: @escaping Answer) throws(APIError) {
         try client.submit(submission.transactionMessage) { [weak self] result in
@@ -153,7 +161,7 @@ final class ObservedNode: NodeDriver {
                 report: report
             )
         }
-        guard let health = plan.lifecycle.health, node.settings.isPublic else { return nil }
+        guard let health = plan.lifecycle.health else { return nil }
         let isIdle = { [waitsForIdle = node.cluster.options.probeWaitsForIdle] in
             !waitsForIdle || ProcessTree.isIdle(under: pid)
                 || ProcessTree.threads(under: pid).contains(where: \.isAccepting)
@@ -212,12 +220,23 @@ final class ObservedNode: NodeDriver {
         if isServing {
             (wrongListener, isListenerFinal, refusal) = (nil, false, nil)
             harm.served()
+            mayOnlyDial = false
+        } else if mayOnlyDial {
+            if node.lifecycle.state != .ready, hasLoaded { node.readinessChanged(true) }
+            return
         }
         switch (isServing, node.lifecycle.state == .ready) {
         case (true, true): if !isStuckBehindDatagramPort { node.heartbeat() }
         case (false, false): lookForWrongListener()
         case (true, false), (false, true): node.readinessChanged(isServing)
         }
+    }
+
+    /// Whether a program that wanted its port would probably have opened it by now.
+    private var hasLoaded: Bool {
+        guard let pid = node.process?.pid, let health = node.cluster.setup.plan.lifecycle.health else { return false }
+        return node.lifecycle.uptime(at: node.loop.now) ?? .zero >= min(Self.loadingTime, health.startup / 4)
+            || ProcessTree.isIdle(under: pid)
     }
 
     /// A UDP port stays open while its program is stopped, or while datagrams pile up behind a deadlock.

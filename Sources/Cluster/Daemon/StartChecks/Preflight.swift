@@ -81,6 +81,7 @@ struct Preflight {
         if let clash = all.lazy.compactMap({ setup.plan.portClash(of: $0, among: all) }).first {
             throw APIError(.configuration, "\(layout.configFile): \(clash)")
         }
+        if !new.isEmpty { try checkReach(of: all) }
         let numbersToStart = Set(selection.existing + selection.new)
         let selected = all.filter { numbersToStart.contains($0.number) }
         let programs = try WorkerProgram.find(filled(selected, among: all), in: setup.template)
@@ -89,6 +90,30 @@ struct Preflight {
         let idle = known.filter { selection.existing.contains($0.number) && !running.contains($0.number) }
         try ports.check(idle.map(setup.settings), new: new)
         return Outcome(selection: selection, files: files, clones: clones, kept: kept, programs: programs)
+    }
+
+    /// Refuses nodes that should link, if none of them can be dialled.
+    private func checkReach(of nodes: [NodeSettings]) throws(APIError) {
+        let plan = setup.plan
+        guard nodes.count > 1, plan.mesh.links != .none, plan.carrier.hasConnections,
+            !nodes.contains(where: \.place.canBeDialled)
+        else { return }
+        let configured = nodes.first { !plan.node($0.number).place.canBeDialled }
+        let remedy = configured.map { node in
+            let keys = [
+                plan.node(node.number).isPublic ? nil : "`public: false`",
+                node.place.nat.map { "`nat: \($0.rawValue)`" },
+            ]
+            return
+                "delete \(ReadableText.list(keys.compactMap(\.self))) from overrides.\(node.name) in \(layout.configFile)"
+        }
+        throw APIError(
+            .configuration,
+            "no node could dial another, because each is private or behind a NAT; "
+                + (remedy ?? "first add a node without --private")
+                + (plan.runsOwnPrograms
+                    ? ". If the nodes meet at a server outside the cluster, write: mesh: {links: none}" : "")
+        )
     }
 
     /// Returns the kept folders that `up` may reuse. `add` always creates empty nodes, so it reuses none.

@@ -13,7 +13,7 @@ struct WorkerSettings {
     var port: UInt16
     /// Where to listen; empty for a private node.
     var listen: [SocketAddress]
-    /// The address that others dial; nil for a private node.
+    /// The address that others dial; nil for a private node, and for one that listens only for clients.
     var address: NodeAddress?
     var knownPeers: [NodeAddress]
     /// Whether the node uses WebSocket. If false, it uses HTTP in both directions.
@@ -189,7 +189,12 @@ struct SettingValues {
         return result
     }
 
-    func ownAddress(port: UInt16, usesWebSocket: Bool) throws(WorkerFailure) -> NodeAddress {
+    /// Returns nil for `ADVERTISE=none`, which suits a node behind a NAT: its peers would dial any address in vain.
+    func ownAddress(port: UInt16, usesWebSocket: Bool) throws(WorkerFailure) -> NodeAddress? {
+        if self["ADVERTISE"] == "none" {
+            if usesWebSocket { return nil }
+            throw .settings("ADVERTISE is none and WEBSOCKET is false; a node without an address needs WebSocket")
+        }
         let address: NodeAddress
         do {
             address = try NodeAddress(self["ADVERTISE"] ?? "\(usesWebSocket ? "ws" : "http")://localhost:\(port)")

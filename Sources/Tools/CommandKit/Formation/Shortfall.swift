@@ -174,9 +174,10 @@ package struct Shortfall {
         }
     }
 
-    /// A private node must dial the other one, which it does only over WebSocket.
+    /// A node that cannot be dialled must dial the other one, which it does only over WebSocket.
     private static func canBeLinked(_ one: NodeStatus, _ other: NodeStatus) -> Bool {
-        one.isPublic && other.isPublic || one.isPublic && one.speaksWebSocket || other.isPublic && other.speaksWebSocket
+        one.canBeDialled && other.canBeDialled || one.canBeDialled && one.speaksWebSocket
+            || other.canBeDialled && other.speaksWebSocket
     }
 
     private var poolDifferences: [String] {

@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ControlAPI
 import Supervision
 
@@ -54,7 +55,7 @@ package struct StatusTable {
         let names = showsNamedPorts ? nodes.first?.ports.sorted { $0.value < $1.value }.map(\.key) ?? [] : []
         var table = Table(
             [("NODE", .left), ("ID", .left), ("STATE", .left), ("PID", .right), ("HOST", .left), ("PORT", .right)]
-                + names.map { ($0.uppercased(), .right) } + [
+                + names.map { ($0.uppercased(), .right) } + Self.networkColumns + [
                     ("LISTENS", .left), ("PEERS", .right), ("TRANSACTIONS", .right), ("RESTARTS", .right),
                     ("UPTIME", .right), ("MEMORY", .right), ("REMARKS", .left),
                 ]
@@ -63,8 +64,9 @@ package struct StatusTable {
         let showsSockets = showsNamedPorts || nodes.contains(where: \.hasUndeclaredSockets)
         let ids = ShortIDs(status.nodes.compactMap(\.id))
         for node in nodes { table.append(row(of: node, ids, ports: names, showsSockets: showsSockets)) }
-        let dispensable = ["MEMORY", "UPTIME", "PID", "PORT", "TRANSACTIONS"] + (showsNamedPorts ? [] : ["LISTENS"])
-        return table.lines(style, width: width, dispensable: dispensable)
+        let dispensable =
+            ["MEMORY", "UPTIME", "PID", "PORT", "UPLINK", "TRANSACTIONS"] + (showsNamedPorts ? [] : ["LISTENS"])
+        return table.lines(style, width: width, dispensable: dispensable + ["GATEWAY", "REGION"])
     }
 
     private func row(of node: NodeStatus, _ ids: ShortIDs, ports: [String], showsSockets: Bool) -> [Table.Cell] {
@@ -75,7 +77,7 @@ package struct StatusTable {
             Table.Cell(node.pid.map(String.init) ?? "-"),
             Table.Cell(node.host == "localhost" ? "" : node.host),
             Table.Cell(String(node.port)),
-        ] + ports.map { Table.Cell(node.ports[$0].map(String.init) ?? "-") } + [
+        ] + ports.map { Table.Cell(node.ports[$0].map(String.init) ?? "-") } + Self.networkCells(of: node) + [
             Table.Cell(showsSockets ? node.socketsText(isComplete: showsNamedPorts) : ""),
             Table.Cell(node.peers.map { String($0.count) } ?? "-"),
             Table.Cell(status.transactionsText(of: node)),
@@ -84,6 +86,16 @@ package struct StatusTable {
             Table.Cell(node.memoryBytes.map(ReadableText.byteCount) ?? "-"),
             Table.Cell(ReadableText.harmless(Self.remarks(on: node).joined(separator: ", "))),
         ]
+    }
+
+    /// The columns about a node's place in the network. Each is left out unless a node has that setting.
+    package static var networkColumns: [(String, Table.Alignment)] {
+        [("REGION", .left), ("UPLINK", .right), ("NAT", .left), ("GATEWAY", .left)]
+    }
+
+    package static func networkCells(of node: NodeStatus) -> [Table.Cell] {
+        [node.region?.rawValue, node.uplinkBytesPerSecond.map(RateFormat.text), node.nat?.rawValue, node.gateway]
+            .map { Table.Cell($0 ?? "") }
     }
 
     package static func remarks(on node: NodeStatus) -> [String] {

@@ -184,6 +184,7 @@ package struct Coverage: Sendable {
     package func lines(_ profile: Profile) -> [String] {
         let untouchedTypes = untouchedTypes(profile)
         let suggestsPower = profile.wantedKinds == Fault.Kind.usual && profile.obstacles[.disk] == nil
+        let suggestsRebind = profile.wantedKinds == Fault.Kind.usual && !profile.nodesBehindNAT.isEmpty
         let leader =
             leaderChanges == 0 ? "the leader never changed" : "the leader changed \(ReadableText.times(leaderChanges))"
         let shaken = [
@@ -206,6 +207,7 @@ package struct Coverage: Sendable {
             suggestsPower
                 ? "not tried: power cuts, which lose what was not synchronised; add them with --faults usual,power"
                 : nil,
+            suggestsRebind ? "not tried: NATs that forget their mappings; add them with --faults usual,rebind" : nil,
         ].compactMap(\.self)
     }
 

@@ -30,6 +30,9 @@ package struct Profile: Sendable {
     package var life: Duration?
     /// Whether the hook `removed` tells the others that a node leaves.
     package var announcesLeaves = false
+    package var nodesBehindNAT: [Int] = []
+    /// The longest time that the network of cluster.yaml adds to a message and its answer.
+    package var roundTrip = Duration.zero
     package var oldVersion: OldVersion?
     package var strategies = Set(Strategy.allCases)
     /// The time that the nodes get to agree. It grows if they turn out to be slow, unless the user has chosen it.
@@ -119,7 +122,9 @@ package struct Profile: Sendable {
 
     static func tempo(within time: Duration) -> Milliseconds { tempos.last { .milliseconds($0) <= time } ?? tempos[0] }
 
-    package var waits: Waits { Waits(settle: settle, start: max(startTime, slowFailover ?? .zero)) }
+    package var waits: Waits {
+        Waits(settle: settle, start: max(startTime, slowFailover ?? .zero), roundTrip: roundTrip)
+    }
     package var shortWaits: Waits { waits.shortened(tempo: tempo, longestLull: longestLull) }
     /// Whether a start or an election takes so long that only a few lives in a row fit into the time for shrinking.
     package var isSlow: Bool { max(startTime, slowFailover ?? .zero) >= Self.slowStart }
@@ -155,7 +160,15 @@ package struct Profile: Sendable {
         }.sorted()
     }
 
+    /// Returns why a fault of a written story cannot happen; nil if it may.
+    package func obstacle(to fault: Fault) -> String? {
+        guard fault.kind.needs.contains(.nat) else { return obstacles[fault.kind] }
+        guard case .node(let node) = fault.roles.first, node <= nodes else { return reason(against: fault.kind) }
+        return nodesBehindNAT.contains(node) ? nil : "\(nodeName(node)) has no `nat` in cluster.yaml"
+    }
+
     private func reason(against kind: Fault.Kind) -> String? {
-        kind.needsDatagrams && !traffic.hasSingleMessages ? "the nodes have sent no datagrams" : obstacles[kind]
+        if kind.needs.contains(.nat), nodesBehindNAT.isEmpty { return "no node has a `nat` in cluster.yaml" }
+        return kind.needsDatagrams && !traffic.hasSingleMessages ? "the nodes have sent no datagrams" : obstacles[kind]
     }
 }

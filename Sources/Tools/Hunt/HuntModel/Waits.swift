@@ -16,6 +16,8 @@ package struct Waits: Equatable, Sendable {
     package static let surveyTime: Duration = .seconds(1)
     /// The least time for a new cluster's first election. Consul, for example, can take more than 10 s.
     private static let minFirstElection: Duration = .seconds(30)
+    /// How many round trips a program gets for dialling again, shaking hands and catching up.
+    private static let recoveryRoundTrips = 10
 
     /// The waits of `maelstrom test`. Maelstrom reads once after 10 s, so answers that still change get no more time.
     package static var maelstrom: Waits {
@@ -24,7 +26,9 @@ package struct Waits: Equatable, Sendable {
         return waits
     }
 
-    /// The `settle` of hunt.yaml.
+    /// The time that each wait gets in addition, because the network is slow even without faults.
+    package let allowance: Duration
+    /// The `settle` of hunt.yaml, plus the ``allowance``.
     package let settle: Duration
     /// How long nodes may fail to serve clients.
     package let recovery: Duration
@@ -33,11 +37,14 @@ package struct Waits: Equatable, Sendable {
     /// The time after healing at which any breach stands; nil if the other rules decide.
     private var end: Duration?
 
-    /// - Parameter start: how long the program is known to take for starting, or for choosing a leader.
-    package init(settle: Duration, start: Duration = .zero) {
-        self.settle = settle
-        quiet = settle
-        recovery = max(Self.minRecovery, settle, start * 3)
+    /// - Parameters:
+    ///   - start: how long the program is known to take for starting, or for choosing a leader.
+    ///   - roundTrip: see ``Profile/roundTrip``.
+    package init(settle: Duration, start: Duration = .zero, roundTrip: Duration = .zero) {
+        allowance = roundTrip * Self.recoveryRoundTrips
+        self.settle = settle + allowance
+        quiet = self.settle
+        recovery = max(Self.minRecovery, settle, start * 3) + allowance
     }
 
     /// Returns the waits with a quiet time that the program has never needed so far. They are good enough to choose
@@ -48,7 +55,7 @@ package struct Waits: Equatable, Sendable {
     ///   - longestLull: the longest ``Settling/longestLull`` of the lives that kept the promise.
     package func shortened(tempo: Milliseconds, longestLull: Duration) -> Waits {
         var waits = self
-        waits.quiet = min(settle, max(.milliseconds(300 + tempo), longestLull * 1.5))
+        waits.quiet = min(settle, max(.milliseconds(300 + tempo) + allowance / 2, longestLull * 1.5))
         return waits
     }
 
@@ -82,7 +89,7 @@ package struct Waits: Equatable, Sendable {
     ///   - age: the time since the write was acknowledged.
     ///   - delay: the time from the first acknowledged write to this one. So each write gets more time than the last.
     package func isFirstWriteLost(age: Duration, delay: Duration) -> Bool {
-        age > max(Self.minFirstWriteTime, delay * 2)
+        age > max(Self.minFirstWriteTime + allowance / 2, delay * 2)
     }
 
     /// Returns whether a breach has lasted long enough to accuse the program.

@@ -46,7 +46,7 @@ extension Hunt {
             let obstacles = hunter.profile.obstacles
             for fault in story.faults {
                 guard
-                    let reason = obstacles[fault.kind] ?? fault.trigger.flatMap({ _ in obstacles[.hold] })
+                    let reason = hunter.profile.obstacle(to: fault) ?? fault.trigger.flatMap({ _ in obstacles[.hold] })
                 else { continue }
                 throw Failure(
                     .configuration,

@@ -98,7 +98,7 @@ final class HuntedCluster {
         client.countsRepeats = !profile.habits.contains(.repeatsValues)
         client.missingKeyAnswer = profile.missingKeyAnswer
         isResting = false
-        let formation = profile.formsLinks ? Self.formationTime : .zero
+        let formation = profile.formsLinks ? Self.formationTime + profile.waits.allowance : .zero
         let preparation = Preparation(for: story)
         client.syncObserver = nil
         if preparation.tracksWrites {
@@ -227,7 +227,12 @@ final class HuntedCluster {
         // All nodes run one program, so one breach of Maelstrom's protocol stands for the others.
         let mistakes = status.nodes.filter { $0.protocolID != nil && $0.state == .ready }
             .compactMap { node in node.reason.map { "\(node.name) \($0)" } }
-        return Array(mistakes.prefix(1)) + status.unreached + status.caveats + client.remarks + notesOnPower.sorted()
+        // The remark has no figures, so that the hunt prints it only once.
+        let lateness =
+            status.lateness?.complaint == nil
+            ? [] : ["this machine did not keep up with the network, so messages came late"]
+        return Array(mistakes.prefix(1)) + lateness + status.unreached + status.caveats + client.remarks
+            + notesOnPower.sorted()
     }
 
     /// Returns why this machine or configuration does not allow a kind of fault; nil if it does.
@@ -235,7 +240,7 @@ final class HuntedCluster {
         for need in kind.needs {
             if let obstacle = try obstacle(to: need) { return obstacle }
         }
-        if kind == .leave, nodes.count(where: { !mesh.node($0).isPublic }) > 1 {
+        if kind == .leave, nodes.count(where: { !mesh.node($0).place.canBeDialled }) > 1 {
             return "only private nodes might remain, which cannot reach each other"
         }
         return kind.obstacle(among: nodes.count)
@@ -253,7 +258,7 @@ final class HuntedCluster {
         case .changingMembers:
             return mesh.plan.carrier.hasConnections ? mesh.obstacle : "Maelstrom's nodes are fixed at their start"
         // The profile, the kind and the setup check these without a daemon.
-        case .datagrams, .nodes, .oldVersion: return nil
+        case .datagrams, .nat, .nodes, .oldVersion: return nil
         }
     }
 

@@ -49,6 +49,9 @@ final class Hunter {
         let plan = setup.plan
         let cluster = try pool.cluster(besides: [])
         cluster.mesh.warnings.forEach(line.note)
+        if case let allowance = profile.waits.allowance, allowance > .zero {
+            line.note("the network of cluster.yaml adds \(ReadableText.span(allowance)) to `settle`")
+        }
         let surveyed = Result { () throws(Failure) in try Survey(of: cluster, profile, loop) }
         if case .failure(let failure) = surveyed { try checkForRefusedWrite(in: cluster, after: failure.message) }
         let survey = try surveyed.get()

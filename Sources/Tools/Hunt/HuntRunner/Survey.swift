@@ -88,7 +88,7 @@ struct Survey {
         while true {
             let waited = MonotonicClock.now() - began
             let reads = try loop.wait { cluster.client.readEverywhere([key], since: start, done: $0) }
-            if isDone(reads) || waited > time { return reads }
+            if isDone(reads) || waited > time + findings.profile.waits.allowance { return reads }
             try loop.wait { done in _ = cluster.loop.schedule(after: Waits.pause(afterWaiting: waited)) { done(()) } }
         }
     }

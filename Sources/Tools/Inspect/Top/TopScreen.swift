@@ -120,15 +120,17 @@ struct TopScreen {
     }
 
     private func tableLines(_ style: Style) -> [String] {
-        var table = Table([
-            ("NODE", .left), (heading("STATE", .state), .left), (heading("PEERS", .peers), .right),
+        let first: [(String, Table.Alignment)] = [("NODE", .left), (heading("STATE", .state), .left)]
+        let figures: [(String, Table.Alignment)] = [
+            (heading("PEERS", .peers), .right),
             ("TRANSACTIONS", .right),
             (heading("IN/s", .messages), .right), (heading("OUT/s", .messages), .right),
             (heading("RECEIVED", .bytes), .right), (heading("SENT", .bytes), .right),
             (heading("CPU", .processor), .right), (heading("MEMORY", .memory), .right),
             (heading("RESTARTS", .restarts), .right), ("UPTIME", .right),
             (Activity.historyName, .right),
-        ])
+        ]
+        var table = Table(first + StatusTable.networkColumns + figures)
         let peak = state.activity.peak
         for node in nodes { table.append(row(of: node, peak: peak)) }
         return table.lines(
@@ -143,9 +145,10 @@ struct TopScreen {
     private var dispensable: [String] {
         let bytes = ["RECEIVED", "SENT"]
         let early = state.status.hasPools ? bytes : []
-        return [Activity.historyName, "UPTIME"] + early + ["MEMORY", "CPU"] + bytes + [
-            "RESTARTS", "OUT/s", "IN/s", "PEERS",
-        ]
+        return [Activity.historyName, "UPTIME", "GATEWAY", "UPLINK"] + early + ["MEMORY", "CPU", "NAT", "REGION"]
+            + bytes + [
+                "RESTARTS", "OUT/s", "IN/s", "PEERS",
+            ]
     }
 
     /// Marks the column that the nodes are sorted by.
@@ -156,10 +159,12 @@ struct TopScreen {
     private func row(of node: NodeStatus, peak: Double) -> [Table.Cell] {
         let messages = state.activity.messages(of: node.name)
         let share = state.activity.processorShare(of: node.name)
-        return [
+        let first = [
             Table.Cell(node.name, .strong),
             // Wide enough for most states, so that a change moves no column.
             Table.Cell(node.state.rawValue.leftAligned(in: 8), node.state.tone),
+        ]
+        return first + StatusTable.networkCells(of: node) + [
             Table.Cell(node.peers.map { String($0.count) } ?? "-"),
             Table.Cell(state.status.transactionsText(of: node)),
             Self.rate(messages?.received),

@@ -103,6 +103,7 @@ import Testing
         (["PORT": "1", "BIND": "0.0.0.0", "ADVERTISE": "ws://a:1"], "set MESH_SECRET_FILE"),
         (["PORT": "1", "MESH_SECRET_FILE": "/missing"], "MESH_SECRET_FILE: open /missing"),
         (["PORT": "1", "ADVERTISE": "wss://x"], "ADVERTISE"), (["PORT": "1", "DURABILITY": "none"], "DURABILITY"),
+        (["PORT": "1", "ADVERTISE": "none", "WEBSOCKET": "false"], "WEBSOCKET"),
         (["PORT": "1", "PUBLIC": "false", "WEBSOCKET": "false"], "WEBSOCKET"),
         (["PORT": "1", "WEBSOCKET": "0", "ADVERTISE": "ws://x"], "ADVERTISE"),
         (["PORT": "1", "LOG_LEVEL": "loud"], "LOG_LEVEL"), (["PORT": "1", "KNOWN_PEERS": "x"], "KNOWN_PEERS"),

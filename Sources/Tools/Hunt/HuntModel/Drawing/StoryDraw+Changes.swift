@@ -53,7 +53,7 @@ extension StoryDraw {
     mutating func involveNewcomer(in faults: inout [Fault]) {
         guard let join = faults.first(where: { $0.kind == .join }) else { return }
         for (index, fault) in faults.enumerated()
-        where fault.at > join.at && !fault.roles.isEmpty && fault.race == nil && fault.kind != .wipe
+        where fault.at > join.at && !fault.roles.isEmpty && fault.race == nil && ![.wipe, .rebind].contains(fault.kind)
             && pick([true, false])
         {
             faults[index].roles[0] = .newcomer

@@ -30,6 +30,8 @@ extension StoryDraw {
             if pick([true, false]) { fault.trigger?.timeout = 2 * span }
             cast = [.sender, .receiver].shuffled(using: &random)
         }
+        if kind.needs.contains(.nat) { cast = [.node(pick(profile.nodesBehindNAT))] }
+        if kind.isInstant { fault.length = 1 }
         let maxNodes = kind.targets == .group ? max(1, profile.nodes / 2) : profile.nodes
         fault.roles = Array(cast.prefix(pick(kind.targets.counts(among: maxNodes))))
         // Half of these faults hit all nodes, because a surviving node usually restores the data that the others lose.

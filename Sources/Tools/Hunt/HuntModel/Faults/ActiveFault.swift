@@ -97,7 +97,7 @@ extension ActiveFault {
         (message == nil || kind.needsTrigger ? "" : "while \(subject) is on its way, ") + kind.beginning(self)
     }
 
-    var ending: String { kind.ending(self) }
+    var ending: String? { kind.ending?(self) }
 
     /// The name of the first node.
     var node: String { nodeName(nodes[0]) }

@@ -12,7 +12,7 @@ extension Fault {
     package struct Kind: CaseIterable, Sendable {
         package static let allCases: [Kind] = [
             .kill, .pause, .cut, .silence, .oneway, .tear, .hold, .delay, .packetLoss, .messageLoss, .disk, .clock,
-            .duplicate, .reorder, .power, .race, .restart, .join, .leave, .wipe, .upgrade, .downgrade,
+            .duplicate, .reorder, .power, .race, .restart, .join, .leave, .wipe, .upgrade, .downgrade, .rebind,
         ]
 
         /// The word in stories, `--faults` and hunt.yaml.
@@ -27,9 +27,9 @@ extension Fault {
         /// Returns how often the fault is drawn, relative to the others. Most have the weight 1.
         let weight: @Sendable (Profile) -> Int
         let effect: Effect
-        /// The two sentences that tell the fault in a story.
+        /// The two sentences that tell the fault in a story. A fault that is over at once has no ending.
         let beginning: @Sendable (ActiveFault) -> String
-        let ending: @Sendable (ActiveFault) -> String
+        let ending: (@Sendable (ActiveFault) -> String)?
     }
 
     /// Something that a cluster or its machine has to offer before a fault is possible.
@@ -40,6 +40,8 @@ extension Fault {
         case datagrams
         case nodes(ClosedRange<Int>)
         case clocks
+        /// A NAT in front of the node.
+        case nat
         case interceptedSyncs
         /// A record of the writes to files that are not yet synchronised.
         case trackedWrites
@@ -135,6 +137,7 @@ extension Fault.Kind: Hashable, CustomStringConvertible {
 extension Fault.Kind {
     package var needsDatagrams: Bool { needs.contains(.datagrams) }
     package var losesWrites: Bool { needs.contains(.trackedWrites) }
+    var isInstant: Bool { ending == nil }
     var needsTrigger: Bool { targets == .message }
 
     var nodeEffect: Fault.NodeEffect? { if case .nodes(let effect) = effect { effect } else { nil } }

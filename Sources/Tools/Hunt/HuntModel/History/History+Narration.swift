@@ -31,7 +31,7 @@ extension History {
                         && $0.time.contains(end) && $0.time.upperBound > end
                 }
         }
-        sentences += ends.map { ($0.time.upperBound, $0.ending) }
+        sentences += ends.compactMap { fault in fault.ending.map { (fault.time.upperBound, $0) } }
         var told: Set<[String]> = []
         sentences += crashes.filter { told.insert([$0.node, $0.reason]).inserted }.map {
             ($0.at, "\($0.node) crashes: \($0.reason)")
@@ -176,7 +176,7 @@ extension Call {
 extension History.PastFault {
     private static let maxToldLosses = 4
 
-    fileprivate var ending: String {
+    fileprivate var ending: String? {
         kind.changesMembers && (isStuck || !hadEffect)
             ? "\(active.node) does not finish its \(kind.name)" : active.ending
     }

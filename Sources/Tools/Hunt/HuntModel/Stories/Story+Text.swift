@@ -146,7 +146,7 @@ extension Fault {
         if let form = kind.amount, form.option == nil || amount != 0 {
             words += [form.option ?? "by", "\(amount)\(form.unit.rawValue)"]
         }
-        words += [kind.changesMembers ? "over" : "for", "\(length)ms"]
+        if !kind.isInstant || length > 1 { words += [kind.changesMembers ? "over" : "for", "\(length)ms"] }
         guard let trigger else { return words + (race?.words ?? []) }
         return words + ["on", "\(trigger.nth)", trigger.type ?? "*"] + (trigger.from.map { ["from", $0.word] } ?? [])
             + (trigger.timeout.map { ["and", "wait", "\($0)ms"] } ?? [])
@@ -170,7 +170,7 @@ extension Fault {
         let word = kind.changesMembers ? "over" : "for"
         if line.skip(word) {
             length = try line.milliseconds(in: 1...Story.times.upperBound)
-        } else if kind.isLasting || kind == .restart, line.words.isEmpty || line.words.first == "on" {
+        } else if kind.isLasting || kind.isInstant || kind == .restart, line.words.isEmpty || line.words.first == "on" {
             length = 1
         } else if kind.changesMembers, kind.targets.counts(among: line.nodes).contains(roles.count) {
             throw line.expected("\"over\" and a duration, or the end of the line")

@@ -42,7 +42,9 @@ final class GossipDialect: Dialect {
     }
 
     private func write(_ value: String, at node: NodeSettings, from client: WorkloadClient, for exchange: Exchange) {
-        guard node.isPublic else { return exchange.fail("\(node.name) is private and takes no connections") }
+        guard node.listeningPorts.contains(node.port) else {
+            return exchange.fail("\(node.name) is private and takes no connections")
+        }
         exchange.limit(to: WorkloadLimits.requestTime)
         let port = NodePort(node.port, of: node, client.loopback)
         if node.usesWebSocket {

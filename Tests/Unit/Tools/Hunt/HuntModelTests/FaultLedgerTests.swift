@@ -35,6 +35,10 @@ import Testing
         #expect(history.restarts == 2)
     }
 
+    @Test mutating func aRebindingIsNotUndone() throws {
+        #expect(try (begin("rebind node-2") + end(0)).targets == ["node-2/rebind"])
+    }
+
     @Test mutating func overlappingPausesAreOneAndAKillEndsAPause() throws {
         #expect(try (begin("pause node-1") + begin("pause node-1") + end(0)).targets == ["node-1/pause"])
         #expect(end(1).targets == ["node-1/resume"])

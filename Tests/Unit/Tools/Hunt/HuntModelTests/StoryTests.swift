@@ -37,10 +37,12 @@ import Testing
         let kinds = Fault.Kind.allCases.filter { !$0.changesVersion && $0.obstacle(among: nodes) == nil }
         let drawn = stories(nodes: nodes) {
             ($0.wantedKinds, $0.keys, $0.reads, $0.hasLeader) = (kinds, 3, nodes == 2, nodes > 2)
+            $0.nodesBehindNAT = [2]
             ($0.compares, $0.startTime, $0.traffic) = (nodes == 3, nodes == 2 ? .seconds(1) : .zero, .datagrams)
         }
         for story in drawn { #expect(try Story(parsing: story.text(comments: ["one\ntwo"])) == story) }
         #expect(Set(drawn.flatMap(\.faults).map(\.kind)) == Set(kinds))
+        #expect(drawn.flatMap(\.faults).allSatisfy { $0.kind != .rebind || $0.roles == [.node(2)] })
     }
 
     @Test func theSeedDecidesAndSingleFaultsComeFirst() {

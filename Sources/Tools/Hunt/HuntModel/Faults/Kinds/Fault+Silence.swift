@@ -9,6 +9,6 @@ extension Fault.Kind {
         weight: { _ in 1 },
         effect: .partition(silently: true),
         beginning: { cut.beginning($0) + ($0.traffic == .messages ? "" : ", and dials hang") },
-        ending: { cut.ending($0) }
+        ending: cut.ending
     )
 }

@@ -38,3 +38,10 @@ def test_the_waits_allow_for_distance(store):
     # The value needs over 300 ms from one leaf to the other.
     use_hub(store, settle="50ms", network="{regions: [sao-paulo, singapore, johannesburg], uplink: 100KB/s}")
     store.passes("0ms rebind node-3", "1ms write v1 at node-2 and wait")
+
+
+def test_requests_get_more_time_in_a_slow_network(store):
+    use_hub(store, network="{regions: [sao-paulo, singapore]}")
+    store.promises(requests='write: {http: "PUT /{value}", timeout: 50ms}\nread: {http: GET /}\n')
+    store.story("0ms pause node-2 for 400ms", "100ms write v1 at node-2")
+    assert store.report(*AGAIN)["shaken"]["writes_open"] == 0

@@ -26,7 +26,7 @@ package struct Waits: Equatable, Sendable {
         return waits
     }
 
-    /// The time that each wait gets in addition, because the network is slow even without faults.
+    /// The extra time for agreeing and recovering in a network that is slow even without faults. Shorter waits get half.
     package let allowance: Duration
     /// The `settle` of hunt.yaml, plus the ``allowance``.
     package let settle: Duration

@@ -96,6 +96,7 @@ final class HuntedCluster {
     func reset(_ profile: Profile, for story: Story, done: @escaping (Result<ResetResult, Failure>) -> Void) {
         self.profile = profile
         client.countsRepeats = !profile.habits.contains(.repeatsValues)
+        client.extraTime = profile.waits.allowance / 2
         client.missingKeyAnswer = profile.missingKeyAnswer
         isResting = false
         let formation = profile.formsLinks ? Self.formationTime + profile.waits.allowance : .zero

@@ -31,6 +31,8 @@ package final class WorkloadClient {
     private let book: AddressBook
     /// Whether a value that occurs twice in an answer counts twice, unless `each` finds it.
     package var countsRepeats = true
+    /// The time that each request gets beyond its `timeout`, because the node may have to ask distant peers.
+    package var extraTime = Duration.zero
     /// How the program answers a read of a key that nobody has written, if it does so with an error.
     package var missingKeyAnswer: NodeAnswer?
     /// The enclosure for the command of `keep`, if that differs from the copy's.

@@ -35,7 +35,7 @@ struct DescribedDialect: Dialect {
             request.rules.content = .values
         }
         let rules = request.rules
-        exchange.limit(to: request.timeout)
+        exchange.limit(to: request.timeout + client.extraTime)
         switch request.form {
         case .command(let words):
             client.run(words.map { $0.filled(with: values) }, as: request, at: node, exchange)

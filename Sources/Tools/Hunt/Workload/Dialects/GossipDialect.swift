@@ -45,7 +45,7 @@ final class GossipDialect: Dialect {
         guard node.listeningPorts.contains(node.port) else {
             return exchange.fail("\(node.name) is private and takes no connections")
         }
-        exchange.limit(to: WorkloadLimits.requestTime)
+        exchange.limit(to: WorkloadLimits.requestTime + client.extraTime)
         let port = NodePort(node.port, of: node, client.loopback)
         if node.usesWebSocket {
             WebSocketCall(message(value), port: port, path: "/", over: client.transport, for: exchange) {

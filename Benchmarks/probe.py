@@ -6,23 +6,22 @@ import json
 import os
 import socket
 import socketserver
-import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-PORT = int(sys.argv[1])
+HOST = "127.0.0.1"
 STREAM_BYTES = 1_000_000
 
 
-def ping(host: str) -> float | None:
+def ping(port: int) -> float | None:
     """Returns the milliseconds until an OpenDHT node answers a ping, or None if it does not."""
     # MessagePack for {a: {id}, q: "ping", t, y: "q", s: true}. The last member keeps the probe out of the routing tables.
     question = b"\x85\xa1a\x81\xa2id\xc4\x14" + os.urandom(20) + b"\xa1q\xa4ping\xa1t\x01\xa1y\xa1q\xa1s\xc3"
     with socket.socket(type=socket.SOCK_DGRAM) as own:
         own.settimeout(2)
-        own.bind(("", 0))
+        own.bind((HOST, 0))
         began = time.perf_counter()
-        own.sendto(question, (host, PORT))
+        own.sendto(question, (HOST, port))
         try:
             own.recv(2048)
         except TimeoutError:
@@ -30,9 +29,9 @@ def ping(host: str) -> float | None:
         return (time.perf_counter() - began) * 1000
 
 
-def upload(host: str) -> float:
+def upload(port: int) -> float:
     """Sends a stream to another probe, and returns the bytes a second that it has seen."""
-    with socket.create_connection((host, PORT)) as connection:
+    with socket.create_connection((HOST, port)) as connection:
         connection.sendall(b'["receive"]\n' + bytes(STREAM_BYTES))
         return float(connection.makefile().readline())
 
@@ -49,11 +48,11 @@ class Order(socketserver.StreamRequestHandler):
     def handle(self) -> None:
         answer: object
         match json.loads(self.rfile.readline() or "null"):
-            case ["ping", *hosts]:
-                answer = [ping(host) for host in hosts]
-            case ["upload", *hosts]:
-                with ThreadPoolExecutor(len(hosts)) as threads:
-                    answer = list(threads.map(upload, hosts))
+            case ["ping", *ports]:
+                answer = [ping(port) for port in ports]
+            case ["upload", *ports]:
+                with ThreadPoolExecutor(len(ports)) as threads:
+                    answer = list(threads.map(upload, ports))
             case ["receive"]:
                 answer = self.receive()
             case _:
@@ -62,4 +61,4 @@ class Order(socketserver.StreamRequestHandler):
 
 
 socketserver.ThreadingTCPServer.allow_reuse_address = True
-socketserver.ThreadingTCPServer(("", PORT), Order).serve_forever()
+socketserver.ThreadingTCPServer((HOST, int(os.environ["PORT"])), Order).serve_forever()

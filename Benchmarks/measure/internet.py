@@ -23,7 +23,6 @@ from .report import Figure
 
 REGIONS = 8
 UPLINK = 1_000_000
-PORT, HTTP_PORT = 4222, 8000
 WRITERS = 4
 
 
@@ -35,12 +34,14 @@ class World(SupervisorMesh):
         return SupervisorMesh.missing() if World.find("dhtnode") else "dhtnode is not installed: apt-get install dhtnode"
 
     def form(self) -> None:
-        command = f"dhtnode --service --port {PORT} --bootstrap node-1:{PORT} --proxyserver {HTTP_PORT}".split()
-        probe = {"command": [sys.executable, str(REPOSITORY / "Benchmarks/probe.py"), str(PORT)]}
+        # The hosts are shared, because OpenDHT replaces the loopback addresses in an answer by that of its sender.
+        command = "dhtnode --service --port {{port}} --proxyserver {{port.http}} --bootstrap".split()
+        command.append(f"127.0.0.1:{self.base_port + 1}")
+        probe = {"command": [sys.executable, str(REPOSITORY / "Benchmarks/probe.py")]}
         plan = {
             "template": "none",
-            "hosts": "separate",
-            "worker": {"command": command, "port": PORT, "ports": {"http": HTTP_PORT}},
+            "base_port": self.base_port,
+            "worker": {"command": command, "ports": ["http"]},
             "mesh": {"links": "none"},
             "network": {"regions": "world", "uplink": f"{UPLINK}B/s"},
             "overrides": {f"node-{self.nodes + 1 + index}": probe for index in range(REGIONS)},
@@ -54,18 +55,18 @@ class World(SupervisorMesh):
 
 
 def order(probe: dict[str, Any], verb: str, targets: list[dict[str, Any]]) -> Any:
-    with socket.create_connection((probe["host"], PORT), timeout=600) as connection:
-        connection.sendall(json.dumps([verb, *(target["host"] for target in targets)]).encode() + b"\n")
+    with socket.create_connection(("127.0.0.1", probe["port"]), timeout=600) as connection:
+        connection.sendall(json.dumps([verb, *(target["port"] for target in targets)]).encode() + b"\n")
         return json.loads(connection.makefile().readline())
 
 
-def keep_busy(hosts: list[str], done: threading.Event) -> None:
+def keep_busy(ports: list[int], done: threading.Event) -> None:
     """Stores values under ever new keys, so that the nodes keep searching."""
-    for count, host in enumerate(itertools.cycle(hosts)):
+    for count, port in enumerate(itertools.cycle(ports)):
         if done.wait(0.1):
             return
-        with closing(http.client.HTTPConnection(host, HTTP_PORT, timeout=60)) as client:
-            client.request("POST", f"/key/{host}-{count}", '{"data":"aGVsbG8="}')
+        with closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as client:
+            client.request("POST", f"/key/{port}-{count}", '{"data":"aGVsbG8="}')
             client.getresponse().read()
 
 
@@ -97,7 +98,7 @@ def internet(count: int, runs: int) -> Iterator[Figure]:
         before = world.status()
         nodes, probes = before["nodes"][:count], before["nodes"][count:]
         began, used = time.monotonic(), own_seconds(world.directory)
-        writers = [threads.submit(keep_busy, [node["host"] for node in nodes[first::WRITERS]], done) for first in range(WRITERS)]
+        writers = [threads.submit(keep_busy, [node["ports"]["http"] for node in nodes[first::WRITERS]], done) for first in range(WRITERS)]
         try:
             yield from round_trips(world, probes, nodes, runs)
             rates = [sum(order(probe, "upload", [other for other in probes if other != probe])) for probe in probes[:runs]]

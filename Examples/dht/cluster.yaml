@@ -1,5 +1,8 @@
 # OpenDHT, a distributed hash table over UDP. What you put at one node, you can get at any other.
 #
+# On separate hosts each node finds only node-1, because OpenDHT replaces the loopback addresses in an answer by that of
+# its sender. For a large table, start from Benchmarks/spread/opendht in the supervisor's repository.
+#
 # Debian packages: dhtnode curl
 # Try: supervisor exec 1 curl -s -d '{"data":"aGVsbG8="}' localhost:8000/key/greeting
 

@@ -25,6 +25,8 @@ package final class LiveCluster {
         else { return nil }
         let status = try client.status()
         guard let plan = try HuntPlan.describing(status, in: client.layout) else { return nil }
+        // Programs without links count as converged if there is nothing to compare.
+        if !plan.showsWrites, status.takesTransactions, status.progress.isLinkless { return nil }
         try self.init(plan, status, in: client.layout, invocation)
     }
 

@@ -43,6 +43,8 @@ mesh:
   links: auto               # which links your programs make: full, connected (a star, for example) or none
   start: together           # or "in turn": each node when the one before it is ready
 
+# network: {regions: world, uplink: 1MB/s}    # distances between the nodes, and how fast each one sends
+
 overrides:                  # what differs for single nodes
   # node-4: {public: false, env: {LOG_LEVEL: debug}}
   # node-5: {websocket: false}

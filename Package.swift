@@ -19,7 +19,8 @@ let executables: [Target] = [
 /// What a person does with a cluster.
 let tools: [Target] = [
     .library("Tools/Spread", on: ["Bench", "HuntRunner"], .unoptimised),
-    .library("Tools/Hunt/HuntRunner", on: ["Inspect", "Workload"], .unoptimised),
+    .library("Tools/Hunt/HuntRunner", on: ["HuntSearch", "Inspect", "Workload"], .unoptimised),
+    .library("Tools/Hunt/HuntSearch", on: ["HuntModel"], .unoptimised),
     .library("Tools/Hunt/Workload", on: ["HuntModel", "MaelstromLines", "Transport", "WireCalls"]),
     .library("Tools/Hunt/HuntModel", on: ["ControlAPI", "MaelstromModel"]),
     // `check` sends the transactions of `bench`.
@@ -74,7 +75,7 @@ let base: [Target] = [
 let tests: [Target] =
     [
         "Supervisor",
-        "Tools/Hunt/Workload", "Tools/Hunt/HuntModel", "Tools/Check", "Tools/Simulate", "Tools/Inspect",
+        "Tools/Hunt/Workload", "Tools/Check", "Tools/Simulate", "Tools/Inspect",
         "Tools/CommandKit", "Tools/Spread",
         "Cluster/Daemon", "Cluster/Wire/WireProcess", "Cluster/Wire/WireCalls", "Cluster/Wire/WireModel",
         "Cluster/Page/PageFiles", "Cluster/ClusterFiles", "Cluster/ClusterConfig", "Cluster/ControlAPI",
@@ -83,6 +84,7 @@ let tests: [Target] =
         "Network/Transport", "Network/WebSocket", "Network/HTTP1",
         "Base/EventLoop", "Base/Posix", "Base/JSON", "Base/YAML", "Base/Hashing", "Base/Basics",
     ].map { .unitTests(of: $0) } + [
+        .unitTests(of: "Tools/Hunt/HuntModel", with: ["HuntSearch"]),
         .unitTests(of: "Tools/Bench", with: ["Gossip"]),
         .tests("SmokeTests", in: "Tests/EndToEnd/smoke", on: ["Supervisor"]),
         .target(

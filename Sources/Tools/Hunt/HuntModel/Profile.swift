@@ -5,7 +5,7 @@ import ControlAPI
 /// The stories, the waits and the verdict depend on the program only through this value.
 package struct Profile: Sendable {
     /// The possible tempos. The program's speed only chooses among them, so that a seed means the same from run to run.
-    static let tempos: [Milliseconds] = [60, 150, 400, 1_000, 2_500, 5_000, 10_000, 20_000]
+    package static let tempos: [Milliseconds] = [60, 150, 400, 1_000, 2_500, 5_000, 10_000, 20_000]
     private static let failoverTimeouts: ClosedRange<Milliseconds> = 2_000...120_000
     /// A shorter wait for the first write may be no election, but just a slow start.
     private static let minElectionTime: Duration = .seconds(1)
@@ -66,8 +66,8 @@ package struct Profile: Sendable {
     // MARK: What later lives have shown
 
     package private(set) var lives = 0
-    private(set) var census = MessageCensus()
-    private(set) var hasLeaderChanged = false
+    package private(set) var census = MessageCensus()
+    package private(set) var hasLeaderChanged = false
     /// How long a new leader has taken, if that was longer than the usual faults.
     package private(set) var slowFailover: Duration?
     /// The longest time in which nothing changed, and after which the nodes still came to agree.
@@ -120,7 +120,9 @@ package struct Profile: Sendable {
             ?? Self.tempo(within: startTime - timeOfLostWrites)
     }
 
-    static func tempo(within time: Duration) -> Milliseconds { tempos.last { .milliseconds($0) <= time } ?? tempos[0] }
+    package static func tempo(within time: Duration) -> Milliseconds {
+        tempos.last { .milliseconds($0) <= time } ?? tempos[0]
+    }
 
     package var waits: Waits {
         Waits(settle: settle, start: max(startTime, slowFailover ?? .zero), roundTrip: roundTrip)
@@ -131,17 +133,17 @@ package struct Profile: Sendable {
     /// Whether a fault can begin at a message.
     package var canTrigger: Bool { obstacles[.hold] == nil }
     /// Whether each write gets a key of its own, so that none replaces another.
-    var hasKeyForEachWrite: Bool { writesKeys && habits.contains(.replacesValues) }
-    var roles: [Role] { Role.all(nodes: nodes, hasLeader: hasLeader) }
+    package var hasKeyForEachWrite: Bool { writesKeys && habits.contains(.replacesValues) }
+    package var roles: [Role] { Role.all(nodes: nodes, hasLeader: hasLeader) }
 
     /// How long the program takes to choose a leader; nil if it is not known to take long.
-    var electionTime: Duration? {
+    package var electionTime: Duration? {
         let time = slowFailover ?? firstWriteDelay
         return nodes > 1 && time >= Self.minElectionTime ? time : nil
     }
 
     /// How long a fault may wait for a new leader; nil until the program has shown that it replaces one.
-    var failoverTimeout: Milliseconds? {
+    package var failoverTimeout: Milliseconds? {
         guard hasLeaderChanged else { return nil }
         let measured = slowFailover.map { 3 * Int($0 / .milliseconds(1)) } ?? 0
         return min(max(Self.failoverTimeouts.lowerBound, 4 * tempo, measured), Self.failoverTimeouts.upperBound)

@@ -78,7 +78,7 @@ package struct Waits: Equatable, Sendable {
     }
 
     /// How long a new cluster may refuse writes, unless hunt.yaml has a `settle`.
-    var firstElection: Duration { max(recovery, Self.minFirstElection) }
+    package var firstElection: Duration { max(recovery, Self.minFirstElection) }
 
     /// Returns whether a cluster without faults should have spread a write by now.
     package func isStartOverdue(after time: Duration) -> Bool { time > recovery }

@@ -3,6 +3,7 @@ import ClusterFiles
 import CommandKit
 import EventLoop
 import HuntModel
+import HuntSearch
 import Posix
 
 /// The clusters of a hunt. It makes another whenever a life needs one, and watches the machine for its ``Crowd``.

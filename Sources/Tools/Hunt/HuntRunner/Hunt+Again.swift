@@ -1,6 +1,7 @@
 import Basics
 import CommandKit
 import HuntModel
+import HuntSearch
 import Posix
 
 /// Runs saved stories.

@@ -1,6 +1,7 @@
 import Basics
 import CommandKit
 import HuntModel
+import HuntSearch
 import Posix
 
 /// Shrinks the story of a breach. Runs the lives that the ``Shrinker`` requests, and shows the progress.

@@ -2,6 +2,7 @@ import Basics
 import CommandKit
 import EventLoop
 import HuntModel
+import HuntSearch
 import Workload
 
 /// Makes the requests that ``FirstWrite`` asks for, to show that a cluster works before its story begins.

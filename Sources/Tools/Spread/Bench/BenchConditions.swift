@@ -3,6 +3,7 @@ import ClusterConfig
 import CommandKit
 import ControlAPI
 import HuntModel
+import HuntSearch
 import HuntRunner
 
 /// Compares the cluster and the machine before and after a measurement: the bytes sent, and whether the machine kept up.

@@ -18,14 +18,14 @@ extension Fault {
         /// The word in stories, `--faults` and hunt.yaml.
         package let name: String
         /// The word in a count, as in "3 power cuts".
-        let noun: String
+        package let noun: String
         /// Whether a hunt tries the fault without being asked to. Every correct program has to survive such a fault.
         package let isUsual: Bool
         package let needs: [Need]
-        let targets: Targets
-        let amount: Amount?
+        package let targets: Targets
+        package let amount: Amount?
         /// Returns how often the fault is drawn, relative to the others. Most have the weight 1.
-        let weight: @Sendable (Profile) -> Int
+        package let weight: @Sendable (Profile) -> Int
         let effect: Effect
         /// The two sentences that tell the fault in a story. A fault that is over at once has no ending.
         let beginning: @Sendable (ActiveFault) -> String
@@ -52,7 +52,7 @@ extension Fault {
     }
 
     /// The nodes that a story names after the fault.
-    enum Targets {
+    package enum Targets: Sendable {
         case nobody
         case node
         /// One side of a partition.
@@ -69,7 +69,7 @@ extension Fault {
         case race
 
         /// Returns the allowed numbers of named nodes.
-        func counts(among nodes: Int) -> [Int] {
+        package func counts(among nodes: Int) -> [Int] {
             switch self {
             case .node: [1]
             case .group: Array(1...nodes)
@@ -83,7 +83,7 @@ extension Fault {
     }
 
     /// How a story writes the strength of a fault, and how the hunt draws it.
-    struct Amount {
+    package struct Amount: Sendable {
         enum Unit: String {
             case milliseconds = "ms"
             case seconds = "s"
@@ -98,9 +98,9 @@ extension Fault {
         let unit: Unit
         let range: ClosedRange<Int>
         /// The word before an amount that a story may leave out, which is then 0. Nil for one that must follow `by`.
-        let option: String?
+        package let option: String?
         /// Returns equally likely amounts for an episode of this length.
-        let choices: @Sendable (Milliseconds, Profile) -> [Int]
+        package let choices: @Sendable (Milliseconds, Profile) -> [Int]
     }
 }
 
@@ -126,7 +126,7 @@ extension Fault.Kind: Hashable, CustomStringConvertible {
     }
 
     /// The name in `--json` and in histories, which scripts rely on.
-    var jsonName: String { Self.formerNames[self] ?? name }
+    package var jsonName: String { Self.formerNames[self] ?? name }
     package var description: String { name }
 
     package static func == (one: Self, other: Self) -> Bool { one.name == other.name }
@@ -137,8 +137,8 @@ extension Fault.Kind: Hashable, CustomStringConvertible {
 extension Fault.Kind {
     package var needsDatagrams: Bool { needs.contains(.datagrams) }
     package var losesWrites: Bool { needs.contains(.trackedWrites) }
-    var isInstant: Bool { ending == nil }
-    var needsTrigger: Bool { targets == .message }
+    package var isInstant: Bool { ending == nil }
+    package var needsTrigger: Bool { targets == .message }
 
     var nodeEffect: Fault.NodeEffect? { if case .nodes(let effect) = effect { effect } else { nil } }
     package var isOfNode: Bool { nodeEffect != nil || changesMembers }
@@ -152,13 +152,13 @@ extension Fault.Kind {
     package var kills: Bool { nodeEffect?.process == .killed }
     package var tearsMessage: Bool { if case .tear = effect { true } else { false } }
     package var holdsMessage: Bool { if case .hold = effect { true } else { false } }
-    var blocksDirection: Bool { if case .block = effect { true } else { false } }
+    package var blocksDirection: Bool { if case .block = effect { true } else { false } }
 
     /// Whether the fault can keep a write from a node that is known in advance.
-    var canDelayWrites: Bool { nodeEffect?.process != .altered && targets != .race && !changesMembers }
+    package var canDelayWrites: Bool { nodeEffect?.process != .altered && targets != .race && !changesMembers }
 
     /// Whether the others lose sight of a node, so that their timeouts run.
-    var isOutage: Bool { if case .partition = effect { true } else { kills || nodeEffect?.process == .paused } }
+    package var isOutage: Bool { if case .partition = effect { true } else { kills || nodeEffect?.process == .paused } }
 
     /// Returns why the fault is impossible with so many nodes; nil if it is possible.
     package func obstacle(among nodes: Int) -> String? {

@@ -10,10 +10,17 @@ package struct Fault: Hashable, Sendable {
         /// If set, the story's time stands still until the message comes, for at most so long. The following steps then
         /// happen during the fault, however late that begins.
         package var timeout: Milliseconds?
+
+        package init(type: String? = nil, nth: Int = 1, from: Role? = nil, timeout: Milliseconds? = nil) {
+            self.type = type
+            self.nth = nth
+            self.from = from
+            self.timeout = timeout
+        }
     }
 
     /// A length that does not matter to the story.
-    static let moment: Milliseconds = 20
+    package static let moment: Milliseconds = 20
     /// Longer than any fault, so that the hunt starts a killed node again, and not the restart policy.
     package static let secondsDead = 3_600
 
@@ -25,6 +32,24 @@ package struct Fault: Hashable, Sendable {
     package var trigger: Trigger?
     /// Nil unless the kind is `race`.
     package var race: Race?
+
+    package init(
+        kind: Kind,
+        at: Milliseconds,
+        length: Milliseconds,
+        roles: [Role] = [],
+        amount: Int = 0,
+        trigger: Trigger? = nil,
+        race: Race? = nil
+    ) {
+        self.kind = kind
+        self.at = at
+        self.length = length
+        self.roles = roles
+        self.amount = amount
+        self.trigger = trigger
+        self.race = race
+    }
 
     /// An amount in percent, as a number from 0 to 1.
     var share: Double { Double(amount) / 100 }

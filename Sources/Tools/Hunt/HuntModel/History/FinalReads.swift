@@ -99,5 +99,7 @@ extension [String] {
 }
 
 extension ReadableText {
-    static func times(_ number: Int) -> String { number == 1 ? "once" : number == 2 ? "twice" : count(number, "time") }
+    package static func times(_ number: Int) -> String {
+        number == 1 ? "once" : number == 2 ? "twice" : count(number, "time")
+    }
 }

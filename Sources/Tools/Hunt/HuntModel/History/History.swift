@@ -65,7 +65,7 @@ package struct History: Sendable {
     /// The version of all nodes when the story began; nil in a hunt with one version.
     package var version: ProgramVersion?
     /// The values of the writes that may have been lost in a ``Removal``.
-    var excused: Set<String> = []
+    package var excused: Set<String> = []
     /// From the beginning of the first removal with such writes to the end of the last.
     var removals: ClosedRange<Duration>?
     /// Why a join or a leave has failed even after healing. Nobody knows the members then, so only safety is checked.
@@ -85,7 +85,7 @@ package struct History: Sendable {
     }
 
     /// When the writes went from one node to another, if one node at a time acknowledges them.
-    var leaderChanges: [Duration] {
+    package var leaderChanges: [Duration] {
         let writes = (calls + after).filter { !$0.isRead && $0.isAcknowledged }.sorted { $0.ended < $1.ended }
         let before = [firstLeader] + writes.map(\.node)
         return zip(before, writes).filter { $0 != nil && $0 != $1.node }.map(\.1.ended)

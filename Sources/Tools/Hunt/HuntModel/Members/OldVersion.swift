@@ -6,7 +6,7 @@ package enum ProgramVersion: String, Sendable { case old, new }
 package struct OldVersion: Sendable {
     package let command: [String]
     /// The text of `--from`, which stories repeat; empty if hunt.yaml has the command.
-    let typed: String
+    package let typed: String
     /// The nodes whose `overrides` name another program, and which therefore have no versions.
     let exceptions: Set<Int>
 

@@ -5,7 +5,7 @@ extension Race {
     /// varies what the camps share: a node, a node that restarts in between, one of the rivals, or nothing.
     ///
     /// - Parameter audience: the parties besides the rivals.
-    static func usual(of type: String?, among nodes: Int, _ audience: [Party], mayRestart: Bool) -> [Race] {
+    package static func usual(of type: String?, among nodes: Int, _ audience: [Party], mayRestart: Bool) -> [Race] {
         func passes(from sender: Party, to receivers: some Sequence<Party>) -> [Move] {
             receivers.map { .pass(from: sender, to: $0) }
         }

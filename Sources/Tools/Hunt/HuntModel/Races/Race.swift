@@ -27,7 +27,7 @@ package struct Race: Hashable, Sendable {
         case pass(from: Party, to: Party)
         case restart(Party)
 
-        var isRestart: Bool { if case .restart = self { true } else { false } }
+        package var isRestart: Bool { if case .restart = self { true } else { false } }
 
         var parties: [Party] {
             switch self {

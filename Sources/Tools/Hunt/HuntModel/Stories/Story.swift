@@ -19,6 +19,7 @@ package struct Story: Hashable, Sendable {
     package var mixesVersions: Bool { faults.contains(where: \.kind.changesVersion) }
     /// The keys of the requests, and that of the first write.
     package var keys: [String] { Set(requests.map(\.key) + [ClientRequest.key(1)]).sorted() }
+    package var stepCount: Int { requests.count + faults.count }
     package var writeCount: Int { requests.count { $0.value != nil } }
 
     /// When the last request is made or the last fault ends, if no fault has to wait for its message.
@@ -36,7 +37,7 @@ package struct Story: Hashable, Sendable {
     /// Returns this story, and then another, once the cluster has a leader again. The other's writes get new values.
     ///
     /// - Parameter timeout: how long to wait for the leader.
-    func followed(by other: Story, within timeout: Milliseconds) -> Story {
+    package func followed(by other: Story, within timeout: Milliseconds) -> Story {
         if stepCount == 0 { return other }
         let offset = highestValue + 1
         let write = ClientRequest(at: end + 1, value: "v\(offset)", seeking: .init(wantsNew: false, timeout: timeout))
@@ -54,6 +55,22 @@ package struct Story: Hashable, Sendable {
             $0.requests += [write] + renamed
             $0.faults += later.faults
         }
+    }
+
+    /// Returns the story with other times for the requests, and for both ends of the faults.
+    package func retimed(_ time: (Milliseconds) -> Milliseconds) -> Story {
+        var (requests, faults) = (requests, faults)
+        for index in requests.indices { requests[index].at = time(requests[index].at) }
+        for (index, fault) in faults.enumerated() {
+            (faults[index].at, faults[index].length) = (time(fault.at), time(fault.at + fault.length) - time(fault.at))
+        }
+        return changed { ($0.requests, $0.faults) = (requests, faults) }
+    }
+
+    package func changed(_ change: (inout Story) -> Void) -> Story {
+        var story = self
+        change(&story)
+        return story
     }
 
     var highestValue: Int { requests.compactMap(\.number).max() ?? 0 }
@@ -76,6 +93,11 @@ package struct ClientRequest: Hashable, Sendable {
         /// Whether the present leader is left out.
         package var wantsNew: Bool
         package var timeout: Milliseconds
+
+        package init(wantsNew: Bool, timeout: Milliseconds) {
+            self.wantsNew = wantsNew
+            self.timeout = timeout
+        }
     }
 
     package var at: Milliseconds
@@ -100,7 +122,7 @@ package struct ClientRequest: Hashable, Sendable {
     }
 
     /// Returns a write that waits for a leader.
-    init(at: Milliseconds, value: String, seeking search: LeaderSearch) {
+    package init(at: Milliseconds, value: String, seeking search: LeaderSearch) {
         self.init(at: at, value: value, node: search.wantsNew ? .follower(1) : .leader, isAwaited: true)
         leaderSearch = search
     }

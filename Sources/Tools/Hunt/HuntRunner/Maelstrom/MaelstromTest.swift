@@ -5,6 +5,7 @@ import CommandKit
 import ControlAPI
 import EventLoop
 import HuntModel
+import HuntSearch
 import MaelstromModel
 import Posix
 import Workload

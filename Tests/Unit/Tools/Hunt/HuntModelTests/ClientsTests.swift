@@ -1,6 +1,7 @@
 import Testing
 
 @testable import HuntModel
+@testable import HuntSearch
 
 private let described = {
     var traits = DialectTraits()

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import HuntModel
+@testable import HuntSearch
 
 @Suite struct CoverageTests {
     private func life(_ faults: [History.PastFault], writeAt time: Int = 5, by node: Int = 1) -> History {

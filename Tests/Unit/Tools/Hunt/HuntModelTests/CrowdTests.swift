@@ -1,6 +1,7 @@
 import Testing
 
 @testable import HuntModel
+@testable import HuntSearch
 
 @Suite struct CrowdTests {
     private let roomy = Crowd.Room(idleShare: 0.8, freeShare: 0.9)

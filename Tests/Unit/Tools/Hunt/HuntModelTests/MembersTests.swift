@@ -2,6 +2,7 @@ import ControlAPI
 import Testing
 
 @testable import HuntModel
+@testable import HuntSearch
 
 @Suite struct MembersTests {
     private func profile(nodes: Int = 3, hasHook: Bool = false) -> Profile {

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import HuntModel
+@testable import HuntSearch
 
 @Suite struct ShrinkerTests {
     private let profile = Profile(nodes: 3, settle: .seconds(10))

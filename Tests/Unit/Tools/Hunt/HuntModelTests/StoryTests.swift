@@ -2,6 +2,7 @@ import ControlAPI
 import Testing
 
 @testable import HuntModel
+@testable import HuntSearch
 
 @Suite struct StoryTests {
     @Test func formerNamesAreReadAndPresentOnesWritten() throws {

@@ -1,3 +1,5 @@
+import HuntModel
+
 /// A way in which a program does not do what hunt.yaml says, even without faults.
 package struct Flaw: Error, Sendable {
     package let problem: String

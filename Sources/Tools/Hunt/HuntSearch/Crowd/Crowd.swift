@@ -1,3 +1,4 @@
+import HuntModel
 import Basics
 
 /// Decides how many lives run side by side.

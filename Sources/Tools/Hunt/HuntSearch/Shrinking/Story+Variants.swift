@@ -1,3 +1,5 @@
+import HuntModel
+
 /// The stories that a ``Shrinker`` tries in place of one that has broken a promise.
 extension Story {
     /// How many of the faults next to a breach are tried alone, and together.
@@ -6,7 +8,6 @@ extension Story {
     /// How long a shortened story pauses between two steps before its first fault.
     private static let maxIdle: Milliseconds = 100
 
-    package var stepCount: Int { requests.count + faults.count }
     /// Whether the story has too many faults to try each alone.
     var isSeries: Bool { faults.count > Self.maxSuspects }
 
@@ -47,16 +48,6 @@ extension Story {
         return retimed { time in time - times[0] - gaps.filter { $0.end <= time }.map(\.excess).reduce(0, +) }
     }
 
-    /// Returns the story with other times for the requests, and for both ends of the faults.
-    func retimed(_ time: (Milliseconds) -> Milliseconds) -> Story {
-        var (requests, faults) = (requests, faults)
-        for index in requests.indices { requests[index].at = time(requests[index].at) }
-        for (index, fault) in faults.enumerated() {
-            (faults[index].at, faults[index].length) = (time(fault.at), time(fault.at + fault.length) - time(fault.at))
-        }
-        return changed { ($0.requests, $0.faults) = (requests, faults) }
-    }
-
     /// Returns the story without each half of its faults or requests, then without each quarter, and so on.
     func withFewer<Step>(_ steps: WritableKeyPath<Story, [Step]>) -> [Story] {
         func half(_ count: Int) -> Int { (count + 1) / 2 }
@@ -79,12 +70,6 @@ extension Story {
 
     func changingEachFault(_ change: (inout Fault) -> Void) -> [Story] {
         faults.indices.map { index in changed { change(&$0.faults[index]) } }
-    }
-
-    func changed(_ change: (inout Story) -> Void) -> Story {
-        var story = self
-        change(&story)
-        return story
     }
 }
 

@@ -1,3 +1,4 @@
+import HuntModel
 import Basics
 
 /// Looks for the shortest story that breaks a promise reliably, and counts how often it does.

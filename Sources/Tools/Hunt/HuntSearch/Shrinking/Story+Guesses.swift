@@ -1,3 +1,5 @@
+import HuntModel
+
 /// The boldest stories that a ``Shrinker`` tries: only the witnesses of a breach, and the faults next to them.
 extension Story {
     /// How many types of message are tried as the moment that matters.

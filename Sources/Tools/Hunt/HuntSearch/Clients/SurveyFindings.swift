@@ -1,3 +1,4 @@
+import HuntModel
 import Basics
 
 /// Learns a program's habits from a cluster without faults, so that the hunt does not mistake them for bugs.

@@ -1,3 +1,5 @@
+import HuntModel
+
 /// How often a story breaks a promise.
 package struct Trial: Sendable {
     package private(set) var lives: Int

@@ -2,7 +2,7 @@ import ClusterConfig
 import ControlAPI
 
 /// Counts the types of message that the nodes have sent, so that faults can wait for the rare ones.
-struct MessageCensus: Sendable {
+package struct MessageCensus: Sendable {
     private static let maxTypes = 200
 
     private struct Count {
@@ -14,7 +14,7 @@ struct MessageCensus: Sendable {
 
     private var counts: [String: Count] = [:]
     /// Whether the nodes have sent each other anything. Otherwise a fault that waits for a message would be wasted.
-    private(set) var hasMessages = false
+    package private(set) var hasMessages = false
 
     mutating func count(_ messages: [NodeMessage]) {
         var previous: [String: NodeMessage] = [:]
@@ -31,13 +31,13 @@ struct MessageCensus: Sendable {
         }
     }
 
-    var types: [String] { counts.keys.sorted() }
+    package var types: [String] { counts.keys.sorted() }
     /// The rarest first.
-    var typesByRarity: [String] { counts.sorted { ($0.value.all, $0.key) < ($1.value.all, $1.key) }.map(\.key) }
+    package var typesByRarity: [String] { counts.sorted { ($0.value.all, $0.key) < ($1.value.all, $1.key) }.map(\.key) }
 
     /// The types that several nodes send, the rarest first. Only these can race.
-    var contestedTypes: [String] { typesByRarity.filter { counts[$0]?.senders.count ?? 0 > 1 } }
+    package var contestedTypes: [String] { typesByRarity.filter { counts[$0]?.senders.count ?? 0 > 1 } }
 
     /// Returns whether nodes usually broadcast this type, as candidates do with their requests for votes.
-    func isBroadcast(_ type: String) -> Bool { counts[type].map { 3 * $0.fannedOut > $0.all } ?? false }
+    package func isBroadcast(_ type: String) -> Bool { counts[type].map { 3 * $0.fannedOut > $0.all } ?? false }
 }

@@ -1,3 +1,5 @@
+import HuntModel
+
 /// Draws episodes: a few faults, and requests around them.
 extension StoryDraw {
     /// A power cut comes no earlier, so that clients can write before it.

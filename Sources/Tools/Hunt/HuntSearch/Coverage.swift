@@ -1,3 +1,4 @@
+import HuntModel
 import Basics
 import ClusterConfig
 import ControlAPI

@@ -1,3 +1,5 @@
+import HuntModel
+
 /// Draws races.
 extension StoryDraw {
     /// Whether silencing the leader is known to cause an election whose messages can race.

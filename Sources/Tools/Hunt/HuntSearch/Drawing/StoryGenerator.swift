@@ -1,3 +1,5 @@
+import HuntModel
+
 /// Chooses the ``Strategy`` for each story of a search: single faults first, because most bugs need no more.
 ///
 /// The stories are a pure function of the seed and of the profiles that the generator is given.

@@ -1,3 +1,5 @@
+import HuntModel
+
 /// A request to run a story once, with the reason for running it.
 package struct Attempt: Sendable {
     package enum Purpose: Equatable, Sendable {

@@ -1,3 +1,5 @@
+import HuntModel
+
 /// Draws changes of the members and of their versions.
 extension StoryDraw {
     /// Returns a story that begins with the old version and upgrades the nodes one by one, with an episode after each.

@@ -1,3 +1,5 @@
+import HuntModel
+
 /// Reads the idle processor time and the available memory from /proc and from the cgroups of this process.
 package struct Machine {
     /// Returns the text of a file; nil if there is none.

@@ -1,3 +1,5 @@
+import HuntModel
+
 /// A story that may become the short story of a finding, and what its lives have shown.
 package struct Candidate: Sendable {
     /// A person takes in a story of so many steps at a glance.

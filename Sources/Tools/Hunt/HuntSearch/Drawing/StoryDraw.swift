@@ -1,3 +1,4 @@
+import HuntModel
 import Basics
 
 /// Draws random stories that fit a program.

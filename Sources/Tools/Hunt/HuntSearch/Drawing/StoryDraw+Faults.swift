@@ -1,3 +1,5 @@
+import HuntModel
+
 /// Draws single faults.
 extension StoryDraw {
     /// Returns the same one-way cut from the other nodes, if nobody knows which of them would tell the receiver of a write.

@@ -174,6 +174,8 @@ test('a polled value is slowed down, and colours only the nodes at which it was 
   mesh.add({ event: 'missed', time: 1400, count: 100 });
   mesh.add({ event: 'verdict', time: 2000, formed: true, converged: true });
   assert.deepEqual([headline(mesh, 1100), headline(mesh, 9000)], ['Seen on 1 of 3', 'Seen on 2 of 3']);
+  mesh.add({ event: 'verdict', time: 9500, hasNoPools: true });
+  assert.equal(headline(mesh, 60_000), '');
   film.runTo(9000);
   assert.ok(film.positionOf(1300) - film.positionOf(1000) > 1);
 });

@@ -2,7 +2,7 @@
 """Makes the pictures of the README and the guide: python Tests/Support/harness/pictures.py [SCENE…], after a release build.
 
 Each picture shows one moment of a real mesh, so they look alike each time and never quite the same. The script needs Chromium,
-tmux, pngquant, and the ports that the guide uses.
+tmux, pngquant, serf, litecoind, and the ports that the guide uses.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ import urllib.request
 from contextlib import closing
 from pathlib import Path
 
-from cluster import REPOSITORY, SUPPORT, Cluster
+from cluster import REPOSITORY, SUPERVISOR, SUPPORT, Cluster
 from eventually import eventually
 from lesson import lesson_in, sentence, start
 from tab import PROJECTOR, Tab, tab
@@ -40,7 +40,7 @@ SPARSE = "mesh:\n  topology: partial\n  degree: 3\n"
 def main() -> None:
     scenes = {
         "wave": take_wave, "mesh": take_mesh, "program": take_program, "finding": take_finding, "upgrade": take_upgrade,
-        "lesson": take_lesson,
+        "lesson": take_lesson, "regions": take_regions, "spread": take_spread,
     }
     if unknown := set(sys.argv[1:]) - set(scenes):
         sys.exit(f"there is no scene {unknown.pop()}; choose from {', '.join(scenes)}")
@@ -59,9 +59,9 @@ def save(page: Tab, name: str, down_to: str | None = None) -> None:
     subprocess.run(["pngquant", "--force", "--strip", "--nofs", "--output", file, "128", file], check=True)
 
 
-def open_page(page: Tab, cluster: Cluster, nodes: int) -> None:
+def open_page(page: Tab, cluster: Cluster, nodes: int, size: tuple[int, int, float] = SIZE) -> None:
     cluster.do("up", nodes)
-    page.open(cluster.do("ui").strip().replace("#", "?theme=light#"), SIZE)
+    page.open(cluster.do("ui").strip().replace("#", "?theme=light#"), size)
     page.wait(f"document.querySelectorAll('[data-node][data-state=ready]').length === {nodes}")
 
 
@@ -84,6 +84,36 @@ def take_wave(page: Tab, cluster: Cluster) -> None:
     )
     page.rest(0.5)
     save(page, "wave", down_to="aside")
+
+
+def take_regions(page: Tab, cluster: Cluster) -> None:
+    """A transaction on its way round the world, and the panel of a node behind a NAT."""
+    (cluster.directory / "cluster.yaml").write_text(
+        SPARSE + "hosts: separate\nnetwork: {regions: world, uplink: 1MB/s}\noverrides:\n  node-4: {public: false}\n"
+        "  node-5: {nat: symmetric}\n  node-6: {nat: port-restricted, region: sydney, uplink: 100KB/s}\n"
+    )
+    open_page(page, cluster, 24, (1300, 860, 1.5))
+    page.rest(3)
+    send(page, 1, "24/24")
+    page.value(
+        "(() => { const times = [...mesh.waves[0].stored.values()].sort((a, b) => a - b);"
+        " player.pause(); player.seek(film.positionOf(times[10] + 1)); select({ node: 'node-6' }); })()"
+    )
+    page.rest(1)
+    save(page, "regions", down_to="aside")
+
+
+def take_spread(page: Tab, cluster: Cluster) -> None:
+    """Three programs on one page. This takes some minutes, and needs an idle machine."""
+    file = cluster.directory / "spread.html"
+    for program in ["built-in", "serf", "litecoin"]:
+        folder = shutil.copytree(REPOSITORY / "Benchmarks/spread" / program, cluster.directory.parent / program)
+        bench = [SUPERVISOR, "bench", "broadcast", "--rate", "1", "--size", "200", "--seconds", "20", "--output", file]
+        beside = ["--beside", file] if file.exists() else []
+        subprocess.run([SUPERVISOR, "-C", folder, "run", "--timeout", "3m", "--", *bench, *beside], check=True)
+    page.open(file.as_uri(), (1100, 1000, 1.5))
+    page.wait("document.querySelector('.curve')")
+    save(page, "spread", down_to="body")
 
 
 def take_mesh(page: Tab, cluster: Cluster) -> None:

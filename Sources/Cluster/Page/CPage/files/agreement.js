@@ -42,7 +42,9 @@ function agreementOf(mesh, { time, wave }, { ready, troubled, groups, verdict })
   const isConverging = !groups.length && (isMoving || (!verdict.converged && time - verdict.time < SETTLED_MS));
   const which = wave === mesh.waves[lastAt(mesh.waves, time, 'start')] ? 'the newest' : 'this one';
 
-  if (wave?.lastSeen) return isPartial || !has ? says('busy', `Seen on ${has} of ${ready.length}`) : says('good', `Seen on all ${has}`);
+  if (wave?.lastSeen && !isStale(wave, time)) {
+    return isPartial || !has ? says('busy', `Seen on ${has} of ${ready.length}`) : says('good', `Seen on all ${has}`);
+  }
   if (verdict.hasNoPools || (troubled.length && ready.length < 2)) return says('good', '');
   if (isPartial && isConverging) return says('busy', `Converging ${has}/${ready.length}`);
   if (verdict.converged && !troubled.length && !groups.length) return says('good', 'Converged');

@@ -12,7 +12,7 @@ const MOST_DASHES = 150;                 // of more messages than these, a sampl
 const BUNDLE_ENDS = { x: 7, y: 4 };      // how many places across and down bundles lead to
 const WIDEST_BUNDLE = 5;
 const BUNDLE_BEND = 0.12;                // keeps bundles in a row from lying on each other
-const VALUE_SHOWN_MS = 15_000;           // after a polled value has reached its last node
+const MOST_MAP_ARROWS = 20;
 const LONGEST_REST_SECONDS = 0.25;       // a still picture is painted again at least this often
 
 // What a state adds to a node's circle, apart from what the style sheet does.
@@ -62,7 +62,7 @@ class Graph {
     const layout = this.#layoutAt(moment);
     const change = `${mesh.revision} ${mesh.changes[lastAt(mesh.changes, moment.time)]?.time}`;
     // Where transactions spread, their waves are the picture. After a polled value, the bytes return.
-    const hasWave = moment.wave && !(moment.time > moment.wave.lastSeen + VALUE_SHOWN_MS);
+    const hasWave = moment.wave && !isStale(moment.wave, moment.time);
     const traffic = mesh.hasNoPools && !hasWave ? mesh.trafficAt(moment.time) : null;
     if (this.#rests(moment, [layout, change, traffic?.time])) return;
     if (change !== this.change || layout !== this.layout || moment.node !== this.selected || traffic !== this.traffic) {
@@ -229,8 +229,8 @@ class Graph {
       const state = this.mesh.linkAt(linkKey(from, to), time)?.state;
       return (!node || node === from || node === to) && (state === 'open' || (state !== 'cut' && rate > 0));
     };
-    // On a large map more arrows than the panel lists would hide the islands.
-    const most = layout.places.size > FEW_NODES && layout.islands.length && !node ? SHOWN_FLOWS : Infinity;
+    // Many arrows would hide a map. A large one gets only those that the panel lists.
+    const most = node || !layout.islands.length ? Infinity : layout.places.size > FEW_NODES ? SHOWN_FLOWS : MOST_MAP_ARROWS;
     this.flows.show(flows.filter(isDrawn).slice(0, most), layout, this.fontSize);
   }
 

@@ -11,7 +11,9 @@ const KEEP_WAVES = 200;
 const KEEP_LOG_LINES = 500;
 const COUNTED_MS = 1_000;                // a count of missed messages concerns the waves this near to it
 const OLD_NEWS_MS = 50;                  // nodes report up to 20 ms late that they have a transaction
+const VALUE_SHOWN_MS = 15_000;           // after its last sighting; nobody reads the nodes for ever
 
+const isStale = ({ lastSeen }, time) => time > lastSeen + VALUE_SHOWN_MS;
 const linkKey = (a, b) => (nodeNumber(a) < nodeNumber(b) ? `${a} ${b}` : `${b} ${a}`);
 const nodeNumber = (name) => Number(name.slice(name.lastIndexOf('-') + 1));
 const isImpaired = ({ delayMs, loss, rate, duplicate, reorder }) => delayMs > 0 || loss > 0 || rate > 0 || duplicate > 0 || reorder > 0;

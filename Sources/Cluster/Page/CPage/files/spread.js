@@ -8,6 +8,7 @@
  * @property {string} time
  * @property {number} nodes
  * @property {number} values
+ * @property {number} value_bytes
  * @property {string | null} network
  * @property {[number, number][]} curve seconds since the write, and the share of the nodes from then on
  * @property {number | null} half_seconds null, like the next two, if the curve does not get so far
@@ -62,7 +63,7 @@ const shareText = (share) => `${share > 0.99 ? Math.floor(1000 * share) / 10 : N
 function namedRuns(runs) {
   return runs.map((run, i) => {
     const alike = runs.filter(({ label }) => label === run.label);
-    const name = alike.length > 1 ? `${run.label}, run ${alike.indexOf(run) + 1}` : run.label;
+    const name = alike.length > 1 ? `${run.label} (run ${alike.indexOf(run) + 1})` : run.label;
     return { ...run, name, style: `hue-${i % RUN_HUES}${i < runs.length - RUN_HUES ? ' older' : ''}` };
   });
 }
@@ -72,7 +73,7 @@ function spreadTable(runs) {
   const columns = SPREAD_COLUMNS.filter(([, text]) => runs.some(text));
   const rows = runs.map((run) => {
     const date = new Date(run.time).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short' });
-    const about = [count(run.nodes, 'node'), run.network, count(run.values, 'value'), date.replaceAll(' ', '\u00a0')].filter(Boolean);
+    const about = [count(run.nodes, 'node'), run.network, `${count(run.values, 'value')} of ${run.value_bytes}\u00a0B`, date.replaceAll(' ', '\u00a0')].filter(Boolean);
     return element('tr', { class: run.style }, element('th', { scope: 'row' }, run.name, element('small', {}, about.join(', '))),
       ...columns.map(([title, text]) => element('td', { 'data-title': title }, text(run) || '–')));
   });
@@ -88,7 +89,7 @@ function spreadTable(runs) {
 function spreadRemarks(runs, kind) {
   return [...new Set(runs.flatMap((run) => run[kind]))].map((sentence) => {
     const names = runs.filter((run) => run[kind].includes(sentence)).map(({ name }) => name);
-    return element('li', {}, element('b', {}, names.length < runs.length ? `${names.join('; ')}: ` : ''), sentence);
+    return element('li', {}, element('b', {}, names.length < runs.length ? `${new Intl.ListFormat('en-GB').format(names)}: ` : ''), sentence);
   });
 }
 
@@ -97,6 +98,7 @@ function showSpread() {
   byId('figures')?.append(...spreadTable(runs));
   byId('warnings')?.append(...spreadRemarks(runs, 'warnings'));
   byId('notes')?.append(...spreadRemarks(runs, 'notes'));
+  byId('median')?.toggleAttribute('hidden', !runs.some((run) => run.never_share > 0 && run.all_seconds !== null));
   drawSpread(chart, runs);
   addEventListener('resize', () => drawSpread(chart, runs));
 }

@@ -30,7 +30,9 @@ function timeAxis(runs) {
     const steps = Math.ceil(last / step);
     return { isLog: false, ticks: Array.from({ length: steps + 1 }, (_, i) => i * step), at: (seconds) => Math.min(1, seconds / step / steps) };
   }
-  const low = Math.floor(Math.log10(Math.max(SHORTEST_SECONDS, Math.min(...times)))), decades = Math.log10(1.5 * last) - low;
+  // The node that took the write has the value almost at once, so the axis begins before the second node.
+  const first = Math.min(fastest, ...runs.map(({ curve }) => curve[1]?.[0] || last));
+  const low = Math.floor(Math.log10(Math.max(SHORTEST_SECONDS, first))), decades = Math.log10(1.5 * last) - low;
   const ticks = Array.from({ length: Math.floor(decades) + 1 }, (_, i) => 10 ** (low + i));
   return { isLog: true, ticks, at: (seconds) => within((Math.log10(seconds) - low) / decades, 0, 1) };
 }
@@ -82,13 +84,15 @@ function drawSpread(chart, runs) {
   const curves = runs.map((run, i) => {
     const { curve } = run, [last, reached] = curve.at(-1) ?? [0, 0], baseline = top - 16 - places[i].row * rowHeight;
     filled(names[i], { x: places[i].left, y: baseline }, []);
+    // A curve that began before the axis does comes in from the left.
+    const [first, firstShare] = curve[0] ?? [0, 0], start = `M${x(first)} ${y(axis.at(first) > 0 ? 0 : firstShare)}`;
     const steps = curve.map(([seconds, share]) => `H${x(seconds)}V${y(share)}`).join('');
     // A curve that stops short of all nodes goes on for as long as the run has waited.
     const end = reached < 1 ? Math.max(last, run.timeout_seconds) : last;
     const marks = [[run.half_seconds, 0.5], [run.ninety_seconds, 0.9], [run.all_seconds, 1]];
     return shape('g', { class: run.style },
       shape('path', { class: 'leader', d: `M${x(last)} ${baseline + 5}V${y(reached)}` }),
-      shape('path', { class: 'curve', d: `M${x(curve[0]?.[0] ?? 0)} ${y(0)}${steps}H${x(end)}` }),
+      shape('path', { class: 'curve', d: `${start}${steps}H${x(end)}` }),
       ...marks.flatMap(([seconds, share]) => (seconds === null ? [] : [shape('circle', { cx: x(seconds), cy: y(share ?? 0), r: 4 })])));
   });
   chart.prepend(...grid, ...curves);

@@ -114,3 +114,13 @@ def test_built_in_nodes_and_later_ones_have_a_distance(new_cluster):
     cluster.do("send", '{"far": true}')
     cluster.wait_until_converged()
     assert f'"latency_seconds":{ONE_WAY}' in cluster.do("messages", "-n", "all", "--json")
+
+
+@pytest.mark.parametrize("words", ["kill 2 --power", "remove 2"])
+def test_a_machine_that_is_gone_stops_sending(tmp_path, words):
+    with running(tmp_path, 2, LINKLESS + "power_cuts: true\nnetwork: {uplink: 1KB/s}\n") as hosts:
+        one, two = hosts
+        connect(two, one)
+        two("c.sendall(bytes(500_000))")
+        hosts.do(words)
+        assert one("error_of(c.makefile('rb').read)") == "ECONNRESET"

@@ -62,6 +62,9 @@ extension ControlServer {
             tornShare: share
         )
         cut.begin { [cluster] in
+            for node in nodes where node.settings.place.uplinkBytesPerSecond != nil {
+                cluster.interception.book.record(.unplugged(node: node.number))
+            }
             cluster.startGate.releaseWaiting()
             cluster.stateSaver.saveChanges()
             reply($0.map(\.json))

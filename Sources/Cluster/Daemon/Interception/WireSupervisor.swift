@@ -123,7 +123,7 @@ final class WireSupervisor {
     func share(_ change: BookChange) {
         switch change {
         case .connected: if !process.knowsDetours { return }
-        case .placed, .rebound, .crossed: if !process.knowsPlaces { return }
+        case .placed, .rebound, .crossed, .unplugged: if !process.knowsPlaces { return }
         default: break
         }
         if sharesBook { process.send(.book(change.json)) }

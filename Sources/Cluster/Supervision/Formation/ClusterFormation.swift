@@ -31,7 +31,7 @@ package struct ClusterFormation: Sendable {
         self.isPartial = isPartial
     }
 
-    /// The number of pairs of ready nodes that should be linked. In a partial mesh this visits all links.
+    /// The number of pairs of ready nodes that should be linked. In a partial mesh this may visit all links.
     package var linksExpected: Int {
         isPartial ? links + max(0, componentCount - 1) : pairsExpected
     }
@@ -210,7 +210,8 @@ extension ClusterFormation {
             seen.insert(member.ordinal)
             count += 1
             var pending = [member]
-            while let next = pending.popLast() {
+            // In a dense mesh, such as a DHT, the links of a few nodes already lead to all.
+            while seen.count < readyCount, let next = pending.popLast() {
                 let peers = reportedPeers(of: next).filter { $0.isReady && isLinked(next, $0) }
                 pending += peers.filter { seen.insert($0.ordinal).inserted }
             }

@@ -97,6 +97,12 @@ final class DatagramLink {
         return false
     }
 
+    /// Drops the datagrams that wait for the uplink.
+    func dropUnsent() {
+        backlog = FIFOQueue()
+        backlogBytes = 0
+    }
+
     /// Lets datagrams depart until they have at least so many bytes.
     private func sendBacklog(maxBytes: Int) {
         var count = 0

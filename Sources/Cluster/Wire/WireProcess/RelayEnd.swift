@@ -151,6 +151,13 @@ final class RelayEnd: EventSource {
         return false
     }
 
+    /// Drops the bytes that wait for the uplink, because the program's machine is gone. Those under way still arrive.
+    func dropUnsent() {
+        guard isRegistered, !hasEnded else { return }
+        programIsGone()
+        passEnd(byReset: true)
+    }
+
     /// Ends the connection for the other program. The news crosses the network as an empty piece behind the data.
     private func passEnd(byReset: Bool) {
         if link.path != nil {

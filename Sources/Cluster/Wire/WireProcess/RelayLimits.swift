@@ -9,6 +9,8 @@ enum RelayLimits {
     /// The same while a fault or the network delays the link. It exceeds TCP's usual window, so distance alone slows a
     /// stream less than in the world.
     static let delayedBytes = 8 << 20
+    /// How long the uplink of a removed node goes on sending, so that its last words reach its peers.
+    static let farewell: Duration = .seconds(1)
     /// How long the first daemon may take to connect.
     static let daemonTimeout: Duration = .seconds(10)
     /// How often to look whether a loop of transactions has ended.

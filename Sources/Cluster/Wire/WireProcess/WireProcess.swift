@@ -236,10 +236,22 @@ package final class WireProcess: EventSource {
             for connection in connections.values where connection.ends.contains(where: { $0.link.from == name }) {
                 connection.reset()
             }
+        case .unplugged(let node):
+            for end in ends(onUplinkOf: node) { end.dropUnsent() }
+            for (ends, link) in datagramLinks where ends.x == node { link.dropUnsent() }
+        case .removed(let node):
+            for end in ends(onUplinkOf: node) {
+                loop.schedule(after: RelayLimits.farewell) { [weak end] in end?.dropUnsent() }
+            }
         case .exited(let node):
             for (ends, link) in datagramLinks where ends.x == node || ends.y == node { link.unlink() }
         default: break
         }
+    }
+
+    private func ends(onUplinkOf node: Int) -> [RelayEnd] {
+        let name = NodeName.name(of: node)
+        return connections.values.flatMap(\.ends).filter { $0.link.path?.uplink != nil && $0.link.from == name }
     }
 
     // MARK: Pipes

@@ -204,7 +204,7 @@ package final class AddressBook {
         case .placed(let node, let place): places[node] = place == NetworkPlace() ? nil : place
         case .expected(let node, let address):
             if has(node: node), expected.count < Self.maxOthers { expected[address] = node }
-        case .rebound: break
+        case .rebound, .unplugged: break
         case .crossed(let id, let crossing): crossings[id] = crossing
         case .bound(let binding): insert(binding)
         case .connected(let detour): detours.insert(detour)

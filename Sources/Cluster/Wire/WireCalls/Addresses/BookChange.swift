@@ -79,6 +79,8 @@ package enum BookChange: Equatable {
     case connected(Detour)
     case boundUnixSocket(node: Int, path: String)
     case remark(Remark)
+    /// The node has lost its power, and with it the bytes that waited for its uplink.
+    case unplugged(node: Int)
     /// The node's sockets are closed.
     case exited(node: Int)
     case removed(node: Int)
@@ -104,6 +106,7 @@ extension BookChange {
         case "crossed":
             let crossing = fields.has("crossing") ? try Crossing(try fields.object("crossing")) : nil
             self = .crossed(connection: try fields.integer("id"), crossing)
+        case "unplugged": self = .unplugged(node: try fields.integer("node"))
         case "exited": self = .exited(node: try fields.integer("node"))
         case "removed": self = .removed(node: try fields.integer("node"))
         default: throw fields.bad("change", "a change of the address book")
@@ -145,6 +148,7 @@ extension BookChange {
         case .rebound(let node): ["change": "rebound", "node": .integer(node)]
         case .crossed(let id, let crossing):
             ["change": "crossed", "id": .integer(id), "crossing": crossing?.json ?? .null]
+        case .unplugged(let node): ["change": "unplugged", "node": .integer(node)]
         case .exited(let node): ["change": "exited", "node": .integer(node)]
         case .removed(let node): ["change": "removed", "node": .integer(node)]
         }

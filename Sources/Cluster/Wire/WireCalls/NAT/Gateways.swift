@@ -81,6 +81,12 @@ package final class Gateways {
     }
 
     private func openPort(of node: Int, at address: SocketAddress) throws(DropReason) -> UInt16 {
+        // Each UDP port takes a descriptor, and the connections of all nodes need theirs, too.
+        let limit = CurrentProcess.maxDescriptors / 2
+        if transport == .udp, gateways.values.reduce(0, { $0 + $1.ports.count }) >= limit {
+            remark(on: node, "cannot open another port, because all NATs together have \(limit); raise `ulimit -n`")
+            throw .noFreePort
+        }
         do {
             for _ in 0..<Self.maxAttempts {
                 let port = try open(node, address)

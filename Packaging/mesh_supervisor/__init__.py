@@ -168,13 +168,15 @@ class Cluster:
         """Returns the first true result of `condition`. Retries after an exception too, for `timeout` seconds."""
         __tracebackhide__ = True
         deadline = time.monotonic() + timeout
+        # The error of pytest.fail and pytest.raises is no Exception.
+        failed: type[BaseException] = sys.modules["pytest"].fail.Exception if "pytest" in sys.modules else Exception
         while True:
             cause = None
             try:
                 if result := condition():
                     return result
                 last = f"returned {result!r}"
-            except Exception as error:
+            except (Exception, failed) as error:
                 cause = error
                 last = f"raised {error!r}"
             if time.monotonic() >= deadline:

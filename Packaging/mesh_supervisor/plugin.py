@@ -58,7 +58,10 @@ def _keep_evidence(running: Cluster, test: str) -> str:
         for node in sorted(running.directory.glob("node-*/node.log")):
             log = running.command("logs", node.parent.name, "--lines", "all")
             (folder / f"{node.parent.name}.log").write_text(log, encoding="utf-8")
-        running.command("record", folder / "run.html", "--quiet", "--timeout", "10s")
     except (OSError, SupervisorError) as error:
         return f"{last_lines}Cannot keep the logs and the page in {parent}: {error}"
+    try:
+        running.command("record", folder / "run.html", "--quiet", "--timeout", "10s")
+    except (OSError, SupervisorError) as error:
+        return f"{last_lines}The logs are in {folder}, but the page cannot be saved: {error}"
     return f"{last_lines}The logs and the page run.html are in {folder}"

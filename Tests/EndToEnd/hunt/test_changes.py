@@ -107,6 +107,20 @@ def test_no_node_leaves_private_nodes_alone(store):
     assert "only private nodes might remain" in store.run(*AGAIN, code=WRONG_FILE).stderr
 
 
+def test_a_crash_at_the_stop_signal_is_a_crash(store):
+    use(store, "gossip")
+    store.write("node.pl", "$SIG{TERM} = sub { kill 'ABRT', $$ };\n" + (store.folder / "node.pl").read_text())
+    store.write("hunt.yaml", (store.folder / "hunt.yaml").read_text() + "\nnever: {crash: true}\n")
+    store.story("0ms restart node-2")
+    assert "SIGABRT while stopping" in store.run(*AGAIN, code=BROKEN).stdout
+
+
+def test_an_old_version_that_no_node_would_run_is_refused(store):
+    overrides = {f"node-{number}": {"command": ["true"]} for number in (1, 2, 3)}
+    store.write("cluster.yaml", json.dumps({"overrides": overrides}))
+    assert "no node would run the old version" in store.run("hunt", "--from", "true", code=WRONG_FILE).stderr
+
+
 def test_a_hook_that_always_fails_accuses_nobody(store):
     use(store, "gossip", "none", hooks={"removed": "echo no such member; exit 1"})
     store.story("0ms leave node-1")

@@ -17,6 +17,8 @@ def test_verbs(cluster):
     for verb, state in [(cluster.stop, "stopped"), (cluster.start, "ready"), (cluster.pause, "paused"), (cluster.resume, "ready")]:
         verb(2)
         cluster.eventually(lambda: cluster.status()["nodes"][1]["state"] == state)
+    answers = [True, False]
+    assert cluster.eventually(lambda: answers.pop() or pytest.fail("not yet"))
     cluster.kill(2)
     cluster.wait()
     assert cluster.status()["nodes"][1]["restarts"] == 1

@@ -200,6 +200,14 @@ def test_a_signal_reaches_the_command_while_the_cluster_runs(project, name):
     project.finish(run, 33)
 
 
+def test_a_server_under_a_wrapper_gets_sigterm(project):
+    script = """(trap : TERM; sh -c 'trap "echo cleaned; exit" TERM; echo ready; while :; do sleep 600 & wait; done'; :) &
+        read -r _ || true"""
+    run = project.start_script(script)
+    assert run.stdout.readline() == "ready\n"
+    assert project.finish(run)[0] == "cleaned\n"
+
+
 def test_the_keys_of_a_terminal(project):
     project.write(
         "keys.py",

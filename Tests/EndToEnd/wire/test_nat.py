@@ -136,6 +136,14 @@ def test_a_client_with_the_former_port_of_a_private_node_gets_its_answers(cluste
     assert client.recv(99) == b"answer"
 
 
+def test_one_nat_leaves_descriptors_for_the_other_nodes(cluster):
+    hosts = Hosts(cluster, 3, config("full-cone"), launcher=["prlimit", "--nofile=1024"])
+    one, two, three = hosts
+    two(f"for _ in range(1100): socket.socket(type=socket.SOCK_DGRAM).sendto(b'', {one.host, 9})")
+    eventually(lambda: "all NATs together have 512" in json.dumps(hosts.synced_status()), "status names the limit")
+    assert three.ask(*one.address).startswith("node-1")
+
+
 def test_status_says_that_only_the_wire_enforces_privacy(cluster):
     hosts = Hosts(cluster, 2, f"wire: off\n{LINKLESS}overrides: {{node-2: {{public: false}}}}")
     assert "can still reach node-2" in " ".join(hosts.do("status").split())

@@ -94,7 +94,7 @@ package struct GuardedCommand {
     /// Ends the guard's children, whose children it then adopts and ends. The id of an unreaped child is never reused.
     private static func endChildren() {
         let deadline = MonotonicClock.now() + stopTimeout
-        var asked: Set<Int32> = []
+        var asked = terminateDescendants()
         while MonotonicClock.now() < deadline + killTimeout {
             let reaped = waitpid(-1, nil, WNOHANG)
             if reaped < 0 { return }
@@ -109,6 +109,20 @@ package struct GuardedCommand {
             var pause = timespec(tv_sec: 0, tv_nsec: 50_000_000)
             sigtimedwait(&exits, nil, &pause)
         }
+    }
+
+    /// Sends SIGTERM to all descendants, because a wrapper may not pass it on. Returns those that got it.
+    private static func terminateDescendants() -> Set<Int32> {
+        // The caller ends any process that is missed here, once the guard has adopted it.
+        let identities = ProcessTree.members(under: getpid()).dropFirst().compactMap {
+            try? ProcessIdentity.of(pid: $0)
+        }
+        var asked: Set<Int32> = []
+        for identity in identities {
+            guard let process = try? ProcessHandle.adopt(identity) else { continue }
+            if (try? process.send(.terminate)) == true { asked.insert(identity.pid) }
+        }
+        return asked
     }
 
     /// Reaps a child that has exited; -1 stands for any.

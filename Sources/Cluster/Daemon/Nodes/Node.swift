@@ -45,6 +45,8 @@ final class Node {
     var lastHung: String?
     /// Whether a client has asked to kill the latest process.
     private var isKilledByRequest = false
+    /// Whether the latest process has been sent the stop signal.
+    private var wasAskedToStop = false
     /// What the process was doing when it last missed a deadline.
     var place: String?
     /// Whether a signal had stopped the program at that time.
@@ -169,9 +171,12 @@ final class Node {
             if let complaint = driver.complaint { missedDeadline?.append("; \(complaint)") }
             driver.hung(reason)
         case .killing(_, .requested): isKilledByRequest = true
-        case .started, .adopted: (hung, missedDeadline, isKilledByRequest) = (nil, nil, false)
+        case .stopping: wasAskedToStop = true
+        case .started, .adopted:
+            (hung, missedDeadline, isKilledByRequest) = (nil, nil, false)
+            wasAskedToStop = false
         case .ready: cluster.pageCache?.hasStarted(name)
-        case .unready, .paused, .resumed, .stopping, .killing, .exited, .spawnFailed, .groupLingers, .stopped,
+        case .unready, .paused, .resumed, .killing, .exited, .spawnFailed, .groupLingers, .stopped,
             .gaveUp:
             break
         }
@@ -179,6 +184,10 @@ final class Node {
 
     /// Returns the reason for a crash; nil if the report is about anything else, or a client requested the exit.
     func crash(in report: LifecycleReport) -> String? {
+        if case .stopped(.signal(let signal)?) = report, wasAskedToStop, signal.isProgramError, cluster.shutdown == nil
+        {
+            return "\(signal) while stopping"
+        }
         guard case .exited(let status, _) = report else { return nil }
         // With another status, the process had already exited by itself when the kill came.
         if isKilledByRequest, [.signal(.kill), .unknown].contains(status) { return nil }
@@ -226,4 +235,9 @@ final class Node {
         let hungTime = hangWatch?.hungTime
         handle { $0.deadlineReached(at: loop.now, hungTime: hungTime) }
     }
+}
+
+extension Signal {
+    /// Whether a program gets this signal for a bug of its own, such as a failed assertion.
+    fileprivate var isProgramError: Bool { ["ILL", "TRAP", "ABRT", "BUS", "FPE", "SEGV"].contains(name) }
 }

@@ -14,6 +14,13 @@ extension HuntSetup {
     func findOldVersion(typed: String?) throws(Failure) -> OldVersion? {
         guard let command = try typed.map(command(in:)) ?? plan.oldCommand else { return nil }
         let exceptions = Set(cluster.overrides.filter { $0.value.command != nil }.keys)
+        guard !exceptions.isSuperset(of: 1...cluster.nodes) else {
+            throw Failure(
+                .configuration,
+                "no node would run the old version: it replaces worker.command, but each node has a command in overrides",
+                advice: "Move the command of the nodes that are to be upgraded into worker.command"
+            )
+        }
         return OldVersion(command, typed: typed ?? "", exceptions: exceptions)
     }
 

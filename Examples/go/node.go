@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strings"
 	"sync"
 	"time"
 )
@@ -21,12 +22,13 @@ type message struct {
 }
 
 var (
-	ownAddress = "ws://localhost:" + os.Getenv("PORT")
+	ownAddress = "ws://" + ownHost() + ":" + os.Getenv("PORT")
 
-	mutex sync.Mutex             // for whoever uses these:
-	links = map[string]*socket{} // address → the connection that we dialled; nil while there is none
-	known = map[string]bool{}    // the text of each transaction
-	pool  []json.RawMessage      // all transactions
+	mutex   sync.Mutex             // for whoever uses these:
+	links   = map[string]*socket{} // address → the connection that we dialled; nil while there is none
+	callers = map[*socket]string{} // a connection that another node dialled → the address of that node
+	known   = map[string]bool{}    // the text of each transaction
+	pool    []json.RawMessage      // all transactions
 )
 
 func main() {
@@ -41,6 +43,14 @@ func main() {
 		dial(address)
 	}
 	panic(http.Serve(listener, http.HandlerFunc(accept)))
+}
+
+func ownHost() string {
+	// With `hosts: separate`, HOST is our address. Otherwise a shell may have put the name of the machine there.
+	if host := os.Getenv("HOST"); strings.HasPrefix(host, "127.") {
+		return host
+	}
+	return "localhost"
 }
 
 func must[Value any](value Value, err error) Value {
@@ -67,7 +77,7 @@ func dial(address string) {
 	}
 }
 
-// keepLinked keeps a link to a node. We send on the links that we dial, and read from those that we accept.
+// keepLinked keeps a link to a node.
 func keepLinked(address string) {
 	for ; ; time.Sleep(redialAfter) {
 		link, err := dialSocket(address)
@@ -87,13 +97,8 @@ func keepLinked(address string) {
 		send(link, "HANDSHAKE", append(addresses, ownAddress))
 		stored := pool
 		mutex.Unlock()
-		for _, data := range stored { // the other may have missed some
-			send(link, "TRANSACTION", data)
-		}
-		for err == nil { // nobody sends us anything here, so this ends with the link
-			_, err = link.receive()
-		}
-		link.connection.Close()
+		sendAll(link, stored) // the other may have missed some
+		listen(link)
 		mutex.Lock()
 		links[address] = nil
 		mutex.Unlock()
@@ -104,12 +109,35 @@ func send(link *socket, kind string, data any) {
 	link.send(text, must(json.Marshal(message{kind, must(json.Marshal(data))}))) // if it fails, receive fails too
 }
 
-// accept reads what the node or client at the other end sends.
+func sendAll(link *socket, transactions []json.RawMessage) {
+	for _, data := range transactions {
+		send(link, "TRANSACTION", data)
+	}
+}
+
 func accept(response http.ResponseWriter, request *http.Request) {
 	link, err := acceptSocket(response, request)
 	if err != nil {
 		return
 	}
+	listen(link)
+	mutex.Lock()
+	defer mutex.Unlock()
+	delete(callers, link)
+}
+
+// welcome remembers who has dialled us. That link is our only way to a node that we cannot dial, such as one behind a NAT.
+func welcome(link *socket, address string) {
+	mutex.Lock()
+	defer mutex.Unlock()
+	if callers[link] == "" && links[address] == nil {
+		go sendAll(link, pool)
+	}
+	callers[link] = address
+}
+
+// listen reads what the node or client at the other end sends.
+func listen(link *socket) {
 	defer link.connection.Close()
 	for {
 		line, err := link.receive()
@@ -125,6 +153,9 @@ func accept(response http.ResponseWriter, request *http.Request) {
 		} else if news.Type == "HANDSHAKE" && json.Unmarshal(news.Data, &addresses) == nil {
 			for _, address := range addresses {
 				dial(address)
+			}
+			if !link.isClient && len(addresses) > 0 {
+				welcome(link, addresses[len(addresses)-1])
 			}
 		}
 	}
@@ -144,6 +175,11 @@ func store(data json.RawMessage) {
 	for _, link := range links {
 		if link != nil {
 			go send(link, "TRANSACTION", data) // in the background: a slow link must not hold up the others
+		}
+	}
+	for link, address := range callers {
+		if links[address] == nil {
+			go send(link, "TRANSACTION", data)
 		}
 	}
 }

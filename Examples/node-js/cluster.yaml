@@ -1,4 +1,4 @@
-# A gossip network of your own, in 70 lines of JavaScript.
+# A gossip network of your own, in 90 lines of JavaScript.
 #
 # Debian packages: nodejs node-ws
 # Or: npm install

@@ -1,4 +1,4 @@
-# A gossip network of your own, in 100 lines of Python.
+# A gossip network of your own, in 120 lines of Python.
 #
 # Debian packages: python3 python3-websockets
 # Or: pip install 'websockets>=10'

@@ -19,8 +19,11 @@ if sys.version_info >= (3, 10) and int(version.split(".")[0]) < 10:
 REDIAL_AFTER_SECONDS = 0.5
 
 port = int(os.environ["PORT"])
-own_address = f"ws://localhost:{port}"
+# With `hosts: separate`, HOST is our address. Otherwise a shell may have put the name of the machine there.
+host = os.environ["HOST"] if os.getenv("HOST", "").startswith("127.") else "localhost"
+own_address = f"ws://{host}:{port}"
 links = {}  # address → the connection that we dialled; None while there is none
+callers = {}  # a connection that another node dialled → the address of that node
 pool = {json.dumps(data, sort_keys=True): data for data in json.loads(Path("transactions.json").read_text())}
 tasks = set()  # asyncio keeps only weak references to its tasks
 
@@ -39,7 +42,7 @@ def dial(address):
 
 
 async def keep_linked(address):
-    """Keeps a link to a node. We send on the links that we dial, and read from those that we accept."""
+    """Keeps a link to a node."""
     while True:
         try:
             link = await asyncio.wait_for(websockets.connect(address), timeout=2)
@@ -47,9 +50,8 @@ async def keep_linked(address):
             others = [other for other, open_link in links.items() if open_link]
             await send(link, "HANDSHAKE", [*others, own_address])
             links[address] = link
-            for data in list(pool.values()):  # the other may have missed some
-                await send(link, "TRANSACTION", data)
-            await link.wait_closed()
+            await send_pool(link)
+            await listen(link)
         except (OSError, asyncio.TimeoutError, websockets.WebSocketException) as error:
             print(f"no link with {address}: {error}", flush=True)
         links[address] = None
@@ -63,7 +65,24 @@ async def send(link, kind, data):
         pass  # keep_linked dials again
 
 
+async def send_pool(link):
+    for data in list(pool.values()):  # the other may have missed some
+        await send(link, "TRANSACTION", data)
+
+
+def ways_back():
+    """The connections from nodes that we cannot dial, such as those behind a NAT."""
+    return [link for link, address in callers.items() if not links.get(address)]
+
+
 async def accept(connection, _path=None):  # older versions of websockets pass a path
+    try:
+        await listen(connection)
+    finally:
+        callers.pop(connection, None)
+
+
+async def listen(connection):
     """Reads what the node or client at the other end sends."""
     async for text in connection:
         try:
@@ -71,9 +90,13 @@ async def accept(connection, _path=None):  # older versions of websockets pass a
             if message["type"] == "HANDSHAKE":
                 for address in message["data"]:
                     dial(address)
+                if connection not in (*callers, *links.values()):
+                    callers[connection] = message["data"][-1]
+                    if connection in ways_back():
+                        in_background(send_pool(connection))
             elif message["type"] == "TRANSACTION":
                 store(message["data"])
-        except (ValueError, KeyError, TypeError) as error:
+        except (ValueError, LookupError, TypeError) as error:
             print(f"ignored {text}: {error}", flush=True)
 
 
@@ -86,7 +109,7 @@ def store(data):
     # Renaming replaces the file in one step, so that nobody reads half of it.
     Path("transactions.new").write_text(json.dumps(list(pool.values())))
     Path("transactions.new").rename("transactions.json")
-    for link in filter(None, links.values()):
+    for link in [*filter(None, links.values()), *ways_back()]:
         in_background(send(link, "TRANSACTION", data))  # a slow link must not hold up the others
 
 

@@ -110,7 +110,8 @@ def test_a_held_dial_is_mentioned_once(lab: Cluster) -> None:
 
 
 def test_a_program_that_does_not_dial_again_is_told_what_it_lost(lab: Cluster) -> None:
-    up(lab, changed(("links.delete(address);", "")))
+    sends_only_where_it_dialled = ("callers.set(connection, message.data.pop());", "")
+    up(lab, changed(("links.delete(address);", ""), sends_only_where_it_dialled))
     eventually(lambda: len(lab.do("messages", "--type", "HANDSHAKE").splitlines()) == 6, "all have dialled all")
     lab.do("partition", "1,2", "3")
     lab.do("heal")

@@ -4,6 +4,7 @@ write:
   line: SADD values {value}
   yes: '^:[01]$'
   no: ^-(MOVED|CLUSTERDOWN|LOADING)   # only the master of the key takes writes
+# Every read ends at that master, so `send --trace`, `wait --converged` and `bench` do not show what each node holds.
 read:
   command: [redis-cli, -c, --no-raw, -p, "{port}", smembers, values]   # -c follows the node to that master
   yes: '^ *1\) |^\(empty'

@@ -31,10 +31,14 @@ package final class BroadcastBench {
         package let port: Int
         /// The WebSocket address; nil if the node has none.
         package let address: WebSocketURL?
+        let isPublic: Bool
     }
 
     /// How long to wait for nodes to dial, and for missing transactions.
     package static let timeout: Duration = .seconds(5)
+    /// How long to wait for nodes that the bench cannot dial. A built-in node hears of the bench when it next compares
+    /// addresses with a peer, which an idle one does within 15 s.
+    private static let introductionTimeout: Duration = .seconds(20)
     /// How long to wait at the end until the nodes have closed their connections.
     private static let farewell: Duration = .seconds(2)
     package static let redialPause: Duration = .milliseconds(50)
@@ -64,20 +68,26 @@ package final class BroadcastBench {
     package var firstError: String?
     private var wakeUp: (id: TimerID, at: Instant)?
     private let report: (String) -> Void
+    private let isFullMesh: Bool
     private var isInterrupted = false
 
     /// - Parameter report: called regularly with the progress.
     package init(_ load: BroadcastLoad, _ status: ClusterStatus, report: @escaping (String) -> Void) throws(Failure) {
         self.load = load
         targets = status.nodes.filter { $0.state == .ready }.map { node in
-            let address = node.address.flatMap { try? WebSocketURL($0) }
+            // The firewall of a private program lets clients in.
+            let listens = node.listens?.contains { $0.transport == "tcp" && $0.port == node.port } == true
+            let text = node.address ?? (listens ? "ws://\(node.host):\(node.port)" : nil)
+            let address = text.flatMap { try? WebSocketURL($0) }
             return Target(
                 name: node.name,
                 host: node.host,
                 port: node.port,
-                address: address?.scheme == .webSocket ? address : nil
+                address: address?.scheme == .webSocket ? address : nil,
+                isPublic: node.isPublic
             )
         }
+        isFullMesh = status.mesh.degree == nil
         sources = try Self.sources(load.sources, targets, outOf: status.nodes)
         // Needed in case a connection closes before the measured nodes are known.
         ledger = BroadcastLedger(nodeCount: 0, sourceCount: targets.count)
@@ -96,7 +106,7 @@ package final class BroadcastBench {
         _ targets: [Target],
         outOf all: [NodeStatus]
     ) throws(Failure) -> [Int] {
-        let able = targets.indices.filter { targets[$0].address != nil }
+        let able = targets.indices.filter { targets[$0].address != nil && (targets[$0].isPublic || names != nil) }
         let advice = "Check the nodes with: supervisor status"
         guard let names else {
             if able.isEmpty { throw Failure(.failed, "no ready node accepts WebSocket connections", advice: advice) }
@@ -160,7 +170,8 @@ package final class BroadcastBench {
     private func join() throws(Failure) {
         for index in targets.indices { dial(.joining(index)) }
         for index in sources { dial(.client(index)) }
-        let deadline = MonotonicClock.now() + Self.timeout
+        let began = MonotonicClock.now()
+        let deadline = began + Self.timeout
         while watched.count < targets.count || clients.values.contains(where: { !$0.canSend }) {
             try turn(until: deadline)
             if phase == .done { throw .interrupted }
@@ -169,8 +180,19 @@ package final class BroadcastBench {
         guard !watched.isEmpty else {
             throw Failure(.failed, "nothing to measure: no node has connected to the bench and sent it a transaction")
         }
+        if isFullMesh { try awaitPrivateNodes(until: began + Self.introductionTimeout) }
         for (place, index) in watched.keys.sorted().enumerated() { places[index] = place }
         ledger = BroadcastLedger(nodeCount: places.count, sourceCount: targets.count)
+    }
+
+    private func awaitPrivateNodes(until deadline: Instant) throws(Failure) {
+        for (index, target) in targets.enumerated() where !target.isPublic && target.address == nil {
+            while watched[index] == nil, loop.now < deadline {
+                report("waiting for the private \(target.name) to hear of the bench")
+                try turn(until: deadline)
+                if phase == .done { throw .interrupted }
+            }
+        }
     }
 
     private func send() throws(Failure) {

@@ -26,7 +26,8 @@ extension Verb {
             until --timeout (30s).
 
             If hunt.yaml says how to write and read, the command writes its argument as {value}, or invents one such as
-            v1234567. --trace then reads each node until it shows the value.
+            v1234567. --trace then reads each node until it shows the value. WebSocket nodes with a transactions.json still
+            get JSON objects, `-` and the sample as transactions.
             """,
         examples: [
             ("send", "a sample"),
@@ -73,9 +74,17 @@ struct SendValue {
         let tracesSample = isTraced && text == nil
         guard try HuntPlan.exists(in: layout) || tracesSample, !(isTraced && text == "-") else { return nil }
         let status = try ControlClient(invocation).status()
-        let mayBeTransaction = text == "-" || text?.first { !$0.isWhitespace } == "{"
-        if status.takesTransactions ? status.hasPools && mayBeTransaction : !tracesSample { return nil }
-        return try HuntPlan.describing(status, in: layout).map { ($0, status) }
+        guard status.takesTransactions || tracesSample, let plan = try HuntPlan.describing(status, in: layout) else {
+            return nil
+        }
+        let mayBeTransaction = text == nil || text == "-" || text?.first { !$0.isWhitespace } == "{"
+        guard mayBeTransaction, try status.prefersTransactions() else { return (plan, status) }
+        if text == nil, !status.holdsTransactions {
+            invocation.console.note(
+                "sending a TRANSACTION, because the nodes have a transactions.json; to use hunt.yaml, give a value such as v1"
+            )
+        }
+        return nil
     }
 
     private static func sendTransactions(_ invocation: Invocation) throws(Failure) {
@@ -255,6 +264,8 @@ struct SendValue {
         let nodes = ReadableText.count(status.readyNumbers.count, "ready node")
         let summary =
             "written to \(origin), and read from \(value.arrivals.count) of \(nodes); reads do not show who passed it on"
-        try invocation.console.print((table.lines(invocation.console.style) + [summary]).joined(separator: "\n"))
+        let caveat = "if a read asks other nodes, as in a DHT, a node shows the value without holding it"
+        let lines = table.lines(invocation.console.style) + [summary, caveat]
+        try invocation.console.print(lines.joined(separator: "\n"))
     }
 }

@@ -85,3 +85,7 @@ def test_nodes_that_answer_nothing_and_count_nothing(new_cluster: Callable[..., 
 )
 def test_what_cannot_be_measured_is_refused(mesh: Cluster, words: list[str]) -> None:
     assert mesh.run("bench", *words).returncode == USAGE
+
+
+def test_the_range_of_sizes_is_that_of_transactions(mesh: Cluster) -> None:
+    assert "from 184" in mesh.run("bench", "broadcast", "--size", 5).stderr

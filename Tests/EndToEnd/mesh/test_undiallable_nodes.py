@@ -38,6 +38,10 @@ def test_built_in_nodes_form_and_serve_clients_behind_a_nat(new_cluster, topolog
     client.open(f"{url}/broadcast", json.dumps({"type": "TRANSACTION", "data": sent}).encode()).close()
     cluster.wait_until_converged()
     assert cluster.pool(1) == cluster.pool(4) == [sent]
+    report = json.loads(cluster.do("bench", "broadcast", "--seconds", 1, "--rate", 5, "--json"))
+    if topology == "full":
+        assert report["watched"] == report["nodes"]
+    assert ("node-4" in report["watched"]) != ("leave out node-4" in str(report["spread"]["warnings"]))
     assert "behind no NAT" in cluster.run("rebind", 4).stderr
 
 
@@ -71,6 +75,24 @@ def test_a_private_program_needs_its_port_and_takes_transactions(new_cluster, mo
     sent = transaction()
     cluster.do("send", "--node", 3, json.dumps(sent))
     eventually(lambda: cluster.pool(1) == [sent], "node-3 has passed it on")
+
+
+@pytest.mark.parametrize("name", ["node-js", "python", "go"])
+def test_the_examples_reach_nodes_that_they_cannot_dial(new_cluster, monkeypatch, name):
+    for variable, value in ENVIRONMENT.items():
+        monkeypatch.setenv(variable, value)
+    cluster = copy_example(name, new_cluster)
+    with (cluster.directory / "cluster.yaml").open("a") as config:
+        config.write("\nhosts: separate\nmesh: {known_peers: [1]}\n")
+        config.write("overrides: {node-2: {nat: symmetric}, node-4: {public: false}}\n")
+    assert "of 5 possible links" in cluster.run("up", 4).stderr
+    assert "of 5 possible links" in cluster.do("events")
+    sent = transaction()
+    cluster.do("stop", 4)
+    cluster.do("send", "--node", 3, json.dumps(sent))
+    cluster.do("start", 4)
+    cluster.eventually_all_store([sent])
+    assert len(json.loads(cluster.do("bench", "broadcast", "--seconds", 1, "--rate", 5, "--json"))["watched"]) == 4
 
 
 def private(new_cluster, program):

@@ -9,6 +9,7 @@ import sys
 import pytest
 
 from eventually import eventually
+from examples import ENVIRONMENT, copy_example
 
 # Sends each value once to every other node, in a datagram that holds nothing else.
 NODE = """
@@ -97,6 +98,41 @@ def test_a_description_that_cannot_answer_says_what_to_write(cluster):
         assert "say in hunt.yaml how to write and read" in cluster.run(*words).stderr
 
 
+def test_reads_that_may_mislead(cluster):
+    assert "if a read asks other nodes" in cluster.do("send", "--trace")
+    for error, is_advised in ("Connection refused", False), ("no such key", True):
+        describe(cluster, WRITE + f"read: {{command: [sh, -c, 'echo {error}; exit 1']}}\n")
+        said = cluster.run("wait", "--converged", "--timeout", "1s").stderr
+        assert error in said and ("missing:" in said) == is_advised
+
+
+def test_nodes_with_pools_and_a_description_keep_their_way(new_cluster, monkeypatch):
+    monkeypatch.setenv("PATH", ENVIRONMENT["PATH"])
+    cluster = copy_example("python", new_cluster)
+    log = cluster.directory / "written"
+    describe(cluster, f"write: {{command: [sh, -c, 'echo {{value}} >> {log}']}}\nread: {{command: [cat, {log}]}}\n")
+    cluster.do("up", 2)
+    for value in "v1", "v2":
+        cluster.do("send", value)
+        assert "stored_on_all" in cluster.do("bench", "broadcast", "--seconds", 1, "--rate", 2, "--json")
+        cluster.do("send")
+    assert log.read_text() == "v1\nv2\n"
+
+
+def test_an_unused_pool_does_not_decide(cluster):
+    for number in 1, 2, 3:
+        (cluster.folder(number) / "transactions.json").write_text("[]")
+    assert [cluster.do("send")[0] for _ in range(2)] == ["v", "v"]
+
+
+def test_the_bench_says_which_nodes_it_measures(cluster):
+    cluster.do("remove", 2)
+    said = cluster.run("bench", "broadcast", "--churn", "0%/min", "--from", 3).stderr
+    assert "copy with node-1 to node-2" in said and "it has no node-3" in said
+    cluster.do("stop", 3)
+    assert "The figures leave out node-3 (stopped)." in bench(cluster)["warnings"]
+
+
 def test_a_watcher_gets_the_wave(cluster):
     with subprocess.Popen(cluster.command("events", "--follow", "--since", 0, "--json", "--timeout", "30s"), stdout=subprocess.PIPE) as watcher:
         watcher.stdout.readline()
@@ -116,6 +152,7 @@ def test_churn_spares_the_users_nodes_and_pages_are_compared(cluster):
     pids = [node["pid"] for node in cluster.status()["nodes"]]
     run = bench(cluster, "--churn", "50%/s", "--label", "</script>")
     assert run["churn_per_minute"] > 0 and run["found_share"] is not None and "spared node-1." in str(run["notes"])
+    assert "ready when it was written" in str(run["notes"]) and " 0 cases" not in str(run["notes"])
     assert pids == [node["pid"] for node in cluster.status()["nodes"]]
     assert "no read shows a value" in cluster.run("wait", "--converged").stderr
     first, second, third = (cluster.directory / f"spread-{number}.html" for number in (1, 2, 3))

@@ -129,6 +129,8 @@ package struct MeshProgress: Equatable, Sendable {
     /// The links between ready nodes that their lists of peers show; nil in an event, which has no such lists. With
     /// `mesh.links: none`, ``mesh`` counts none of them.
     package var linksSeen: Int?
+    /// The pairs of ready nodes in which one can dial the other; nil in an event that has been read from JSON.
+    package var linksPossible: Int?
 
     package init(ready: Int, nodes: Int, mesh: MeshStatus, linksSeen: Int? = nil) {
         self.linksSeen = linksSeen
@@ -178,7 +180,7 @@ extension MeshProgress {
             return linksSeen == 0
                 ? "no links between them seen" : "\(ReadableText.count(linksSeen, "link")), none required"
         }
-        if mesh.isSparse { return "\(mesh.links) of \(ready * (ready - 1) / 2) possible links" }
+        if mesh.isSparse, let linksPossible { return "\(mesh.links) of \(linksPossible) possible links" }
         return "\(mesh.links) of \(ReadableText.count(mesh.linksExpected, "link"))"
     }
 }

@@ -246,7 +246,9 @@ final class Cluster {
             isSparse: formation.isPartial && setup.plan.mesh.topology == .full,
             hook: hooks.running
         )
-        return MeshProgress(ready: formation.readyCount, nodes: nodes.count(where: \.isMeantToRun), mesh: mesh)
+        var progress = MeshProgress(ready: formation.readyCount, nodes: nodes.count(where: \.isMeantToRun), mesh: mesh)
+        if mesh.isSparse { progress.linksPossible = formation.pairsExpected }
+        return progress
     }
 
     var record: ClusterRecord {

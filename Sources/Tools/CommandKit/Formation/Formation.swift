@@ -277,6 +277,10 @@ extension ClusterStatus {
         let ready = nodes.count { $0.state == .ready }
         var progress = MeshProgress(ready: ready, nodes: nodes.count(where: \.state.isMeantToRun), mesh: mesh)
         if progress.isLinkless { progress.linksSeen = linksAmongPeers }
+        if mesh.isSparse {
+            let hidden = nodes.count { $0.state == .ready && !$0.canBeDialled }
+            progress.linksPossible = (ready * (ready - 1) - hidden * (hidden - 1)) / 2
+        }
         return progress
     }
 }

@@ -21,6 +21,8 @@ struct BenchConditions {
     func describe(in result: inout SpreadResult, bytesOfRemoved: Int? = nil) throws(Failure) {
         result.label = before.name
         result.network = network
+        let unready = before.nodes.filter { $0.state != .ready }.map { "\($0.name) (\($0.state.rawValue))" }
+        if !unready.isEmpty { result.warnings.append("The figures leave out \(ReadableText.list(unready)).") }
         switch wasBusy?() {
         case true?:
             result.warnings.append("The processors were busy throughout, so the times are partly this machine's.")

@@ -52,7 +52,6 @@ struct BenchOptions {
             let most = BroadcastLoad.maxTransactions
             throw .usage("--rate times --seconds is \(rate * seconds) transactions; the limit is \(most)", of: verb)
         }
-        _ = try size(atLeast: PolledBench.minValueBytes, of: verb)
     }
 
     static func sharePerMinute(_ text: String) -> Double? {

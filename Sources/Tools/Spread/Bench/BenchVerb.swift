@@ -1,5 +1,6 @@
 import Basics
 import Bench
+import ClusterConfig
 import ClusterFiles
 import CommandKit
 import ControlAPI
@@ -22,9 +23,9 @@ extension Verb {
             each byte delivered, and saves a page with the curve. Exits with code 1 if a value was lost without churn. The
             values stay in the nodes.
 
-            If hunt.yaml says how to write and read, the bench reads each node until it shows the value. Otherwise it submits
-            transactions over WebSocket, and joins the mesh as a peer to see them arrive; it then also prints throughput,
-            messages per transaction and duplicates.
+            If the nodes take transactions over WebSocket, the bench joins the mesh as a peer to see them arrive; it then also
+            prints throughput, messages per transaction and duplicates. Otherwise it writes as hunt.yaml says, and reads each
+            node until it shows the value.
 
             --churn measures a temporary copy of the cluster, so your nodes keep their data, and need not run.
             """,
@@ -43,25 +44,35 @@ enum BenchVerb {
         let layout = try invocation.layout()
         let page = try SpreadPage(invocation, layout)
         if options.churn != nil { return try page.show(measureCopy(of: layout, options, invocation)) }
+        // Without a daemon, too, a wrong size is a mistake of usage. Its range depends on what the nodes take.
+        if layout.runningDaemon == nil, try !HuntPlan.exists(in: layout) {
+            _ = try options.transactionLoad(of: invocation.verb)
+        }
         let client = try ControlClient(invocation)
         let status = try client.status()
         let described = try HuntPlan.describing(status, in: layout)
-        guard described != nil || options.minPause != nil else {
-            return try measureAsPeer(options, client, page, invocation)
+        if options.minPause == nil, try described == nil ? true : status.prefersTransactions() {
+            let result = try measureAsPeer(options, client, canRead: described != nil, invocation)
+            if let result { return try page.show(result) }
+            invocation.console.note(
+                "no node takes the bench as a peer, so it uses hunt.yaml; --poll 10ms does so at once"
+            )
         }
         let plan = if let described { described } else { try HuntPlan.load(in: layout) }
         try page.show(PolledBench(LiveCluster(plan, status, in: layout, invocation), options, invocation).run())
     }
 
+    /// Returns nil if the bench cannot join the mesh, but can read the nodes instead.
     private static func measureAsPeer(
         _ options: BenchOptions,
         _ client: ControlClient,
-        _ page: SpreadPage,
+        canRead: Bool,
         _ invocation: Invocation
-    ) throws(Failure) {
+    ) throws(Failure) -> SpreadResult? {
         let load = try options.transactionLoad(of: invocation.verb)
         CurrentProcess.raiseDescriptorLimit()
         let conditions = try BenchConditions(client)
+        if canRead, !conditions.before.nodes.contains(where: \.speaksWebSocket) { return nil }
         var line = LiveLine(invocation.console)
         defer { line.clear() }
         let report: BroadcastReport
@@ -69,6 +80,7 @@ enum BenchVerb {
             let bench = try BroadcastBench(load, conditions.before) { line.draw($0) }
             report = BroadcastReport(bench, copies: try bench.run())
         } catch let error where error.exitCode == .failed && error.advice == nil {
+            if canRead { return nil }
             guard conditions.before.hasPools else { throw error.advisingToDescribe }
             throw Failure(.failed, error.message, advice: "Read the nodes' pools instead, with: --poll 10ms")
         }
@@ -76,7 +88,7 @@ enum BenchVerb {
         var result = report.result(invocation.console.style)
         try conditions.describe(in: &result)
         for note in report.notes { invocation.console.note(note) }
-        try page.show(result)
+        return result
     }
 
     /// Measures a copy like that of `run`, whose daemon cleans up if this process is killed.
@@ -86,7 +98,24 @@ enum BenchVerb {
         var plan = try HuntPlan.load(in: layout)
         if layout.runningDaemon != nil {
             plan.cluster.nodes = max(1, try ControlClient(invocation).status().nodes.count)
-            invocation.console.note("measuring a copy, without the data and the faults of your running cluster")
+        }
+        let nodes = plan.cluster.nodes == 1 ? "node-1" : "node-1 to \(NodeName.name(of: plan.cluster.nodes))"
+        let copy = "a fresh copy with \(nodes), set up by cluster.yaml"
+        let names = (0..<plan.cluster.nodes).map { NodeName.name(of: $0 + 1) }
+        if let missing = options.sources?.first(where: { !names.contains($0) }) {
+            throw Failure(
+                .failed,
+                "--churn measures \(copy); it has no \(missing)",
+                advice: "Give --from a node of the copy"
+            )
+        }
+        // A wrong size is refused before any node starts.
+        _ = try PolledBench.valueBytes(for: plan, options, of: invocation.verb)
+        if layout.runningDaemon != nil {
+            invocation.console.note(
+                "measuring \(copy); of your running cluster it has only the number of nodes, "
+                    + "not their names, data, faults or options of `add`"
+            )
         }
         try plan.requireReads(toTell: "how values spread")
         try Churn.requirePossible(in: plan.cluster, options)

@@ -32,6 +32,8 @@ struct BroadcastReport {
         firstError = bench.firstError
     }
 
+    private var unwatched: [String] { nodes.filter { !watched.contains($0) } }
+
     private var perSecond: Double {
         duration > .zero ? Double(ledger.broadcastLatencies.count) / duration.seconds : 0
     }
@@ -55,6 +57,11 @@ struct BroadcastReport {
         result.head = lines(style)
         result.document = json
         result.failure = failure
+        if !unwatched.isEmpty {
+            result.warnings.append(
+                "The figures leave out \(ReadableText.list(unwatched)), which did not connect to the bench."
+            )
+        }
         if result.curve.valueCount < values {
             result.notes.append(
                 "The times to reach the nodes are those of a sample of \(Self.grouped(result.curve.valueCount)) values."
@@ -64,7 +71,6 @@ struct BroadcastReport {
     }
 
     var notes: [String] {
-        let unwatched = nodes.filter { !watched.contains($0) }
         let unmeasured = "not measured, because they sent the bench nothing: \(ReadableText.list(unwatched))"
         return (firstError.map { ["refused: \($0)"] } ?? []) + (unwatched.isEmpty ? [] : [unmeasured])
     }

@@ -45,17 +45,21 @@ final class PolledBench {
         self.cluster = cluster
         self.options = options
         self.invocation = invocation
-        let envelope = plan.dialect.valueTraits.envelopeBytes
-        let size = try options.size(atLeast: Self.minValueBytes + envelope, of: invocation.verb)
-        if size != nil, plan.traits.hasExactReads || !plan.keep.needs.writes.storesValues {
-            throw .usage("--size does not apply to these nodes, whose values are numbers", of: invocation.verb)
-        }
-        valueBytes = size ?? (envelope > 0 ? BenchOptions.transactionBytes : Self.minValueBytes)
+        valueBytes = try Self.valueBytes(for: plan, options, of: invocation.verb)
         conditions = try BenchConditions(cluster.control)
         try reporting(cluster.client.follow(members: conditions.before.nodes.map(\.number)))
         sources = try conditions.before.writers(options.sources)
         poller = ValuePoller(cluster, timeout: plan.settle, minPause: options.minPause ?? ValuePoller.usualPause)
         churn = Churn(of: conditions.before.readyNumbers, options, poller)
+    }
+
+    static func valueBytes(for plan: HuntPlan, _ options: BenchOptions, of verb: Verb) throws(Failure) -> Int {
+        let envelope = plan.dialect.valueTraits.envelopeBytes
+        let size = try options.size(atLeast: minValueBytes + envelope, of: verb)
+        if size != nil, plan.traits.hasExactReads || !plan.keep.needs.writes.storesValues {
+            throw .usage("--size does not apply to these nodes, whose values are numbers", of: verb)
+        }
+        return size ?? (envelope > 0 ? BenchOptions.transactionBytes : minValueBytes)
     }
 
     func run() throws(Failure) -> SpreadResult {
@@ -214,8 +218,14 @@ final class PolledBench {
         if churn.replaced > 0 {
             result.notes += [
                 "The churn spared \(ReadableText.few(churn.spared.map(NodeName.name))). Newcomers took the addresses of those that left.",
-                "A node counts for a value if it was ready at the write, and did not leave before it had it (\(ledger.departures) left).",
+                "Each value is expected only on the nodes that were ready when it was written.",
             ]
+        }
+        if ledger.departures > 0 {
+            let cases = ReadableText.count(ledger.departures, "case")
+            result.notes.append(
+                "The figures leave out \(cases) in which a node was removed while it still lacked a value."
+            )
         }
         let due = churn.due(after: .seconds(options.seconds) - .milliseconds(100))
         if let failure = churn.failure {

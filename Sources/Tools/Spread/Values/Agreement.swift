@@ -71,7 +71,9 @@ extension LiveCluster {
             plan.keep.needs.writes,
             isOrdered: plan.keep.name == "ordered"
         )
-        let error = answers.joined().map(\.answer).first { $0.isFromNode && !$0.isAcknowledged && !$0.isMissingKey }
+        let error = answers.joined().map(\.answer).first {
+            !$0.blamesConnection && !$0.isAcknowledged && !$0.isMissingKey
+        }
         if plan.traits.isAdjustable, let line = error?.matchingLine("missing") {
             agreement.advice =
                 "Each node has to answer `read` itself. If its error means no value, add `\(line)` to read in hunt.yaml"
@@ -84,6 +86,6 @@ extension LiveCluster {
         guard client.missingKeyAnswer == nil else { return }
         let key = ClientRequest.key(Story.maxValue + 1)
         let answer: NodeAnswer? = try wait(until: deadline) { client.ask(.read, key: key, at: node, done: $0) }
-        if let answer, answer.isFromNode, !answer.isAcknowledged { client.missingKeyAnswer = answer }
+        if let answer, !answer.blamesConnection, !answer.isAcknowledged { client.missingKeyAnswer = answer }
     }
 }

@@ -17,9 +17,8 @@ extension Failure {
 }
 
 extension HuntPlan {
-    /// Returns the plan of a running cluster; nil if its nodes take TRANSACTION messages, or if nothing describes them.
+    /// Returns the plan of a running cluster; nil unless hunt.yaml or Maelstrom's protocol says how to write.
     static func describing(_ status: ClusterStatus, in layout: Layout) throws(Failure) -> HuntPlan? {
-        if status.nodes.contains(where: { $0.transactions ?? 0 > 0 }) { return nil }
         guard try exists(in: layout) || !status.takesTransactions else { return nil }
         do {
             let plan = try load(in: layout)

@@ -24,9 +24,11 @@ package final class LiveCluster {
         guard try HuntPlan.exists(in: client.layout) || (try? client.layout.loadPlan())?.carrier.hasConnections != true
         else { return nil }
         let status = try client.status()
-        guard let plan = try HuntPlan.describing(status, in: client.layout) else { return nil }
-        // Programs without links count as converged if there is nothing to compare.
-        if !plan.showsWrites, status.takesTransactions, status.progress.isLinkless { return nil }
+        guard !status.holdsTransactions, let plan = try HuntPlan.describing(status, in: client.layout) else {
+            return nil
+        }
+        // Empty pools, and programs without links, count as converged if there is nothing to compare.
+        if !plan.showsWrites, status.takesTransactions, status.hasPools || status.progress.isLinkless { return nil }
         try self.init(plan, status, in: client.layout, invocation)
     }
 

@@ -9,6 +9,16 @@ extension NodeAnswer {
         [400, 401, 403, 404, 405, 415, 501].map { "http \($0)" } + [
             "exit code 126", "exit code 127", "command not found", "unknown command", "syntax", "usage:",
         ]
+    private static let signsOfNoConnection = [
+        "connect", "econn", "timed out", "timeout", "deadline exceeded", "no answer within", "unreachable",
+        "no route to", "broken pipe",
+    ]
+
+    /// Whether a client or a node says that it could not reach a server, which tells nothing about the data.
+    package var blamesConnection: Bool {
+        let said = text.lowercased()
+        return !isFromNode || Self.signsOfNoConnection.contains { said.contains($0) }
+    }
 
     /// Whether the request or its expressions are plainly wrong, so that waiting cannot help.
     package var blamesRequest: Bool {
@@ -19,10 +29,11 @@ extension NodeAnswer {
     }
 
     /// Returns a line for hunt.yaml that matches this answer, such as `no: [503]`; nil if the answer has neither fixed
-    /// words nor a status.
+    /// words nor a status, or if the line would take a failed connection for a statement about the data.
     ///
     /// - Parameter key: `no`, `missing` or `mismatch`.
     package func matchingLine(_ key: String) -> String? {
+        if key != "no", blamesConnection { return nil }
         let words = text.split(separator: " ")
         let codeAt = text.hasPrefix("HTTP ") ? 1 : text.hasPrefix("exit code ") ? 2 : nil
         let code = codeAt.flatMap { words.dropFirst($0).first }.flatMap { Int($0.prefix(while: \.isNumber)) }

@@ -13,6 +13,8 @@ package final class MessageRecorder {
     /// Counts are reported, and the budget grows, once in such a period.
     private static let period = Duration.milliseconds(100)
     private static let periodsPerSecond = 10
+    /// The marks by which messages are counted apart. As a literal in `record`, the set would allocate for each message.
+    private static let countedMarks: MessageBatch.Marks = [.datagram, .anyReason]
 
     private struct Kind: Hashable {
         let from: String
@@ -67,7 +69,7 @@ package final class MessageRecorder {
         if counted.isEmpty { countsAreDue = now + Self.period }
         // Up to 15 bytes, such a string needs no memory of its own.
         let name = String(decoding: type.prefix(MessageBatch.maxNameLength), as: UTF8.self)
-        let (isLost, marks) = (header.isLost, header.marks.intersection([.datagram, .anyReason]))
+        let (isLost, marks) = (header.isLost, header.marks.intersection(Self.countedMarks))
         var kind = Kind(from: from, to: to, type: name, isLost: isLost, marks: marks)
         if counted.count >= Self.maxKinds, counted[kind] == nil {
             kind = Kind(from: from, to: to, type: "", isLost: isLost, marks: marks)

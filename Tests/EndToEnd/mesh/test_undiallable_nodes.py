@@ -38,9 +38,11 @@ def test_built_in_nodes_form_and_serve_clients_behind_a_nat(new_cluster, topolog
     client.open(f"{url}/broadcast", json.dumps({"type": "TRANSACTION", "data": sent}).encode()).close()
     cluster.wait_until_converged()
     assert cluster.pool(1) == cluster.pool(4) == [sent]
-    report = json.loads(cluster.do("bench", "broadcast", "--seconds", 1, "--rate", 5, "--json"))
+    report = json.loads(cluster.do("bench", "broadcast", "--seconds", 1, "--json"))
+    assert report["rate"] == 5, "the usual rate would fill the uplinks"
     if topology == "full":
         assert report["watched"] == report["nodes"]
+        assert "unknown without the count of node-4" in cluster.do("bench", "broadcast", "--seconds", 1)
     assert ("node-4" in report["watched"]) != ("leave out node-4" in str(report["spread"]["warnings"]))
     assert "behind no NAT" in cluster.run("rebind", 4).stderr
 

@@ -3,7 +3,11 @@ import CommandKit
 
 /// The options of `bench broadcast` that decide what is measured.
 struct BenchOptions {
-    static let rate = CommandOption("rate", value: "COUNT", "values per second, or max (1000; 1 if the nodes are read)")
+    static let rate = CommandOption(
+        "rate",
+        value: "COUNT",
+        "values per second, or max (1000; 5 with a network; 1 if nodes are read)"
+    )
     static let seconds = CommandOption("seconds", value: "COUNT", "how long to write values (10; 60 with --churn)")
     static let size = CommandOption("size", value: "BYTES", "the size of each value (200; 8 with hunt.yaml)")
     static let from = CommandOption(
@@ -66,8 +70,10 @@ struct BenchOptions {
         try arguments.number(Self.size, in: smallest...Self.maxBytes, of: verb)
     }
 
-    func transactionLoad(of verb: Verb) throws(Failure) -> BroadcastLoad {
+    /// - Parameter isDelayed: whether messages meet distances or uplinks. A high rate would then measure only queues.
+    func transactionLoad(isDelayed: Bool = false, of verb: Verb) throws(Failure) -> BroadcastLoad {
         let size = try size(atLeast: BenchTransactions.smallest, of: verb) ?? Self.transactionBytes
-        return BroadcastLoad(rate: isUnlimited ? nil : rate ?? 1_000, seconds: seconds, size: size, sources: sources)
+        let rate = rate ?? (isDelayed ? 5 : 1_000)
+        return BroadcastLoad(rate: isUnlimited ? nil : rate, seconds: seconds, size: size, sources: sources)
     }
 }

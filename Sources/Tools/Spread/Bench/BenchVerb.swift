@@ -69,9 +69,9 @@ enum BenchVerb {
         canRead: Bool,
         _ invocation: Invocation
     ) throws(Failure) -> SpreadResult? {
-        let load = try options.transactionLoad(of: invocation.verb)
         CurrentProcess.raiseDescriptorLimit()
         let conditions = try BenchConditions(client)
+        let load = try options.transactionLoad(isDelayed: conditions.before.lateness != nil, of: invocation.verb)
         if canRead, !conditions.before.nodes.contains(where: \.speaksWebSocket) { return nil }
         var line = LiveLine(invocation.console)
         defer { line.clear() }

@@ -16,6 +16,8 @@ struct BroadcastReport {
     private let duration: Duration
     /// TRANSACTION messages between the nodes; nil if some nodes do not count them.
     private let copies: Int?
+    /// The nodes that have not told their count. A private node has no port at which to ask.
+    private let uncounted: [String]
     /// The reason why the first refused transaction was refused.
     private let firstError: String?
 
@@ -27,8 +29,8 @@ struct BroadcastReport {
         watched = bench.places.sorted { $0.value < $1.value }.map { bench.targets[$0.key].name }
         ledger = bench.ledger
         duration = (ledger.lastComplete ?? bench.start) - (ledger.firstDue ?? bench.start)
-        let known = copies.compactMap(\.self)
-        self.copies = known.count == copies.count ? known.reduce(0, +) - ledger.copiesSeen : nil
+        uncounted = zip(nodes, copies).filter { $1 == nil }.map(\.0)
+        self.copies = uncounted.isEmpty ? copies.compactMap(\.self).reduce(0, +) - ledger.copiesSeen : nil
         firstError = bench.firstError
     }
 
@@ -117,7 +119,8 @@ struct BroadcastReport {
 
     private var messages: String {
         guard let messages = messagesPerTransaction else {
-            return "messages per transaction: these nodes do not count them"
+            if uncounted == nodes { return "messages per transaction: these nodes do not count them" }
+            return "messages per transaction: unknown without the count of \(ReadableText.few(uncounted))"
         }
         let perNode = messages / Double(max(1, nodes.count - 1))
         return "\(ReadableText.decimal(messages, places: 2)) messages per transaction, "

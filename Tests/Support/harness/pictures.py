@@ -108,7 +108,7 @@ def take_spread(page: Tab, cluster: Cluster) -> None:
     file = cluster.directory / "spread.html"
     for program in ["built-in", "serf", "litecoin"]:
         folder = shutil.copytree(REPOSITORY / "Benchmarks/spread" / program, cluster.directory.parent / program)
-        bench = [SUPERVISOR, "bench", "broadcast", "--rate", "1", "--size", "200", "--seconds", "20", "--output", file]
+        bench = [SUPERVISOR, "bench", "broadcast", "--rate", "1", "--size", "200", "--seconds", "60", "--output", file]
         beside = ["--beside", file] if file.exists() else []
         subprocess.run([SUPERVISOR, "-C", folder, "run", "--timeout", "3m", "--", *bench, *beside], check=True)
     page.open(file.as_uri(), (1100, 1000, 1.5))

@@ -34,8 +34,8 @@ package final class BroadcastBench {
         let isPublic: Bool
     }
 
-    /// How long to wait for nodes to dial, and for missing transactions.
-    package static let timeout: Duration = .seconds(5)
+    /// How long to wait for nodes to dial.
+    private static let joinTimeout: Duration = .seconds(5)
     /// How long to wait for nodes that the bench cannot dial. A built-in node hears of the bench when it next compares
     /// addresses with a peer, which an idle one does within 15 s.
     private static let introductionTimeout: Duration = .seconds(20)
@@ -171,7 +171,7 @@ package final class BroadcastBench {
         for index in targets.indices { dial(.joining(index)) }
         for index in sources { dial(.client(index)) }
         let began = MonotonicClock.now()
-        let deadline = began + Self.timeout
+        let deadline = began + Self.joinTimeout
         while watched.count < targets.count || clients.values.contains(where: { !$0.canSend }) {
             try turn(until: deadline)
             if phase == .done { throw .interrupted }
@@ -216,7 +216,7 @@ package final class BroadcastBench {
 
     private var deadline: Instant {
         let end = phase == .sending ? start + .seconds(load.seconds) : .distantFuture
-        return min(end, lastProgress + Self.timeout)
+        return min(end, lastProgress + load.timeout)
     }
 
     private var progress: String {
@@ -235,7 +235,7 @@ package final class BroadcastBench {
         }
         let now = loop.now
         if phase == .draining, ledger.isComplete { phase = .done }
-        guard now - lastProgress >= Self.timeout else { return }
+        guard now - lastProgress >= load.timeout else { return }
         // Missing transactions must not block the rest of the load.
         givenUp = ledger.sentCount - ledger.completeCount - ledger.rejectedCount
         lastProgress = now

@@ -149,7 +149,7 @@ struct SendValue {
         try reporting(CurrentProcess.continueInBackground(exitingWith: 0))
         // An event loop hears only the signals of the process that has made it.
         let own = try LiveCluster(plan, status, in: cluster.control.layout, invocation, since: cluster.origin)
-        let end = max(invocation.deadlineForNodes(), MonotonicClock.now() + plan.settle)
+        let end = max(invocation.deadlineForNodes(), MonotonicClock.now() + cluster.waits.settle)
         try SendValue(own, status, invocation).follow(value, wave, until: end, onlyWhileWatched: true)
     }
 

@@ -38,6 +38,7 @@ def test_the_waits_allow_for_distance(store):
     # The value needs over 300 ms from one leaf to the other.
     use_hub(store, settle="50ms", network="{regions: [sao-paulo, singapore, johannesburg], uplink: 100KB/s}")
     store.passes("0ms rebind node-3", "1ms write v1 at node-2 and wait")
+    assert store.report("bench", "broadcast", "--churn", "0%/min", "--seconds", 1)["lost"] == 0
 
 
 def test_requests_get_more_time_in_a_slow_network(store):

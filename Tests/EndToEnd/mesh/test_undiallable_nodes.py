@@ -40,6 +40,7 @@ def test_built_in_nodes_form_and_serve_clients_behind_a_nat(new_cluster, topolog
     assert cluster.pool(1) == cluster.pool(4) == [sent]
     report = json.loads(cluster.do("bench", "broadcast", "--seconds", 1, "--json"))
     assert report["rate"] == 5, "the usual rate would fill the uplinks"
+    assert report["spread"]["timeout_seconds"] > 5, "a slow value is not a lost one"
     if topology == "full":
         assert report["watched"] == report["nodes"]
         assert "unknown without the count of node-4" in cluster.do("bench", "broadcast", "--seconds", 1)

@@ -6,7 +6,6 @@ import Glibc
 import HuntModel
 import Posix
 import Supervision
-import WireModel
 import Workload
 
 /// What the command line, cluster.yaml and hunt.yaml say about a hunt.
@@ -90,23 +89,11 @@ struct HuntSetup {
         profile.life = plan.life
         profile.announcesLeaves = cluster.hooks.commands[.removed] != nil
         profile.nodesBehindNAT = (1...cluster.nodes).filter { cluster.node($0).place.nat != nil }
-        profile.roundTrip = roundTrip
+        let joins = kinds.contains(.join) ? Story.maxJoins : 0
+        profile.roundTrip = cluster.slowestRoundTrip(among: Array(cluster.nodeNumbers.prefix(cluster.nodes + joins)))
         profile.oldVersion = oldVersion
         profile.strategies.subtract(omittedStrategies ?? [])
         return profile
-    }
-
-    /// Estimates the slowest round trip, for a node that sends a packet to each of its peers at once.
-    private var roundTrip: Duration {
-        let packetBytes = 1_500
-        let joins = kinds.contains(.join) ? Story.maxJoins : 0
-        let places = cluster.nodeNumbers.prefix(cluster.nodes + joins).map { cluster.node($0).place }
-        let regions = Set(places.compactMap(\.region))
-        let distance = regions.flatMap { regions.map($0.roundTrip) }.max() ?? .zero
-        let queue = places.compactMap(\.uplinkBytesPerSecond).min().map {
-            Duration.seconds(packetBytes * (cluster.nodes - 1)) / $0
-        }
-        return distance + cluster.network.jitter * 2 + (queue ?? .zero)
     }
 
     private static func kinds(named list: String?, of verb: Verb) throws(Failure) -> [Fault.Kind]? {

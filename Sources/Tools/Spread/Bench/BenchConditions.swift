@@ -3,8 +3,8 @@ import ClusterConfig
 import CommandKit
 import ControlAPI
 import HuntModel
-import HuntSearch
 import HuntRunner
+import HuntSearch
 
 /// Compares the cluster and the machine before and after a measurement: the bytes sent, and whether the machine kept up.
 struct BenchConditions {

@@ -4,6 +4,8 @@ import ClusterConfig
 import ClusterFiles
 import CommandKit
 import ControlAPI
+import HuntModel
+import HuntRunner
 import Posix
 import Workload
 
@@ -71,7 +73,12 @@ enum BenchVerb {
     ) throws(Failure) -> SpreadResult? {
         CurrentProcess.raiseDescriptorLimit()
         let conditions = try BenchConditions(client)
-        let load = try options.transactionLoad(isDelayed: conditions.before.lateness != nil, of: invocation.verb)
+        let isDelayed = conditions.before.lateness != nil
+        var load = try options.transactionLoad(isDelayed: isDelayed, of: invocation.verb)
+        if isDelayed {
+            let roundTrip = try client.layout.loadPlan().slowestRoundTrip(among: conditions.before.readyNumbers)
+            load.timeout = Waits(settle: load.timeout, roundTrip: roundTrip).settle
+        }
         if canRead, !conditions.before.nodes.contains(where: \.speaksWebSocket) { return nil }
         var line = LiveLine(invocation.console)
         defer { line.clear() }

@@ -53,7 +53,7 @@ struct BroadcastReport {
             values: values,
             valueBytes: load.size,
             pairs: (values * watched.count, missed),
-            timeout: BroadcastBench.timeout,
+            timeout: load.timeout,
             deliveries: watched.count == nodes.count ? values * (watched.count - 1) - missed : nil
         )
         result.head = lines(style)

@@ -49,7 +49,8 @@ final class PolledBench {
         conditions = try BenchConditions(cluster.control)
         try reporting(cluster.client.follow(members: conditions.before.nodes.map(\.number)))
         sources = try conditions.before.writers(options.sources)
-        poller = ValuePoller(cluster, timeout: plan.settle, minPause: options.minPause ?? ValuePoller.usualPause)
+        let minPause = options.minPause ?? ValuePoller.usualPause
+        poller = ValuePoller(cluster, timeout: cluster.waits.settle, minPause: minPause)
         churn = Churn(of: conditions.before.readyNumbers, options, poller)
     }
 

@@ -12,6 +12,7 @@ import Workload
 /// A running cluster, the user's own or a copy, with a client that writes to its nodes and reads from them.
 package final class LiveCluster {
     let plan: HuntPlan
+    let waits: Waits
     let loop: HuntLoop
     let client: WorkloadClient
     package let control: ControlClient
@@ -53,11 +54,14 @@ package final class LiveCluster {
         CurrentProcess.raiseDescriptorLimit()
         self.plan = plan
         self.origin = origin
+        let numbers = status.nodes.map(\.number)
+        waits = Waits(settle: plan.settle, roundTrip: plan.cluster.slowestRoundTrip(among: numbers))
         loop = try HuntLoop(until: nil)
         control = try ControlClient(layout, DaemonWaiter(invocation, layout, loop.signals))
         client = WorkloadClient(plan, nodes: [], in: layout, loop.transport, enclosure: enclosure, loopback: loopback)
         client.countsRepeats = false
-        try reporting(client.follow(members: status.nodes.map(\.number)))
+        client.extraTime = waits.allowance / 2
+        try reporting(client.follow(members: numbers))
     }
 
     deinit { client.cancelAll() }

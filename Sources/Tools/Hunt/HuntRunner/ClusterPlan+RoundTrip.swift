@@ -1,0 +1,17 @@
+import ClusterConfig
+import Supervision
+import WireModel
+
+extension ClusterPlan {
+    /// Estimates the slowest round trip, for a node that sends a packet to each of the others at once.
+    package func slowestRoundTrip(among numbers: [Int]) -> Duration {
+        let packetBytes = 1_500
+        let places = numbers.map { node($0).place }
+        let regions = Set(places.compactMap(\.region))
+        let distance = regions.flatMap { regions.map($0.roundTrip) }.max() ?? .zero
+        let queue = places.compactMap(\.uplinkBytesPerSecond).min().map {
+            Duration.seconds(packetBytes * (numbers.count - 1)) / $0
+        }
+        return distance + network.jitter * 2 + (queue ?? .zero)
+    }
+}

@@ -14,7 +14,7 @@ package struct BroadcastLoad: Equatable, Sendable {
     package let size: Int
     /// The nodes that receive the transactions in turn; nil for all.
     package let sources: [String]?
-    /// How long nothing has to arrive before the missing transactions count as lost.
+    /// Missing transactions count as lost after this time without any arrival.
     package var timeout: Duration = .seconds(5)
 
     package init(rate: Int?, seconds: Int, size: Int, sources: [String]?) {

@@ -46,7 +46,7 @@ static int read_path(pid_t thread, uint64_t address, char *path, size_t room) {
     return -1;
 }
 
-int linux_read_opening(const struct linux_call *call, struct linux_opening *opening) {
+int linux_read_opening(const struct linux_call *call, struct linux_opening *opening, char *path, size_t room) {
     int has_folder = call->number == __NR_openat || call->number == __NR_openat2;
     const uint64_t *arguments = call->arguments + has_folder;
     uint64_t flags = arguments[1];
@@ -60,7 +60,7 @@ int linux_read_opening(const struct linux_call *call, struct linux_opening *open
     opening->creates = (flags & O_CREAT) != 0;
     // O_SYNC includes the bit of O_DSYNC.
     opening->is_synchronous = (flags & (O_DSYNC | O_DIRECT)) != 0;
-    return read_path(call->thread, arguments[0], opening->path, sizeof opening->path);
+    return read_path(call->thread, arguments[0], path, room);
 }
 
 int linux_has_writers(int file) {

@@ -201,16 +201,16 @@ int linux_has_writers(int file);
 /// lseek(2) with SEEK_HOLE.
 off_t linux_next_hole(int file, off_t offset);
 
-/// The arguments of a call with the effect LINUX_FILE_OPEN, or the path of LINUX_FILE_TRUNCATE_BY_NAME.
+/// The arguments of a call with the effect LINUX_FILE_OPEN, or the folder of LINUX_FILE_TRUNCATE_BY_NAME.
 struct linux_opening {
     /// The descriptor of the folder in which a relative path begins, or AT_FDCWD.
     int folder;
     int writes, creates, is_synchronous;
-    char path[4096];
 };
 
 /// Reads the arguments from the caller's memory: 0, or -1 and errno.
-int linux_read_opening(const struct linux_call *call, struct linux_opening *opening);
+/// The path is not in the struct, because Swift imports an array as a tuple, and compiles one of this size very slowly.
+int linux_read_opening(const struct linux_call *call, struct linux_opening *opening, char *path, size_t room);
 
 /// Makes answers faster where the kernel can.
 void linux_hasten_answers(int intercepted);

@@ -18,6 +18,8 @@ extension InterceptedCall {
         case asynchronous
     }
 
+    private typealias Opening = (arguments: linux_opening, path: [CChar])
+
     /// FALLOC_FL_KEEP_SIZE.
     private static let keepSize: UInt64 = 1
 
@@ -43,26 +45,29 @@ extension InterceptedCall {
 
     private func opening() throws(SystemCallError) -> FileEffect? {
         let opening = try readOpening()
-        guard opening.writes != 0 else { return nil }
+        guard opening.arguments.writes != 0 else { return nil }
         return .write(
             path: try path(in: opening),
-            isSynchronous: opening.is_synchronous != 0,
-            mayCreate: opening.creates != 0
+            isSynchronous: opening.arguments.is_synchronous != 0,
+            mayCreate: opening.arguments.creates != 0
         )
     }
 
-    private func readOpening() throws(SystemCallError) -> linux_opening {
-        var (raw, opening) = (raw, linux_opening())
-        _ = try systemCall("process_vm_readv", "thread \(thread)") { linux_read_opening(&raw, &opening) }
-        return opening
+    private func readOpening() throws(SystemCallError) -> Opening {
+        var (raw, arguments) = (raw, linux_opening())
+        var path = [CChar](repeating: 0, count: Int(PATH_MAX))
+        _ = try systemCall("process_vm_readv", "thread \(thread)") {
+            linux_read_opening(&raw, &arguments, &path, path.count)
+        }
+        return (arguments, path)
     }
 
-    private func path(in opening: linux_opening) throws(SystemCallError) -> String {
-        guard
-            var path = withUnsafeBytes(of: opening.path, { String(validating: $0.prefix { $0 != 0 }, as: UTF8.self) })
-        else { throw SystemCallError("open", "a path that is not UTF-8", code: EILSEQ) }
+    private func path(in opening: Opening) throws(SystemCallError) -> String {
+        guard var path = String(validating: opening.path.prefix { $0 != 0 }, as: UTF8.self) else {
+            throw SystemCallError("open", "a path that is not UTF-8", code: EILSEQ)
+        }
         if !path.hasPrefix("/") {
-            let folder = opening.folder == AT_FDCWD ? "cwd" : "fd/\(opening.folder)"
+            let folder = opening.arguments.folder == AT_FDCWD ? "cwd" : "fd/\(opening.arguments.folder)"
             path = Directory.path(of: path, in: try Directory.linkTarget("/proc/\(thread)/\(folder)"))
         } else if let own = ["/proc/self/fd/", "/dev/fd/"].first(where: path.hasPrefix) {
             path = "/proc/\(thread)/fd/\(path.dropFirst(own.count))"

@@ -22,7 +22,8 @@ let tools: [Target] = [
     .library("Tools/Hunt/HuntRunner", on: ["HuntSearch", "Inspect", "Workload"], .unoptimised),
     .library("Tools/Hunt/HuntSearch", on: ["HuntModel"], .unoptimised),
     .library("Tools/Hunt/Workload", on: ["HuntModel", "MaelstromLines", "Transport", "WireCalls"]),
-    .library("Tools/Hunt/HuntModel", on: ["ControlAPI", "MaelstromModel"]),
+    .library("Tools/Hunt/HuntModel", on: ["HuntStories", "MaelstromModel"]),
+    .library("Tools/Hunt/HuntStories", on: ["ClusterConfig", "ControlAPI"], .unoptimised),
     // `check` sends the transactions of `bench`.
     .library("Tools/Check", on: ["Bench"], .unoptimised),
     .library("Tools/Bench", on: ["CommandKit", "Transport"]),

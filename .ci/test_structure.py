@@ -96,7 +96,7 @@ def test_only_workloads_and_the_reader_of_hunt_yaml_name_a_checker():
 
 def test_each_kind_of_fault_is_in_the_list():
     """The compiler checks a kind's definition, but does not notice that the list lacks it."""
-    faults = ROOT / "Sources/Tools/Hunt/HuntModel/Faults"
+    faults = ROOT / "Sources/Tools/Hunt/HuntStories/Faults"
     defined = {re.search(r"static let (\w+) = Self", file.read_text())[1] for file in (faults / "Kinds").iterdir()}
     listed = re.search(r"allCases: \[Kind\] = \[(.*?)\]", (faults / "Fault+Kind.swift").read_text(), re.DOTALL)[1]
     assert set(re.findall(r"\w+", listed)) == defined

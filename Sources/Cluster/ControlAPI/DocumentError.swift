@@ -193,4 +193,6 @@ extension JSONValue {
     package static func seconds(_ value: Double) -> JSONValue {
         JSONNumber((value * 1000).rounded() / 1000).map(JSONValue.number) ?? .null
     }
+
+    package static func microseconds(_ time: Duration) -> JSONValue { .integer(time.attoseconds / 1_000_000_000_000) }
 }

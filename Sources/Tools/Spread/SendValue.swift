@@ -2,7 +2,7 @@ import Basics
 import ClusterConfig
 import CommandKit
 import ControlAPI
-import HuntModel
+import HuntStories
 import Inspect
 import JSON
 import Posix

@@ -1,9 +1,10 @@
+import HuntStories
 import ControlAPI
 
 /// All that a hunt knows about the program: what the user has said, and what the lives have shown so far.
 ///
 /// The stories, the waits and the verdict depend on the program only through this value.
-package struct Profile: Sendable {
+package struct Profile: FaultProfile {
     /// The possible tempos. The program's speed only chooses among them, so that a seed means the same from run to run.
     package static let tempos: [Milliseconds] = [60, 150, 400, 1_000, 2_500, 5_000, 10_000, 20_000]
     private static let failoverTimeouts: ClosedRange<Milliseconds> = 2_000...120_000
@@ -39,7 +40,7 @@ package struct Profile: Sendable {
     package private(set) var settle: Duration
     /// How far a clock may be ahead. The kernel's timers do not move with it, so a correct program that sleeps until a
     /// date oversleeps by as much.
-    let maxClockLead: Duration
+    package let maxClockLead: Duration
 
     // MARK: What a cluster without faults has shown
 
@@ -128,6 +129,9 @@ package struct Profile: Sendable {
         Waits(settle: settle, start: max(startTime, slowFailover ?? .zero), roundTrip: roundTrip)
     }
     package var shortWaits: Waits { waits.shortened(tempo: tempo, longestLull: longestLull) }
+    package var recoveryTime: Duration { waits.recovery }
+    /// Whether several nodes have sent one type of message, as a race requires.
+    package var hasContestedMessages: Bool { !census.contestedTypes.isEmpty }
     /// Whether a start or an election takes so long that only a few lives in a row fit into the time for shrinking.
     package var isSlow: Bool { max(startTime, slowFailover ?? .zero) >= Self.slowStart }
     /// Whether a fault can begin at a message.
@@ -154,7 +158,7 @@ package struct Profile: Sendable {
     package var notesOnUntriedKinds: [String] {
         let areSingledOut = !Set(wantedKinds).isSuperset(of: Fault.Kind.usual)
         var untried = Dictionary(grouping: wantedKinds.filter { areSingledOut || !$0.needsDatagrams }, by: reason)
-        if areSingledOut, census.contestedTypes.isEmpty, kinds.contains(.race), Set(kinds).count > 1 {
+        if areSingledOut, !hasContestedMessages, kinds.contains(.race), Set(kinds).count > 1 {
             untried["no type of message has been sent by several nodes so far"] = [.race]
         }
         return untried.compactMap { reason, kinds in

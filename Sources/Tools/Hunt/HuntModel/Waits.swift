@@ -1,3 +1,4 @@
+import HuntStories
 import Basics
 
 /// The rules for how long a life waits, and for when a wait has been long enough to accuse a program.

@@ -1,6 +1,7 @@
 import Basics
 import CommandKit
 import HuntModel
+import HuntStories
 import HuntSearch
 import Posix
 

@@ -1,13 +1,14 @@
 import Basics
 import CommandKit
 import HuntModel
+import HuntStories
 import Inspect
 import Posix
 import Workload
 
 // The hunt runs schedules of requests and faults (stories) in copies of the user's cluster, until one run (a life) violates
-// an invariant (a promise). HuntModel has the stories and the checkers, HuntSearch decides what to try, Workload has the
-// clients, and this target drives them.
+// an invariant (a promise). HuntStories has the stories, HuntModel the checkers and Workload the clients. HuntSearch
+// decides what to try, and this target drives them.
 //
 //     Hunt            the verb: searches, or runs saved stories again; HistoryFiles checks histories from anywhere
 //     Survey          begins the program's Profile before the first fault; each life adds to it

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import CommandKit
 import HuntModel
+import HuntStories
 import HuntSearch
 import JSON
 import Posix

@@ -2,7 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import CommandKit
-import HuntModel
+import HuntStories
 import Posix
 import Workload
 

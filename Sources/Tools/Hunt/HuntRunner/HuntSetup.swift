@@ -4,6 +4,7 @@ import ClusterFiles
 import CommandKit
 import Glibc
 import HuntModel
+import HuntStories
 import Posix
 import Supervision
 import Workload

@@ -4,6 +4,7 @@ import CommandKit
 import ControlAPI
 import EventLoop
 import HuntModel
+import HuntStories
 import HuntSearch
 import Posix
 import Workload

@@ -4,6 +4,7 @@ import CommandKit
 import ControlAPI
 import EventLoop
 import HuntModel
+import HuntStories
 import Posix
 
 /// Sets and releases the traps that a ``RaceDirector`` asks for.

@@ -1,6 +1,7 @@
 import Basics
 import EventLoop
 import HuntModel
+import HuntStories
 import HuntSearch
 import Posix
 import Workload

@@ -4,6 +4,7 @@ import CommandKit
 import ControlAPI
 import Glibc
 import HuntModel
+import HuntStories
 import Inspect
 import JSON
 import Posix

@@ -4,6 +4,7 @@ import CommandKit
 import ControlAPI
 import EventLoop
 import HuntModel
+import HuntStories
 import Posix
 import Workload
 
@@ -122,7 +123,7 @@ final class StoryPlayer {
         guard agenda.isEmpty, unconfirmed == 0, clients.unanswered == 0, faults.change == nil else { return }
         var history = warmUp.history
         history.calls = clients.calls
-        faults.enter(script, in: &history)
+        history.enter(script, from: faults)
         if cluster.profile.oldVersion != nil { history.version = story.startsOld ? .old : .new }
         for removal in removals { history.allow(for: removal, cluster.plan.keep.needs.writes) }
         cluster.notesOnPower.formUnion(faults.notes)

@@ -3,6 +3,7 @@ import ClusterConfig
 import CommandKit
 import ControlAPI
 import HuntModel
+import HuntStories
 import HuntSearch
 import Posix
 import Workload

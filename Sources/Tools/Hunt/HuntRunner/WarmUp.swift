@@ -2,6 +2,7 @@ import Basics
 import CommandKit
 import EventLoop
 import HuntModel
+import HuntStories
 import HuntSearch
 import Workload
 

@@ -1,4 +1,5 @@
 import HuntModel
+import HuntStories
 
 /// A request to run a story once, with the reason for running it.
 package struct Attempt: Sendable {

@@ -1,4 +1,5 @@
 import HuntModel
+import HuntStories
 import Basics
 import ClusterConfig
 import ControlAPI

@@ -3,6 +3,7 @@ import ClusterConfig
 import ClusterFiles
 import EventLoop
 import HuntModel
+import HuntStories
 import Posix
 import Transport
 import WireCalls

@@ -4,6 +4,7 @@ import ClusterConfig
 import CommandKit
 import ControlAPI
 import HuntModel
+import HuntStories
 import JSON
 import Posix
 import Workload

@@ -3,6 +3,7 @@ import ClusterConfig
 import CommandKit
 import ControlAPI
 import HuntModel
+import HuntStories
 import Workload
 
 /// Compares one round of reads, for `wait --converged`.

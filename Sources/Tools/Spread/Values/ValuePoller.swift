@@ -4,6 +4,7 @@ import CommandKit
 import EventLoop
 import Glibc
 import HuntModel
+import HuntStories
 import Workload
 
 /// Writes values, and reads each node until it shows them. The reads go on whenever the cluster's loop turns.

@@ -1,3 +1,4 @@
+import HuntStories
 import Basics
 
 /// Checks durability. Every node must hold each acknowledged write once, and no refused or invented value. An

@@ -1,3 +1,4 @@
+import HuntStories
 import Basics
 
 /// Checks that every node counts all acknowledged increments, and no more than clients may have made.

@@ -1,3 +1,4 @@
+import HuntStories
 import Basics
 
 /// Checks that the history is linearizable: that each key behaves like one variable, at which every request takes effect

@@ -1,3 +1,4 @@
+import HuntStories
 import ControlAPI
 
 /// What a checker says about an observation.

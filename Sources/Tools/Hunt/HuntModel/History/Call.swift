@@ -1,3 +1,4 @@
+import HuntStories
 import Basics
 
 /// What a client asks a node to do with a key.
@@ -68,4 +69,21 @@ package struct Call: Equatable, Sendable {
 
     /// What a read has returned, as one text; nil if that is nothing.
     package var found: String? { !isRead || answer.values.isEmpty ? nil : answer.values.joined(separator: " ") }
+}
+
+extension ClientRequest {
+    /// Returns whether a word has the form of the hunt's values, such as `v12`.
+    package static func isValue(_ word: String) -> Bool {
+        word.utf8.count > 1 && word.first == "v" && word.dropFirst().allSatisfy { $0.isASCII && $0.isNumber }
+    }
+
+    /// - Parameter latest: the latest value of the key that a client has seen. Without one, there is nothing to compare.
+    package func operation(latest: String?) -> ClientOperation {
+        guard let value else { return .read }
+        switch expectation {
+        case .value(let from): return .cas(from: from, to: value)
+        case .latest: return latest.map { .cas(from: $0, to: value) } ?? .write(value)
+        case nil: return .write(value)
+        }
+    }
 }

@@ -1,36 +1,9 @@
+import HuntStories
 import Basics
 import ControlAPI
 
 /// What has really happened in a life. Times count from the beginning of its story.
 package struct History: Sendable {
-    package struct PastFault: Sendable {
-        package internal(set) var active: ActiveFault
-        package internal(set) var time: ClosedRange<Duration>
-        /// Whether the fault affected traffic or a process. Otherwise the program cannot have noticed it.
-        package var hadEffect: Bool
-        /// What a power cut has taken from the files.
-        package var losses: [FileLoss] = []
-        package var race: RaceRecord?
-        /// Whether the hunt has given up waiting for a newcomer to get ready.
-        var isStuck = false
-
-        package init(_ active: ActiveFault, time: ClosedRange<Duration>, hadEffect: Bool) {
-            self.active = active
-            self.time = time
-            self.hadEffect = hadEffect
-        }
-
-        /// The same fault, whose words give the time that it has really taken. A reader can add that to its beginning.
-        package var asMeasured: PastFault {
-            var measured = active
-            measured.overtime = length - .milliseconds(active.fault.length)
-            return PastFault(measured, time: time, hadEffect: hadEffect)
-        }
-
-        package var kind: Fault.Kind { active.fault.kind }
-        package var length: Duration { time.upperBound - time.lowerBound }
-    }
-
     /// An exit of a node that the story has not asked for.
     package struct Crash: Equatable, Sendable {
         package let node: String
@@ -78,6 +51,14 @@ package struct History: Sendable {
     package var after: [Call] = []
 
     package init() {}
+
+    /// Enters the faults once all have ended. Their places in `planned` are their numbers in the ledger.
+    package mutating func enter(_ planned: [Fault], from ledger: FaultLedger) {
+        restarts = ledger.restarts
+        hookFailure = ledger.hookFailure
+        faults = planned.indices.compactMap { ledger.records[$0] }.sorted { $0.time.upperBound < $1.time.upperBound }
+        omittedFaults = planned.indices.filter { ledger.records[$0] == nil }.map { planned[$0].kind }
+    }
 
     /// The time of the fastest acknowledged request; zero without any.
     package var shortestRequest: Duration {

@@ -1,3 +1,4 @@
+import HuntStories
 import Basics
 import ClusterConfig
 import JSON

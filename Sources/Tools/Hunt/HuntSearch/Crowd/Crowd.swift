@@ -1,4 +1,4 @@
-import HuntModel
+import HuntStories
 import Basics
 
 /// Decides how many lives run side by side.

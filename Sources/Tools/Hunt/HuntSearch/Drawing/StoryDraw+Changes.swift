@@ -1,4 +1,5 @@
 import HuntModel
+import HuntStories
 
 /// Draws changes of the members and of their versions.
 extension StoryDraw {

@@ -1,4 +1,5 @@
 import HuntModel
+import HuntStories
 
 /// Draws episodes: a few faults, and requests around them.
 extension StoryDraw {

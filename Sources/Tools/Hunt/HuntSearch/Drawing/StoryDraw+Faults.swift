@@ -1,4 +1,5 @@
 import HuntModel
+import HuntStories
 
 /// Draws single faults.
 extension StoryDraw {

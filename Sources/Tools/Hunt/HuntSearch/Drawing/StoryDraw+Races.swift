@@ -1,4 +1,5 @@
 import HuntModel
+import HuntStories
 
 /// Draws races.
 extension StoryDraw {

@@ -1,4 +1,5 @@
 import HuntModel
+import HuntStories
 import Basics
 
 /// Draws random stories that fit a program.

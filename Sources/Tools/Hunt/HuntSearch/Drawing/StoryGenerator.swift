@@ -1,4 +1,5 @@
 import HuntModel
+import HuntStories
 
 /// Chooses the ``Strategy`` for each story of a search: single faults first, because most bugs need no more.
 ///

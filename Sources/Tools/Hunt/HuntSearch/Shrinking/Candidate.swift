@@ -1,4 +1,5 @@
 import HuntModel
+import HuntStories
 
 /// A story that may become the short story of a finding, and what its lives have shown.
 package struct Candidate: Sendable {

@@ -1,4 +1,5 @@
 import HuntModel
+import HuntStories
 import Basics
 
 /// Looks for the shortest story that breaks a promise reliably, and counts how often it does.

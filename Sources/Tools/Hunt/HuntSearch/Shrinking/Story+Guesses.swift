@@ -1,4 +1,5 @@
 import HuntModel
+import HuntStories
 
 /// The boldest stories that a ``Shrinker`` tries: only the witnesses of a breach, and the faults next to them.
 extension Story {

@@ -1,4 +1,5 @@
 import HuntModel
+import HuntStories
 
 /// The stories that a ``Shrinker`` tries in place of one that has broken a promise.
 extension Story {

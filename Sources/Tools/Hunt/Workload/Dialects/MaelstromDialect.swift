@@ -1,5 +1,6 @@
 import ClusterConfig
 import HuntModel
+import HuntStories
 import MaelstromLines
 
 /// Sends the requests of one of Maelstrom's workloads.

@@ -1,5 +1,6 @@
 import Hashing
 import HuntModel
+import HuntStories
 import Posix
 
 /// Decides what a node's answer means. In doubt it is `unknown`, which accuses nobody.

@@ -1,4 +1,5 @@
 import HuntModel
+import HuntStories
 import ClusterConfig
 import ControlAPI
 import JSON

@@ -1,4 +1,5 @@
 import HuntModel
+import HuntStories
 import ClusterConfig
 
 /// The contents of hunt.yaml: how clients use a node, and what the nodes promise them.

@@ -1,5 +1,6 @@
 import ClusterConfig
 import HuntModel
+import HuntStories
 import Posix
 import YAML
 

@@ -1,10 +1,11 @@
 import Testing
 
 @testable import HuntModel
+@testable import HuntStories
 @testable import HuntSearch
 
 @Suite struct CoverageTests {
-    private func life(_ faults: [History.PastFault], writeAt time: Int = 5, by node: Int = 1) -> History {
+    private func life(_ faults: [PastFault], writeAt time: Int = 5, by node: Int = 1) -> History {
         var life = history([call(time...time + 1, write: "v1", at: node), call(7...8, write: "v2", .unknown)])
         (life.faults, life.firstLeader) = (faults, "node-1")
         return life
@@ -93,7 +94,7 @@ import Testing
         var killed = life([fault(.kill, 0...250), fault(.cut, 0...999, hadEffect: false)], by: 2)
         killed.restarts = 1
         coverage.count(killed)
-        coverage.count(life([History.PastFault(held, time: .zero ... .milliseconds(5), hadEffect: true)]))
+        coverage.count(life([PastFault(held, time: .zero ... .milliseconds(5), hadEffect: true)]))
         #expect(coverage.tried == "2 acknowledged writes, 1 kill and 1 late message")
         #expect(
             coverage.lines(profile).dropLast() == [

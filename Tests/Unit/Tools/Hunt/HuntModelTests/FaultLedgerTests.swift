@@ -2,6 +2,7 @@ import ControlAPI
 import Testing
 
 @testable import HuntModel
+@testable import HuntStories
 
 @Suite struct FaultLedgerTests {
     private var ledger = FaultLedger(Profile(nodes: 2, settle: .seconds(1)))
@@ -18,7 +19,7 @@ import Testing
 
     private var history: History {
         var history = History()
-        ledger.enter(planned, in: &history)
+        history.enter(planned, from: ledger)
         return history
     }
 

@@ -2,6 +2,7 @@ import ControlAPI
 import Testing
 
 @testable import HuntModel
+@testable import HuntStories
 @testable import HuntSearch
 
 @Suite struct MembersTests {
@@ -58,7 +59,7 @@ import Testing
         #expect(orders.map(\.call.target) == ["/v1/nodes/node-3?keep=true"] && mended.roster.members == [1, 2])
         _ = ledger.progressed(progress(failure: "no such member"), at: .seconds(31))
         var history = History()
-        ledger.enter(planned, in: &history)
+        history.enter(planned, from: ledger)
         #expect(history.hookFailure == "no such member" && ledger.change == nil)
     }
 
@@ -66,7 +67,7 @@ import Testing
         var change = MemberChange(.join, of: 4, numbered: 0, at: .zero)
         let running = HookProgress(isComplete: false, hasStarted: false, isHookRunning: true, failure: nil)
         let outcomes = [(running, 20), (progress(), 21), (progress(), 26)].map {
-            change.saw($0, at: .seconds($1), profile().waits)
+            change.saw($0, at: .seconds($1), recovery: profile().waits.recovery)
         }
         #expect(outcomes == [nil, nil, .stuck])
     }

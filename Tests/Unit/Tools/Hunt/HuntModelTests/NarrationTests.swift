@@ -1,6 +1,7 @@
 import Testing
 
 @testable import HuntModel
+@testable import HuntStories
 
 @Suite struct NarrationTests {
     @Test func aLifeIsToldInTheOrderOfItsSteps() {
@@ -9,7 +10,7 @@ import Testing
         ])
         let kill = Fault(kind: .kill, at: 0, length: 20, roles: [.receiver], trigger: .init())
         let active = ActiveFault(kill, leader: 1, message: HeldMessage(from: 1, to: 3, name: "COPY"))
-        history.faults = [History.PastFault(active, time: .milliseconds(5) ... .milliseconds(25), hadEffect: true)]
+        history.faults = [PastFault(active, time: .milliseconds(5) ... .milliseconds(25), hadEffect: true)]
         history.crashes = [30, 40].map { History.Crash(of: "node-3", at: .milliseconds($0), reason: "KeyError") }
         #expect(
             history.sentences().map(\.text) == [

@@ -1,6 +1,7 @@
 import ControlAPI
 
 @testable import HuntModel
+@testable import HuntStories
 
 /// Returns a call; the times are milliseconds. With `from`, the write is a compare-and-set.
 func call(
@@ -44,8 +45,8 @@ func observation(
     return observation
 }
 
-func fault(_ kind: Fault.Kind, _ time: ClosedRange<Int>, hadEffect: Bool = true) -> History.PastFault {
-    History.PastFault(
+func fault(_ kind: Fault.Kind, _ time: ClosedRange<Int>, hadEffect: Bool = true) -> PastFault {
+    PastFault(
         ActiveFault(Fault(kind: kind, at: 0, length: time.count - 1, roles: [.leader, .follower(1)]), leader: 1),
         time: .milliseconds(time.lowerBound) ... .milliseconds(time.upperBound),
         hadEffect: hadEffect

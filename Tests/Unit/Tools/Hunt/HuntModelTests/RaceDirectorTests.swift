@@ -1,6 +1,7 @@
 import Testing
 
 @testable import HuntModel
+@testable import HuntStories
 
 @Suite struct RaceDirectorTests {
     /// Stands in for the wire: holds messages as its traps do, and notes what happens.

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import HuntModel
+@testable import HuntStories
 
 @Suite struct SettlingTests {
     private let waits = Waits(settle: .seconds(2))

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import HuntModel
+@testable import HuntStories
 @testable import HuntSearch
 
 @Suite struct ShrinkerTests {

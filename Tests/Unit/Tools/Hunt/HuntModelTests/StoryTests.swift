@@ -2,6 +2,7 @@ import ControlAPI
 import Testing
 
 @testable import HuntModel
+@testable import HuntStories
 @testable import HuntSearch
 
 @Suite struct StoryTests {

@@ -1,3 +1,4 @@
+import HuntStories
 import Basics
 
 /// Draws the faults of `maelstrom test`. Each kind alternates with a time without it, independently of the others.

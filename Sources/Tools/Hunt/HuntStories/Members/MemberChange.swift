@@ -44,12 +44,12 @@ package struct MemberChange: Sendable {
     }
 
     /// Returns nil while the change goes on.
-    mutating func saw(_ progress: HookProgress, at now: Duration, _ waits: Waits) -> Outcome? {
+    mutating func saw(_ progress: HookProgress, at now: Duration, recovery: Duration) -> Outcome? {
         if progress.isComplete { return .complete }
         if progress.failure != nil { failures += 1 }
         if progress.isHookRunning { lastHook = now }
-        guard now - disturbed > waits.recovery else { return nil }
-        guard let failure = progress.failure else { return now - lastHook > waits.recovery ? .stuck : nil }
+        guard now - disturbed > recovery else { return nil }
+        guard let failure = progress.failure else { return now - lastHook > recovery ? .stuck : nil }
         return failures < Self.minFailures ? nil : .failed(failure)
     }
 }

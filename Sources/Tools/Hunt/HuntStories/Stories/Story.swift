@@ -131,21 +131,6 @@ package struct ClientRequest: Hashable, Sendable {
     var number: Int? { value.flatMap { Int($0.dropFirst()) } }
 
     package static func key(_ number: Int) -> String { "k\(number)" }
-
-    /// Returns whether a word has the form of the hunt's values, such as `v12`.
-    package static func isValue(_ word: String) -> Bool {
-        word.utf8.count > 1 && word.first == "v" && word.dropFirst().allSatisfy { $0.isASCII && $0.isNumber }
-    }
-
-    /// - Parameter latest: the latest value of the key that a client has seen. Without one, there is nothing to compare.
-    package func operation(latest: String?) -> ClientOperation {
-        guard let value else { return .read }
-        switch expectation {
-        case .value(let from): return .cas(from: from, to: value)
-        case .latest: return latest.map { .cas(from: $0, to: value) } ?? .write(value)
-        case nil: return .write(value)
-        }
-    }
 }
 
 /// Names a node. Chance decides who wins an election, so a story about numbers would repeat badly where one node leads.

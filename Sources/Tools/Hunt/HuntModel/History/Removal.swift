@@ -1,3 +1,5 @@
+import HuntStories
+
 /// The loss of a node's data, by a leave or a wipe, and what the other nodes showed at that time.
 ///
 /// The hunt cannot see where a program keeps a write. So it holds the program only to the writes that all others showed.

@@ -127,4 +127,4 @@ extension ActiveFault {
     }
 }
 
-func nodeName(_ node: Int) -> String { NodeName.name(of: node) }
+package func nodeName(_ node: Int) -> String { NodeName.name(of: node) }

@@ -20,22 +20,22 @@ package struct FaultLedger: Sendable {
         fileprivate var replaced: [Int] = []
     }
 
-    private let profile: Profile
+    private let profile: any FaultProfile
     package private(set) var roster: Roster
     /// The join or leave in progress. Only one happens at a time.
     package private(set) var change: MemberChange?
-    /// The node whose data the latest orders take away. The caller then makes a ``Removal``, and clears this.
+    /// The node whose data the latest orders take away. The caller then makes a `Removal`, and clears this.
     package var removed: (node: Int, since: Duration)?
     /// The error of a hook that has kept failing without faults.
-    private var hookFailure: String?
-    private var records: [Int: History.PastFault] = [:]
+    package private(set) var hookFailure: String?
+    package private(set) var records: [Int: PastFault] = [:]
     /// The numbers of the active faults, the latest last.
     private var active: [Int] = []
-    private var restarts = 0
+    package private(set) var restarts = 0
     /// The files that power cuts have spared, a sentence each.
     package private(set) var notes: Set<String> = []
 
-    package init(_ profile: Profile, startsOld: Bool = false) {
+    package init(_ profile: any FaultProfile, startsOld: Bool = false) {
         self.profile = profile
         roster = Roster(profile, startsOld: startsOld)
     }
@@ -66,7 +66,7 @@ package struct FaultLedger: Sendable {
             }
         let before = active
         let orders = nodeOrders(\.begin, of: fault, begun: number, replacing: twins(of: fault))
-        records[number] = History.PastFault(fault, time: now...now, hadEffect: isCertain)
+        records[number] = PastFault(fault, time: now...now, hadEffect: isCertain)
         active.append(number)
         if let direction = fault.kind.direction {
             change = MemberChange(direction, of: fault.nodes[0], numbered: number, at: now)
@@ -102,7 +102,10 @@ package struct FaultLedger: Sendable {
     package mutating func progressed(_ progress: HookProgress, at now: Duration) -> [Order] {
         if activeCount > 1 { change?.disturb(at: now) }
         if progress.hasStarted { roster.isNewcomerHeld = false }
-        guard let outcome = change?.saw(progress, at: now, profile.waits), let ended = change.take() else { return [] }
+        let recovery = profile.recoveryTime
+        guard let outcome = change?.saw(progress, at: now, recovery: recovery), let ended = change.take() else {
+            return []
+        }
         retire(ended.number, at: now)
         if case .failed(let reason) = outcome { hookFailure = reason }
         if ended.direction == .leave { removed = (ended.node, ended.began) }
@@ -160,14 +163,6 @@ package struct FaultLedger: Sendable {
         records[number]?.hadEffect = record.hasHeld
     }
 
-    /// Enters the faults into a history once all have ended. Their places in `planned` are their numbers.
-    package func enter(_ planned: [Fault], in history: inout History) {
-        history.restarts = restarts
-        history.hookFailure = hookFailure
-        history.faults = planned.indices.compactMap { records[$0] }.sorted { $0.time.upperBound < $1.time.upperBound }
-        history.omittedFaults = planned.indices.filter { records[$0] == nil }.map { planned[$0].kind }
-    }
-
     // MARK: Overlapping faults
 
     private func numbers(where matches: (ActiveFault) -> Bool) -> [Int] {
@@ -199,7 +194,7 @@ package struct FaultLedger: Sendable {
     /// Returns the orders that start a node, and give its new process the settings of the active faults.
     private func restartOrders(of node: Int, after ended: ActiveFault) -> [Order] {
         // Under other faults the node may never get ready.
-        let timeToReady = active.isEmpty ? profile.waits.recovery : profile.startTime
+        let timeToReady = active.isEmpty ? profile.recoveryTime : profile.startTime
         let waits = ended.kind.nodeEffect?.comeback != nil
         var calls = [APICall(.start, on: nodeName(node), ["ready": waits ? timeToReady.seconds : nil])]
         for number in numbers(where: { $0.kind.nodeEffect?.process == .altered && $0.nodes.contains(node) }) {

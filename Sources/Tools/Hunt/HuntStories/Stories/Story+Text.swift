@@ -205,7 +205,7 @@ extension Fault.Amount {
 
 extension Fault.Trigger {
     /// Whether a story can name this type of message: as one word.
-    static func canName(_ type: String) -> Bool {
+    package static func canName(_ type: String) -> Bool {
         type != "*" && type.utf8.allSatisfy { (0x21...0x7E).contains($0) && $0 != UInt8(ascii: "#") }
     }
 
@@ -236,7 +236,7 @@ extension Role {
     }
 
     /// Returns a role for each node.
-    static func all(nodes: Int, hasLeader: Bool) -> [Role] {
+    package static func all(nodes: Int, hasLeader: Bool) -> [Role] {
         hasLeader ? [.leader] + (1..<nodes).map(Role.follower) : (1...nodes).map(Role.node)
     }
 }

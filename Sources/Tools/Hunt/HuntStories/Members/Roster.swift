@@ -22,7 +22,7 @@ package struct Roster: Sendable {
     /// The version that a newcomer gets: the one to which a node was moved last.
     private var current: ProgramVersion
 
-    package init(_ profile: Profile, startsOld: Bool = false) {
+    package init(_ profile: any FaultProfile, startsOld: Bool = false) {
         founders = profile.nodes
         announcesLeaves = profile.announcesLeaves
         oldVersion = profile.oldVersion

@@ -4,6 +4,7 @@
 //     Fault.Effect   the ways in which a kind can act on nodes and links
 //     Fault          a step of a story: a kind with its time, roles and amount
 //     ActiveFault    a fault that has begun, with nodes in place of roles
+//     PastFault      a fault with its real times and effects
 //     FaultLedger    decides what to ask of the daemon when faults begin, overlap and end
 //     Roster         knows the members and their versions, and refuses faults that no program could survive
 
@@ -25,7 +26,7 @@ extension Fault {
         package let targets: Targets
         package let amount: Amount?
         /// Returns how often the fault is drawn, relative to the others. Most have the weight 1.
-        package let weight: @Sendable (Profile) -> Int
+        package let weight: @Sendable (any FaultProfile) -> Int
         let effect: Effect
         /// The two sentences that tell the fault in a story. A fault that is over at once has no ending.
         let beginning: @Sendable (ActiveFault) -> String
@@ -100,7 +101,7 @@ extension Fault {
         /// The word before an amount that a story may leave out, which is then 0. Nil for one that must follow `by`.
         package let option: String?
         /// Returns equally likely amounts for an episode of this length.
-        package let choices: @Sendable (Milliseconds, Profile) -> [Int]
+        package let choices: @Sendable (Milliseconds, any FaultProfile) -> [Int]
     }
 }
 
@@ -142,8 +143,6 @@ extension Fault.Kind {
 
     var nodeEffect: Fault.NodeEffect? { if case .nodes(let effect) = effect { effect } else { nil } }
     package var isOfNode: Bool { nodeEffect != nil || changesMembers }
-    /// Not inlined, because the optimiser of Swift 6.3.1 then crashes in ``FaultLedger``.
-    @inline(never)
     var direction: MemberChange.Direction? { if case .members(let direction) = effect { direction } else { nil } }
     package var changesMembers: Bool { direction != nil }
     package var changesVersion: Bool { needs.contains(.oldVersion) }

@@ -7,7 +7,7 @@ extension Fault.Kind {
         needs: [.links, .nodes(Race.nodeCounts)],
         targets: .race,
         amount: nil,
-        weight: { $0.census.contestedTypes.isEmpty ? 0 : 1 },
+        weight: { $0.hasContestedMessages ? 1 : 0 },
         effect: .race,
         beginning: { active in
             "all \(active.fault.race?.type.map { "\($0) " } ?? "")messages are held"

@@ -1,0 +1,36 @@
+import ClusterConfig
+import ControlAPI
+import JSON
+
+extension PastFault {
+    package func json(renaming rename: (String) -> String) -> JSONValue {
+        var members: JSONObject = [
+            "kind": .string(kind.jsonName), "name": .string(kind.name), "effect": .string(kind.effect.name),
+            "nodes": .strings(active.nodes.map(nodeName).map(rename)),
+            "began": .microseconds(time.lowerBound), "ended": .microseconds(time.upperBound), "met": .bool(hadEffect),
+            "text": .string(rename(active.beginning)),
+        ]
+        if kind.losesWrites { members["lost"] = .array(losses.map(\.json)) }
+        members["held"] = race.map { .array($0.holds.map(\.json)) }
+        members["passed"] = race.map { .array($0.passes.map { $0.message.json(at: $0.at) }) }
+        members["message"] = active.message?.json(at: nil)
+        return .object(members)
+    }
+}
+
+extension HeldMessage {
+    fileprivate func json(at time: Duration?) -> JSONValue {
+        var members: JSONObject = ["from": .string(nodeName(from)), "to": .string(nodeName(to)), "name": .string(name)]
+        members["at"] = time.map(JSONValue.microseconds)
+        return .object(members)
+    }
+}
+
+extension RaceRecord.Hold {
+    fileprivate var json: JSONValue {
+        [
+            "from": .string(nodeName(from)), "to": .string(nodeName(to)), "type": .optional(type, JSONValue.string),
+            "began": .microseconds(time.lowerBound), "ended": .microseconds(time.upperBound),
+        ]
+    }
+}

@@ -1,0 +1,73 @@
+import Basics
+
+package typealias Sentence = (at: Duration, text: String)
+
+/// Tells the faults of a life in words.
+extension [PastFault] {
+    /// - Parameter lastStart: when the last step of the life began.
+    package func sentences(lastStart: Duration) -> [Sentence] {
+        let beginnings: [Sentence] = flatMap { fault in
+            ([fault.active.beginning] + fault.sentencesOnLosses).map { (fault.time.lowerBound, $0) }
+                + moves(of: fault)
+        }
+        // An end is worth a sentence only if something follows it, and no fault like it goes on.
+        let ends = filter { fault in
+            let end = fault.time.upperBound
+            if fault.kind.changesMembers { return true }
+            // The sentence about a restart has already said that the node starts again.
+            return end < lastStart && !fault.active.fault.isRestartInRace
+                && !contains {
+                    ($0.kind, $0.active.nodes) == (fault.kind, fault.active.nodes) && !$0.kind.holdsMessage
+                        && $0.time.contains(end) && $0.time.upperBound > end
+                }
+        }
+        return beginnings + ends.compactMap { fault in fault.ending.map { (fault.time.upperBound, $0) } }
+    }
+
+    /// Returns a sentence for each run of moves in which a race has let one sender's messages through.
+    private func moves(of fault: PastFault) -> [Sentence] {
+        var runs: [(first: RaceRecord.Pass, receivers: [Int])] = []
+        for pass in fault.race?.passes ?? [] where !mayBeLost(pass, in: fault) {
+            guard let (first, receivers) = runs.last,
+                (first.message.from, first.message.name) == (pass.message.from, pass.message.name),
+                !contains(where: { (first.at...pass.at).contains($0.time.lowerBound) })
+            else {
+                runs.append((pass, [pass.message.to]))
+                continue
+            }
+            if !receivers.contains(pass.message.to) { runs[runs.count - 1].receivers.append(pass.message.to) }
+        }
+        return runs.map { first, receivers in
+            let subject = "\(nodeName(first.message.from))'s \(first.message.name)"
+            let deed = "\(subject) is let through to \(ReadableText.list(receivers.map(nodeName)))"
+            return (first.at, deed + (first.areSeveral ? ", together with what followed it" : ""))
+        }
+    }
+
+    /// Returns whether another fault may have discarded the message before the race let it through.
+    private func mayBeLost(_ pass: RaceRecord.Pass, in race: PastFault) -> Bool {
+        contains { other in
+            let from = pass.message.from
+            let to = pass.message.to
+            let isCut = other.kind.effect.contact == .cut && other.active.concerns(from: from, to: to)
+            let isKill = other.kind.kills && other.active.nodes.contains(to) && !other.active.fault.isRestartInRace
+            return (isCut || isKill) && other.time.overlaps(race.time.lowerBound...pass.at)
+        }
+    }
+}
+
+extension PastFault {
+    private static let maxToldLosses = 4
+
+    fileprivate var ending: String? {
+        kind.changesMembers && (isStuck || !hadEffect)
+            ? "\(active.node) does not finish its \(kind.name)" : active.ending
+    }
+
+    fileprivate var sentencesOnLosses: [String] {
+        if kind.losesWrites, losses.isEmpty { return ["no file loses anything"] }
+        guard losses.count > Self.maxToldLosses else { return losses.map(\.sentence) }
+        let rest = losses[(Self.maxToldLosses - 1)...].map(\.file)
+        return losses.dropLast(rest.count).map(\.sentence) + ["\(ReadableText.few(rest)) lose data too"]
+    }
+}

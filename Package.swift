@@ -34,7 +34,10 @@ let tools: [Target] = [
 
 /// What keeps a cluster running, whatever program its nodes run.
 let cluster: [Target] = [
-    .library("Cluster/Daemon", on: ["Gossip", "MaelstromLines", "PageFiles", "Transport", "WireCalls"]),
+    .library(
+        "Cluster/Daemon",
+        on: ["APIDescription", "Gossip", "MaelstromLines", "PageFiles", "Transport", "WireCalls"]
+    ),
     .library("Cluster/Wire/WireProcess", on: ["MaelstromLines", "WireCalls"]),
     .library("Cluster/Wire/WireCalls", on: ["ClusterFiles", "EventLoop", "WireModel"]),
     .library("Cluster/Wire/WireModel", on: ["ControlAPI", "WebSocket"]),
@@ -45,6 +48,7 @@ let cluster: [Target] = [
     .cLibrary("Cluster/CExamples"),
     .library("Cluster/ClusterFiles", on: ["ClusterConfig", "ControlAPI", "Hashing", "Posix"]),
     .library("Cluster/ClusterConfig", on: ["JSON", "Supervision", "YAML"]),
+    .library("Cluster/APIDescription", on: ["ControlAPI"], .unoptimised),
     .library("Cluster/ControlAPI", on: ["JSON", "Supervision"]),
     .library("Cluster/Supervision", on: ["Basics"]),
 ]
@@ -79,13 +83,14 @@ let tests: [Target] =
         "Tools/Hunt/Workload", "Tools/Check", "Tools/Simulate", "Tools/Inspect",
         "Tools/CommandKit", "Tools/Spread",
         "Cluster/Daemon", "Cluster/Wire/WireProcess", "Cluster/Wire/WireCalls", "Cluster/Wire/WireModel",
-        "Cluster/Page/PageFiles", "Cluster/ClusterFiles", "Cluster/ClusterConfig", "Cluster/ControlAPI",
+        "Cluster/Page/PageFiles", "Cluster/ClusterFiles", "Cluster/ClusterConfig",
         "Cluster/Supervision", "Cluster/Maelstrom/MaelstromLines", "Cluster/Maelstrom/MaelstromModel",
         "Mesh/BuiltInNode", "Mesh/Simulation", "Mesh/Gossip",
         "Network/Transport", "Network/WebSocket", "Network/HTTP1",
         "Base/EventLoop", "Base/Posix", "Base/JSON", "Base/YAML", "Base/Hashing", "Base/Basics",
     ].map { .unitTests(of: $0) } + [
         .unitTests(of: "Tools/Hunt/HuntModel", with: ["HuntSearch"]),
+        .unitTests(of: "Cluster/ControlAPI", with: ["APIDescription"]),
         .unitTests(of: "Tools/Bench", with: ["Gossip"]),
         .tests("SmokeTests", in: "Tests/EndToEnd/smoke", on: ["Supervisor"]),
         .target(

@@ -1,7 +1,7 @@
 // What the daemon, the commands and the nodes say to each other. The documents are values that read and write their
 // JSON; FieldReader checks what they read, and APIError is the body of every error.
 //
-//     Route           the operations, each with its method and path; OpenAPI/ describes them for other programs
+//     Route           the operations, each with its method and path; APIDescription describes them for other programs
 //     APICall         a request to one of these operations, as a caller names it
 //     Status/         the status of the cluster and of its nodes, and the events that change it
 //     Requests/       the bodies and responses of the other operations

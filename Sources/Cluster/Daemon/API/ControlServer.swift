@@ -1,3 +1,4 @@
+import APIDescription
 import Basics
 import ControlAPI
 import HTTP1

@@ -1,6 +1,7 @@
 import JSON
 import Testing
 
+@testable import APIDescription
 @testable import ControlAPI
 
 @Suite struct MessageBatchTests {

@@ -1,3 +1,4 @@
+import ControlAPI
 import JSON
 
 /// The response to a successful request.

@@ -1,3 +1,4 @@
+import ControlAPI
 import JSON
 
 /// The description of the control API that `GET /v1/openapi.json` serves: OpenAPI 3.1.0, made from ``Route/all``.

@@ -4,4 +4,5 @@
 //     SeededGenerator   random numbers that a seed repeats
 //     Signal            a Linux signal by number and name; ExitStatus says how a process ended
 //     FIFOQueue         a first-in, first-out queue
+//     Sequence+Sorting  sorts by a key
 //     Text/             TextDecoder reads text however it was saved; ReadableText writes numbers and lists for people

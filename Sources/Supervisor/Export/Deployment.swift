@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import CommandKit
 
@@ -45,7 +46,7 @@ struct ExportedNode: Equatable, Sendable {
 
     /// The variables, sorted by name.
     var sortedVariables: [(name: String, value: String)] {
-        variables.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
+        variables.sorted(on: \.key).map { ($0.key, $0.value) }
     }
 }
 

@@ -159,7 +159,7 @@ struct KubernetesManifest {
     }
 
     private var commonLines: [String] {
-        common.sorted { $0.key < $1.key }.map { "\($0.key.yamlScalar): \($0.value.yamlQuoted)" }
+        common.sorted(on: \.key).map { "\($0.key.yamlScalar): \($0.value.yamlQuoted)" }
     }
 
     /// Pods read the ConfigMap only when they start. With this hash in their template, a change restarts them.

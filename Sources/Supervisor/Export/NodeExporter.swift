@@ -35,7 +35,7 @@ struct NodeExporter {
         if settings.program.isBuiltIn, variables.removeValue(forKey: "INSECURE") != nil {
             note("INSECURE: not exported, because the nodes get a secret")
         }
-        for (name, value) in variables.sorted(by: { $0.key < $1.key }) {
+        for (name, value) in variables.sorted(on: \.key) {
             variables[name] = placed(value, label: name, listens: Self.namesListener(name), of: settings)
             if Self.secretWords.contains(where: name.uppercased().contains) {
                 note("\(name): the output contains its value; keep the file to yourself if that is a secret")

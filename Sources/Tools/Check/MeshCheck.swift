@@ -36,7 +36,7 @@ struct MeshCheck {
             try startNodes(TemporaryMesh.nodeCount)
         }
         try examine(TemporaryMesh.nodeCount, together, &verdicts)
-        return verdicts.sorted { $0.rule.number < $1.rule.number }
+        return verdicts.sorted(on: \.rule.number)
     }
 
     private func startNodes(_ count: Int) throws(Failure) {

@@ -85,7 +85,7 @@ package final class ConfigProblems {
     /// Throws the reported errors, if there are any.
     package func check() throws(ConfigErrors) {
         guard !found.isEmpty else { return }
-        var sorted = found.sorted { $0.position < $1.position }
+        var sorted = found.sorted(on: \.position)
         if sorted.count > Self.limit {
             let rest = "and \(sorted.count - Self.limit) more errors from here on"
             sorted[Self.limit...] = [(sorted[Self.limit].position, rest)]

@@ -25,7 +25,7 @@ package struct NodeTemplate: Equatable, Sendable {
     package init(files: [TemplateFile]) throws(TemplateError) {
         let hasSettings = files.contains { $0.outputPath == Self.settingsFile }
         let added = hasSettings ? [] : [TemplateFile(path: Self.settingsFile, contents: [])]
-        self.files = (files + added).sorted { $0.path < $1.path }
+        self.files = (files + added).sorted(on: \.path)
         var origins: [String: String] = [:]
         for file in self.files {
             try Self.checkPath(of: file)

@@ -1,3 +1,4 @@
+import Basics
 import JSON
 import Supervision
 
@@ -15,7 +16,7 @@ extension ClusterPlan {
         var members: JSONObject = [
             "name": .string(name), "nodes": .number(JSONNumber(nodes)), "base_port": .number(JSONNumber(basePort)),
             "hosts": .string(hosts.rawValue), "template": .string(template), "worker": worker.json,
-            "lists": .members(lists.sorted { $0.key < $1.key }.map { ($0, $1.json) }),
+            "lists": .members(lists.sorted(on: \.key).map { ($0, $1.json) }),
             "wire": .string(wire.rawValue), "power_cuts": .bool(allowsPowerCuts),
             "ui": page,
             "restart": lifecycle.restartJSON,
@@ -25,7 +26,7 @@ extension ClusterPlan {
                 "max_size": .string(ByteSizeFormat.text(logs.maxSizeBytes)), "keep": .number(JSONNumber(logs.keep)),
             ],
             "mesh": mesh.json,
-            "overrides": .members(overrides.sorted { $0.key < $1.key }.map { (NodeName.name(of: $0), $1.json) }),
+            "overrides": .members(overrides.sorted(on: \.key).map { (NodeName.name(of: $0), $1.json) }),
         ]
         if network != NetworkPlan() { members["network"] = network.json }
         members["maelstrom"] = maelstrom?.json
@@ -147,7 +148,7 @@ extension JSONValue {
     fileprivate static func duration(_ duration: Duration) -> JSONValue { .string(DurationFormat.text(duration)) }
 
     fileprivate static func variables(_ variables: [String: String]) -> JSONValue {
-        members(variables.sorted { $0.key < $1.key }.map { ($0, .string($1)) })
+        members(variables.sorted(on: \.key).map { ($0, .string($1)) })
     }
 
     fileprivate static func members(_ members: [(key: String, value: JSONValue)]) -> JSONValue {

@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import Glibc
 import Posix
@@ -151,7 +152,7 @@ package struct CopyContents: Sendable {
                 large.append((path, info))
             }
         }
-        for (path, info, size) in measured.sorted(by: { $0.size < $1.size }) {
+        for (path, info, size) in measured.sorted(on: \.size) {
             guard size.fits(in: rest) else {
                 large.append((path, info))
                 continue

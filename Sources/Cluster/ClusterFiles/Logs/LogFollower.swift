@@ -20,7 +20,7 @@ package final class LogFollower {
 
     /// The nodes that have a folder, ordered by number.
     package var nodes: [String] {
-        files.keys.sorted { (NodeName.number(in: $0) ?? 0) < (NodeName.number(in: $1) ?? 0) }
+        files.keys.sorted(on: { NodeName.number(in: $0) ?? 0 })
     }
 
     /// Returns the existing lines in order of time: at most the last `count` of each node, and none before `since`.

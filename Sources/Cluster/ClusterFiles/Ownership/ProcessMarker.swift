@@ -1,3 +1,4 @@
+import Basics
 import Posix
 
 /// Recognises a node's processes by a variable in their environment, whoever started them and whatever the state file
@@ -29,7 +30,7 @@ package enum ProcessMarker {
 
     /// Returns the processes that lead a session and a group, as those started by the daemon do; the youngest first.
     package static func leaders(among processes: [ProcessStat]) -> [ProcessStat] {
-        processes.filter { $0.pid == $0.group && $0.pid == $0.session }.sorted { $0.startTicks > $1.startTicks }
+        processes.filter { $0.pid == $0.group && $0.pid == $0.session }.sorted(on: \.startTicks, by: >)
     }
 
     /// Returns the processes of a cluster, except supervisors: one that was started from within a node has inherited

@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import Hashing
 import Posix
@@ -47,7 +48,7 @@ package struct InstalledFiles: Equatable, Sendable {
     /// Writes the record into a node's folder. It may be lost in a power cut; then the files stay as they are.
     package func write(in folder: String) throws(SystemCallError) {
         var text = ""
-        for (path, file) in files.sorted(by: { $0.key < $1.key }) where !path.contains("\n") {
+        for (path, file) in files.sorted(on: \.key) where !path.contains("\n") {
             text += "\(file.source.text) \(file.content.text) \(path)\n"
         }
         try Posix.File.replace("\(folder)/\(Self.fileName)", with: Array(text.utf8), isDurable: false)

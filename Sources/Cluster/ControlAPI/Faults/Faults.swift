@@ -1,3 +1,5 @@
+import Basics
+
 /// The faults between nodes: the document of `PUT /v1/faults`, and `mesh.faults` of the status.
 ///
 /// Commands and the daemon change this value. The daemon sends each worker its part (``faults(of:among:)``), and the
@@ -35,7 +37,7 @@ package struct Faults: Equatable, Sendable {
     package var impaired: [(from: String, to: String, impairment: LinkImpairment)] {
         impairments.keys.sorted(by: NodePair.isBefore).flatMap { from in
             let receivers = impairments[from] ?? [:]
-            return receivers.sorted { NodePair.isBefore($0.key, $1.key) }.map { (from, $0.key, $0.value) }
+            return receivers.sorted(on: \.key, by: NodePair.isBefore).map { (from, $0.key, $0.value) }
         }
     }
 
@@ -183,7 +185,7 @@ package struct LinkImpairment: Hashable, Sendable {
         self.delayMilliseconds = delayMilliseconds
         self.loss = loss
         self.bytesPerSecond = bytesPerSecond
-        self.drops = drops.sorted { $0.type < $1.type }
+        self.drops = drops.sorted(on: \.type)
     }
 
     package static let none = LinkImpairment()

@@ -1,3 +1,4 @@
+import Basics
 import JSON
 
 /// The response to `GET /v1/nodes/{name}/environment`: where a node's program runs, and with which variables.
@@ -20,7 +21,7 @@ package struct NodeSurroundings: Equatable, Sendable {
 
     package var json: JSONValue {
         var all = JSONObject()
-        for (name, value) in variables.sorted(by: <) { all[name] = .string(value) }
+        for (name, value) in variables.sorted(on: \.key) { all[name] = .string(value) }
         return ["directory": .string(directory), "variables": .object(all)]
     }
 }

@@ -71,7 +71,7 @@ extension Cluster {
     /// Measures the memory of the nodes with the oldest figures, and of those without any. Each measurement makes the
     /// kernel walk through the process's pages, too slow for all nodes at once.
     private func measureMemory(now: Instant) {
-        let known = nodes.filter { $0.memory != nil }.sorted { $0.memoryAge(now: now) > $1.memoryAge(now: now) }
+        let known = nodes.filter { $0.memory != nil }.sorted(on: { $0.memoryAge(now: now) }, by: >)
         for node in known.prefix(Self.maxMemoryMeasurements) { node.measureMemory(now: now) }
         for node in nodes where node.memory == nil { node.measureMemory(now: now) }
     }

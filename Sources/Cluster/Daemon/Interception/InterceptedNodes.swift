@@ -30,7 +30,7 @@ final class InterceptedNodes {
         let ofOld =
             "an earlier release has started \(ReadableText.few(old)), so datagrams from there are not observed; "
             + "start them again with: supervisor restart all --rolling"
-        return unobserved.sorted { NodePair.isBefore($0.key, $1.key) }.map { node, reason in
+        return unobserved.sorted(on: \.key, by: NodePair.isBefore).map { node, reason in
             "the connections of \(node) are not observed until it is restarted: \(reason)"
         } + (old.isEmpty ? [] : [ofOld])
     }

@@ -112,7 +112,7 @@ final class RelayedLinks {
 
     /// What `status` says about nodes that send more than their uplink takes.
     var fullUplinks: [String] {
-        uplinkDrops.sorted { $0.value > $1.value }.prefix(Self.maxFindings).map { node, count in
+        uplinkDrops.sorted(on: \.value, by: >).prefix(Self.maxFindings).map { node, count in
             "\(node) has sent faster than its uplink, which has dropped \(ReadableText.count(count, "datagram"))"
         }
     }
@@ -120,7 +120,7 @@ final class RelayedLinks {
     /// What `status` says about datagrams that no fault has meant to lose.
     var overflows: [String] {
         let limit = ReadableText.byteCount(DatagramQueue.maxBytes)
-        return overflow.sorted { $0.value > $1.value }.prefix(Self.maxFindings).map { ends, count in
+        return overflow.sorted(on: \.value, by: >).prefix(Self.maxFindings).map { ends, count in
             "dropped \(ReadableText.count(count, "datagram")) from \(ends.from) to \(ends.to), because \(limit) waited already"
         }
     }

@@ -62,7 +62,7 @@ struct NodesToAdd: Equatable, Sendable {
 
     private static func text(of obstacles: [Int: String], _ layout: Layout) -> String {
         if obstacles.isEmpty { return "" }
-        let all = obstacles.sorted { $0.key < $1.key }.map { (name: NodeName.name(of: $0), reason: $1) }
+        let all = obstacles.sorted(on: \.key).map { (name: NodeName.name(of: $0), reason: $1) }
         let paths = all.map { ReadableText.forShell(layout.nodePath($0.name)) }.joined(separator: " ")
         return all.map { "\n\($0.name) cannot run as a clone: \($0.reason)" }.joined()
             + "\nIf you need nothing in there, `up` makes new clones after: rm -r \(paths)"

@@ -77,7 +77,7 @@ struct Preflight {
         for number in inPlace { try checkLog(of: number) }
         for number in selection.new where kept[number] != nil { try checkPort(ofKept: setup.plan.node(number)) }
         let new = selection.new.map { setup.settings($0, isPrivateByRequest: !request.isPublic) }
-        let all = (known.map(setup.settings) + new).sorted { $0.number < $1.number }
+        let all = (known.map(setup.settings) + new).sorted(on: \.number)
         if let clash = all.lazy.compactMap({ setup.plan.portClash(of: $0, among: all) }).first {
             throw APIError(.configuration, "\(layout.configFile): \(clash)")
         }

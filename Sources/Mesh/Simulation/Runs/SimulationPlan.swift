@@ -145,7 +145,7 @@ package struct SimulationLoad: Sendable {
 extension SimulationPlan {
     /// Sorts the orders by time. Simultaneous orders keep the sequence in which they were added.
     mutating func sortOrders() {
-        let sorted = orders.enumerated().sorted { ($0.element.after, $0.offset) < ($1.element.after, $1.offset) }
+        let sorted = orders.enumerated().sorted(on: { ($0.element.after, $0.offset) }, by: <)
         orders = sorted.map(\.element)
     }
 }

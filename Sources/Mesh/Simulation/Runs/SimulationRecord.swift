@@ -73,7 +73,7 @@ package struct SimulationRecord: Sendable {
 
     /// Notes that nodes whose pause is over have resumed; with `all`, also the others.
     mutating func resumeNodes(all: Bool = false, at now: Instant) {
-        for (node, end) in pauses.sorted(by: { $0.key < $1.key }) where all || end <= now { resume(node, at: now) }
+        for (node, end) in pauses.sorted(on: \.key) where all || end <= now { resume(node, at: now) }
     }
 
     private mutating func resume(_ node: Int, at now: Instant) {
@@ -95,7 +95,7 @@ extension Simulator {
 
     mutating func recordPartitions() {
         guard record != nil else { return }
-        let all = partitions.sorted { $0.key < $1.key }.map { _, partition in
+        let all = partitions.sorted(on: \.key).map { _, partition in
             let far = partition.isFar.indices.filter { partition.isFar[$0] }
             return SimulationRecord.Partition(far: far.map { $0 + 1 }, isOneWay: partition.isOneWay)
         }

@@ -139,7 +139,7 @@ package struct SimulationRun: Sendable {
 
     private func notSettled() -> SimulationFailure {
         guard !simulator.isConverged else { return .notFormed(within: plan.limit) }
-        let worst = simulator.shortfalls.sorted { $0.lacks > $1.lacks }
+        let worst = simulator.shortfalls.sorted(on: \.lacks, by: >)
         let names = worst.prefix(3).map { "\($0.node) lacks \($0.lacks)" }.joined(separator: ", ")
         let others = worst.count > 3 ? " and \(worst.count - 3) more nodes lack some" : ""
         return .notConverged(within: plan.limit, shortfall: names + others)

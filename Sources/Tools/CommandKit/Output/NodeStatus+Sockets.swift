@@ -1,3 +1,4 @@
+import Basics
 import ControlAPI
 import Posix
 
@@ -30,7 +31,7 @@ extension NodeStatus {
     /// Returns `7946/tcp+udp 7373/tcp 127.0.0.2:53/udp`, with the node's PORT first; empty if unknown.
     package func socketsText(isComplete: Bool = false) -> String {
         guard let listens else { return "" }
-        let sorted = listens.sorted { ($0.port == port ? 0 : $0.port) < ($1.port == port ? 0 : $1.port) }
+        let sorted = listens.sorted(on: { $0.port == port ? 0 : $0.port })
         var seen: Set<String> = []
         let places = sorted.map(place).filter { seen.insert($0).inserted }
         let shown = places.prefix(isComplete ? .max : Self.maxShownSockets).map { text in

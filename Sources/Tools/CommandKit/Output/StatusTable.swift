@@ -38,8 +38,8 @@ package struct StatusTable {
     private func shownNodes(inLines limit: Int?) -> [NodeStatus] {
         guard let limit, limit < nodes.count else { return nodes }
         // The last line is for the number of the others.
-        let urgent = nodes.sorted { ($0.state.urgency, $0.number) < ($1.state.urgency, $1.number) }
-        return urgent.prefix(max(0, limit - 1)).sorted { $0.number < $1.number }
+        let urgent = nodes.sorted(on: { ($0.state.urgency, $0.number) }, by: <)
+        return urgent.prefix(max(0, limit - 1)).sorted(on: \.number)
     }
 
     /// `26 more nodes: 25 ready, 1 stopped`
@@ -52,7 +52,7 @@ package struct StatusTable {
     }
 
     private func lines(of nodes: [NodeStatus]) -> [String] {
-        let names = showsNamedPorts ? nodes.first?.ports.sorted { $0.value < $1.value }.map(\.key) ?? [] : []
+        let names = showsNamedPorts ? nodes.first?.ports.sorted(on: \.value).map(\.key) ?? [] : []
         var table = Table(
             [("NODE", .left), ("ID", .left), ("STATE", .left), ("PID", .right), ("HOST", .left), ("PORT", .right)]
                 + names.map { ($0.uppercased(), .right) } + Self.networkColumns + [
@@ -134,7 +134,7 @@ package struct StatusTable {
     /// Why programs have ended, those in trouble first. The column of remarks is too narrow for it.
     private var explanations: [String] {
         let nodes = nodes.filter { !explainedElsewhere.contains($0.name) }
-            .sorted { ($0.state.urgency, $0.number) < ($1.state.urgency, $1.number) }
+            .sorted(on: { ($0.state.urgency, $0.number) }, by: <)
         var seen: Set<String> = []
         let distinct = nodes.compactMap(\.lastExit?.explanation).filter { seen.insert($0.summary).inserted }
         return distinct.prefix(min((lineLimit ?? .max) / 8, Self.maxExplanations)).flatMap { explanation in

@@ -1,3 +1,4 @@
+import Basics
 import HuntStories
 import ClusterConfig
 import ControlAPI
@@ -34,7 +35,7 @@ package struct MessageCensus: Sendable {
 
     package var types: [String] { counts.keys.sorted() }
     /// The rarest first.
-    package var typesByRarity: [String] { counts.sorted { ($0.value.all, $0.key) < ($1.value.all, $1.key) }.map(\.key) }
+    package var typesByRarity: [String] { counts.sorted(on: { ($0.value.all, $0.key) }, by: <).map(\.key) }
 
     /// The types that several nodes send, the rarest first. Only these can race.
     package var contestedTypes: [String] { typesByRarity.filter { counts[$0]?.senders.count ?? 0 > 1 } }

@@ -134,7 +134,7 @@ struct HistoryFiles {
 
     /// Returns a line for each witness, with the times of the file.
     private static func lines(of breach: Breach) -> [String] {
-        breach.witnesses.sorted { $0.time.lowerBound < $1.time.lowerBound }.map { call in
+        breach.witnesses.sorted(on: \.time.lowerBound).map { call in
             let times = [call.time.lowerBound, call.time.upperBound].map { String($0.attoseconds / 1_000_000_000_000) }
             let values = [call.operation.expected, call.operation.value].compactMap(\.self).joined(separator: " → ")
             let request = [call.operation.name, call.key, values].filter { !$0.isEmpty }.joined(separator: " ")

@@ -111,7 +111,7 @@ package struct Coverage: Sendable {
     ///
     /// - Parameter profile: nil unless the lives are those of a search.
     package func doubts(_ profile: Profile?) -> [Doubt] {
-        let never = unchecked.sorted { $0.key < $1.key }.map(\.value).filter { $0.lives == checkedLives }
+        let never = unchecked.sorted(on: \.key).map(\.value).filter { $0.lives == checkedLives }
             .map { Doubt("\($0.name) was not checked: \($0.reason)") }
         guard let profile else { return never }
         let all =
@@ -223,7 +223,7 @@ package struct Coverage: Sendable {
 
     /// Returns a sentence for each promise that some lives could not check, unless ``doubts(_:)`` will name it.
     package func notesOnUnchecked(isBroken: Bool) -> [String] {
-        unchecked.sorted { $0.key < $1.key }.map(\.value).filter { $0.lives < checkedLives || isBroken }
+        unchecked.sorted(on: \.key).map(\.value).filter { $0.lives < checkedLives || isBroken }
             .map { "\($0.name) was not checked in \($0.lives) of \(ReadableText.lives(checkedLives)): \($0.reason)" }
     }
 

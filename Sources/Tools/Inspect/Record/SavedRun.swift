@@ -132,7 +132,7 @@ package struct SavedRun {
         if let start, !earlier.isEmpty { head["since"] = .string(start) }
         var output = SavedPage.markupFree(JSONValue.object(head).bytes())
         output.removeLast()
-        let earlier = earlier.values.sorted { $0.cursor < $1.cursor }.map {
+        let earlier = earlier.values.sorted(on: \.cursor).map {
             SavedPage.markupFree($0.json.bytes())
         }
         for (name, documents) in [

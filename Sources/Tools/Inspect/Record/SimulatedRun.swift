@@ -26,7 +26,7 @@ package struct SimulatedRun {
         if let failure { saved.note("Failed: \(failure)") }
         if let quality = Self.text(of: run.plan.quality) { saved.note(quality) }
         saved.omit(messages: record.dropped)
-        for (instant, change) in record.changes.sorted(by: { $0.at < $1.at }) { add(change, at: instant) }
+        for (instant, change) in record.changes.sorted(on: \.at) { add(change, at: instant) }
         for message in record.messages { add(message) }
     }
 
@@ -121,7 +121,7 @@ package struct SimulatedRun {
         // Nodes can reach each other if every partition has them on the same side.
         let sides = partitions.filter { !$0.isOneWay }.map { Set($0.far) }
         let groups = Dictionary(grouping: nodes) { node in sides.map { $0.contains(node) } }.values
-        let names = groups.map { $0.sorted().map(NodeName.name) }.sorted { NodePair.isBefore($0[0], $1[0]) }
+        let names = groups.map { $0.sorted().map(NodeName.name) }.sorted(on: { $0[0] }, by: NodePair.isBefore)
         do {
             if names.count > 1 { try faults.divide(into: names, silently: true) }
             for partition in partitions where partition.isOneWay {

@@ -84,7 +84,7 @@ struct TopState {
         }
         if order == .number { return shown }
         return shown.map { (figure: figure(of: $0), node: $0) }
-            .sorted { ($0.figure, -$0.node.number) > ($1.figure, -$1.node.number) }.map(\.node)
+            .sorted(on: { ($0.figure, -$0.node.number) }, by: >).map(\.node)
     }
 
     private func figure(of node: NodeStatus) -> Double {

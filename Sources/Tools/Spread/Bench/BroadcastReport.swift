@@ -26,7 +26,7 @@ struct BroadcastReport {
         load = bench.load
         nodes = bench.targets.map(\.name)
         sources = bench.sources.map { bench.targets[$0].name }
-        watched = bench.places.sorted { $0.value < $1.value }.map { bench.targets[$0.key].name }
+        watched = bench.places.sorted(on: \.value).map { bench.targets[$0.key].name }
         ledger = bench.ledger
         duration = (ledger.lastComplete ?? bench.start) - (ledger.firstDue ?? bench.start)
         uncounted = zip(nodes, copies).filter { $1 == nil }.map(\.0)

@@ -20,7 +20,7 @@ package struct Agreement {
         differences = reads.filter { !$0.isAcknowledged && !$0.answer.isMissingKey }
             .map { "a read of \($0.node) fails: \($0.answer.text)" }
         let byKey = Dictionary(grouping: reads.filter { $0.isAcknowledged || $0.answer.isMissingKey }, by: \.key)
-        for (key, reads) in byKey.sorted(by: { $0.key < $1.key }) {
+        for (key, reads) in byKey.sorted(on: \.key) {
             let lines = writes == .add ? Self.compareSets(reads, isOrdered: isOrdered) : Self.compareSingles(reads)
             differences += lines.map { byKey.count > 1 ? "\(key): \($0)" : $0 }
         }

@@ -237,7 +237,7 @@ final class PageCache {
         let own = try files.values.filter { $0.writers.contains(node) }.map { file throws(SystemCallError) in
             (path: try file.path(), file: file)
         }
-        for (path, file) in own.sorted(by: { $0.path < $1.path }) where isVolatile(path) {
+        for (path, file) in own.sorted(on: \.path) where isVolatile(path) {
             let name = String(path.trimmingPrefix(layout.directory + "/"))
             var reason = file.writers.count > 1 ? "several nodes write to it" : nil
             do {

@@ -27,7 +27,7 @@ struct MachineServices {
         guard let inode = try? TCPSocket.inode(serving: address, transport) else { return Access(isAllowed: false) }
         if let access = known[inode] { return access }
         // The youngest holder counts: whoever answers a program's call has a duplicate of its socket for a moment.
-        let processes = ((try? ProcessStat.all()) ?? []).sorted { ($0.startTicks, $0.pid) > ($1.startTicks, $1.pid) }
+        let processes = ((try? ProcessStat.all()) ?? []).sorted(on: { ($0.startTicks, $0.pid) }, by: >)
         let access = Self.classify(PortHolder.find(inode: inode, among: processes), at: address, transport, from: copy)
         if known.count == Self.maxKnown { known = [:] }
         known[inode] = access

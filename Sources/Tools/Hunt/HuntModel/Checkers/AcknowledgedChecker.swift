@@ -18,7 +18,7 @@ struct AcknowledgedChecker: Checker {
     }
 
     private func lostWrites(_ history: History, _ reads: FinalReads) -> Breach? {
-        let writes = history.calls.filter { !$0.isRead && $0.isAcknowledged }.sorted { $0.began < $1.began }
+        let writes = history.calls.filter { !$0.isRead && $0.isAcknowledged }.sorted(on: \.began)
         let holdings = Dictionary(grouping: writes, by: \.key).mapValues { writes in
             reads.holders.compactMap { $0.read(of: writes[0].key) }.map { (read: $0, values: Set($0.answer.values)) }
         }

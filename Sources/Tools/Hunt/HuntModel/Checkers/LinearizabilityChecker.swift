@@ -14,7 +14,7 @@ struct LinearizabilityChecker: Checker {
         let history = observation.history
         let calls = history.bindingCalls
         var doubt: String?
-        for (key, calls) in Dictionary(grouping: calls, by: \.key).sorted(by: { $0.key < $1.key }) {
+        for (key, calls) in Dictionary(grouping: calls, by: \.key).sorted(on: \.key) {
             let isFirst = key == ClientRequest.key(1)
             let register = Register(
                 calls: calls,
@@ -53,7 +53,7 @@ struct LinearizabilityChecker: Checker {
     /// - Parameter setters: the writes whose value the register may have held instead.
     private func breach(at call: Call, after setters: [Call], _ register: Register, _ history: History) -> Breach {
         let claimed = call.isRead ? call.found : call.operation.expected.flatMap { $0.isEmpty ? nil : $0 }
-        let before = register.calls.filter { $0 != call && $0.began <= call.ended }.sorted { $0.ended < $1.ended }
+        let before = register.calls.filter { $0 != call && $0.began <= call.ended }.sorted(on: \.ended)
         let origin = before.last { $0.mayHaveWritten && $0.value == claimed }
         // A write that was still open, or was never answered, is known to have happened by the reads that saw it.
         let writes = setters + [origin].compactMap(\.self)

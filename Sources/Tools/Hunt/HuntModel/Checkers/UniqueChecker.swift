@@ -1,3 +1,5 @@
+import Basics
+
 /// Checks that no two acknowledged requests have got the same id.
 struct UniqueChecker: Checker {
     let name = "unique"
@@ -7,7 +9,7 @@ struct UniqueChecker: Checker {
     func verdict(on observation: Observation) -> Verdict {
         let calls = (observation.history.calls + observation.history.after).filter { !$0.isRead && $0.isAcknowledged }
         var owners: [String: Call] = [:]
-        for call in calls.sorted(by: { $0.ended < $1.ended }) {
+        for call in calls.sorted(on: \.ended) {
             for id in call.answer.values {
                 if id == observation.history.initial {
                     let text = "\(call.node) gives out the id \(id), which a client had got before the story"

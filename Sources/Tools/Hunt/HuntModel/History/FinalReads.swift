@@ -43,8 +43,8 @@ struct FinalReads {
     private static func lastReads(among calls: [Call]) -> [Call] {
         let end = calls.filter { !$0.isRead }.map(\.ended).max() ?? .seconds(-1)
         var seen: Set<[String]> = []
-        return calls.filter { $0.isRead && $0.isAcknowledged && $0.began > end }.sorted { $0.began > $1.began }
-            .filter { seen.insert([$0.node, $0.key]).inserted }.sorted { ($0.node, $0.key) < ($1.node, $1.key) }
+        return calls.filter { $0.isRead && $0.isAcknowledged && $0.began > end }.sorted(on: \.began, by: >)
+            .filter { seen.insert([$0.node, $0.key]).inserted }.sorted(on: { ($0.node, $0.key) }, by: <)
     }
 
     /// The breach of the first node that has to answer, and has not.

@@ -11,7 +11,7 @@ extension History {
     ///   - witnesses: these are told even if they were refused.
     ///   - writes: decides the verb for a write.
     package func sentences(witnesses: [Call] = [], writes: CheckerNeeds.Writes = .add) -> [Sentence] {
-        let calls = calls.filter { $0.outcome != .refused || witnesses.contains($0) }.sorted { $0.began < $1.began }
+        let calls = calls.filter { $0.outcome != .refused || witnesses.contains($0) }.sorted(on: \.began)
         let starts = calls.map(\.began) + faults.map(\.time.lowerBound)
         let lastStart = max(starts.max() ?? .zero, forbidden?.at ?? .zero)
         var sentences: [Sentence] = version.map { [(.zero, "all nodes run the \($0) version")] } ?? []
@@ -35,7 +35,7 @@ extension History {
                 + (hasKeys && first.answer.gist == nil ? " (key \(first.key))" : "")
             sentences.append((first.began, text))
         }
-        return sentences.sorted { $0.at < $1.at }
+        return sentences.sorted(on: \.at)
     }
 
     /// Returns this life with only one fault of its story, and what that has caused.
@@ -58,7 +58,7 @@ extension History {
                 ? .zero : max(.zero, fault.time.lowerBound - last.upperBound, last.lowerBound - fault.time.upperBound)
         }
         excerpt.faults = Array(
-            faults.filter(\.hadEffect).sorted { distance($0) < distance($1) }.prefix(Self.maxExcerpted)
+            faults.filter(\.hadEffect).sorted(on: distance).prefix(Self.maxExcerpted)
         )
         return excerpt
     }

@@ -56,7 +56,7 @@ package struct History: Sendable {
     package mutating func enter(_ planned: [Fault], from ledger: FaultLedger) {
         restarts = ledger.restarts
         hookFailure = ledger.hookFailure
-        faults = planned.indices.compactMap { ledger.records[$0] }.sorted { $0.time.upperBound < $1.time.upperBound }
+        faults = planned.indices.compactMap { ledger.records[$0] }.sorted(on: \.time.upperBound)
         omittedFaults = planned.indices.filter { ledger.records[$0] == nil }.map { planned[$0].kind }
     }
 
@@ -67,7 +67,7 @@ package struct History: Sendable {
 
     /// When the writes went from one node to another, if one node at a time acknowledges them.
     package var leaderChanges: [Duration] {
-        let writes = (calls + after).filter { !$0.isRead && $0.isAcknowledged }.sorted { $0.ended < $1.ended }
+        let writes = (calls + after).filter { !$0.isRead && $0.isAcknowledged }.sorted(on: \.ended)
         let before = [firstLeader] + writes.map(\.node)
         return zip(before, writes).filter { $0 != nil && $0 != $1.node }.map(\.1.ended)
     }

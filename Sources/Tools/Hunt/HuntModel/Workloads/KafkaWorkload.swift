@@ -28,7 +28,7 @@ struct KafkaWorkload: MaelstromWorkload {
             return request(for: .write(String(value)), key: String(key))
         }
         if let offsets = positions[client], Int.random(in: 0..<Self.pollsPerAssignment, using: &random) > 0 {
-            let gist = "poll " + offsets.sorted(by: <).map { "key \($0) from \($1)" }.joined(separator: ", ")
+            let gist = "poll " + offsets.sorted(on: \.key).map { "key \($0) from \($1)" }.joined(separator: ", ")
             return Request(operation: .read, key: Self.severalKeys, body: Self.body("poll", offsets), gist: gist)
         }
         let chosen = Set(
@@ -90,7 +90,7 @@ struct KafkaWorkload: MaelstromWorkload {
     private static let severalKeys = "several"
 
     private static func body(_ type: String, _ offsets: [String: Int]) -> JSONObject {
-        let members = offsets.sorted(by: <).map { JSONObject.Member(key: $0, value: .integer($1)) }
+        let members = offsets.sorted(on: \.key).map { JSONObject.Member(key: $0, value: .integer($1)) }
         return ["type": .string(type), "offsets": .object(JSONObject(uniqueMembers: members))]
     }
 
@@ -213,10 +213,10 @@ struct LogChecker: Checker {
         let history = observation.history
         let log = Log(history.calls + history.after.filter(\.isRead))
         if let send = log.repeatedSend { return .ambiguous(value: send.message.text(), key: send.key) }
-        let entries = (log.sends + log.polls.flatMap(\.entries)).sorted { $0.call.ended < $1.call.ended }
+        let entries = (log.sends + log.polls.flatMap(\.entries)).sorted(on: \.call.ended)
         var byOffset: [String: [Int: Entry]] = [:]
         for entry in entries.reversed() { byOffset[entry.key, default: [:]][entry.offset] = entry }
-        let known = byOffset.mapValues { $0.values.sorted { $0.offset < $1.offset } }
+        let known = byOffset.mapValues { $0.values.sorted(on: \.offset) }
         let breach =
             stray(in: log, history) ?? conflict(among: entries, byOffset) ?? disorder(in: log) ?? skip(in: log, known)
             ?? overtaking(in: log)
@@ -316,7 +316,7 @@ struct LogChecker: Checker {
     /// Finds a client whose later message has got the lower offset.
     private func overtaking(in log: Log) -> Breach? {
         var latest: [Int: [String: Entry]] = [:]
-        for send in log.sends.sorted(by: { $0.call.began < $1.call.began }) {
+        for send in log.sends.sorted(on: \.call.began) {
             guard let client = send.call.client,
                 let before = latest[client, default: [:]].updateValue(send, forKey: send.key),
                 before.offset > send.offset

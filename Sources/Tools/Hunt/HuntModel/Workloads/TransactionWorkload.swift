@@ -277,7 +277,7 @@ struct IsolationChecker: Checker {
     private func mixedState(_ all: [Transaction], _ writers: [[String]: Int], _ finals: [Transaction]) -> Breach? {
         var byKey: [String: Set<Int>] = [:]
         for (name, index) in writers where all[index].call.isAcknowledged { byKey[name[0], default: []].insert(index) }
-        for (node, reads) in Dictionary(grouping: finals, by: \.call.node).sorted(by: { $0.key < $1.key }) {
+        for (node, reads) in Dictionary(grouping: finals, by: \.call.node).sorted(on: \.key) {
             var graph = DependencyGraph(count: all.count)
             for read in reads.flatMap(\.done) {
                 guard let last = writers[[read.key, read.value ?? ""]] else { continue }

@@ -29,7 +29,7 @@ struct ResultsFile {
     private func valid(_ isValid: Bool?) -> EDN.Entry { (":valid?", .atom(isValid.map { "\($0)" } ?? ":unknown")) }
 
     private var stats: EDN {
-        let types = tallies.sorted { $0.key < $1.key }.map { (":\($0.key)", EDN.map(counts(of: [$0.value]))) }
+        let types = tallies.sorted(on: \.key).map { (":\($0.key)", EDN.map(counts(of: [$0.value]))) }
         return .map(counts(of: Array(tallies.values)) + [(":by-f", .map(types))])
     }
 

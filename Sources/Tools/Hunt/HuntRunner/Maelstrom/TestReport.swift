@@ -106,7 +106,7 @@ struct TestReport {
 
     /// The witnesses, and the faults before and during them, in order of time.
     private var timeline: [String] {
-        let witnesses = result.shownWitnesses.sorted { $0.began < $1.began }
+        let witnesses = result.shownWitnesses.sorted(on: \.began)
         let faults = result.history.faults.filter { fault in
             witnesses.contains { $0.time.overlaps(fault.time) }
                 || fault.kind.kills && witnesses.contains { fault.time.lowerBound < $0.began }
@@ -117,7 +117,7 @@ struct TestReport {
             } + witnesses.map { ($0.began, rows(of: $0)) }
         let omitted = (result.breach?.witnesses.count ?? 0) - witnesses.count
         let rest = "and \(ReadableText.count(omitted, "more request")), marked in \(TestFolder.history)"
-        return groups.sorted { $0.0 < $1.0 }.flatMap(\.1) + (omitted > 0 ? [row(style(.faint, rest), at: nil)] : [])
+        return groups.sorted(on: \.0).flatMap(\.1) + (omitted > 0 ? [row(style(.faint, rest), at: nil)] : [])
     }
 
     /// Returns the rows of a request and its reply. Both show their time, so the reader can see which calls overlap.
@@ -182,7 +182,7 @@ struct TestReport {
     }
 
     private var requests: String {
-        let (record, types) = (result.record, result.record.tallies.sorted { $0.key < $1.key })
+        let (record, types) = (result.record, result.record.tallies.sorted(on: \.key))
         let unanswered = types.reduce(0) { $0 + $1.value.unanswered }
         let errors = record.requestCount - record.successCount - unanswered
         let failures = [
@@ -244,7 +244,7 @@ struct TestReport {
 
     private func json(_ saved: TestFolder.Saved) -> JSONValue {
         var tallies = JSONObject()
-        for (type, tally) in result.record.tallies.sorted(by: { $0.key < $1.key }) {
+        for (type, tally) in result.record.tallies.sorted(on: \.key) {
             tallies[type] = [
                 "count": .integer(tally.requests), "succeeded": .integer(tally.successes),
                 "unanswered": .integer(tally.unanswered),

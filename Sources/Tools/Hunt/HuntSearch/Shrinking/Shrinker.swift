@@ -122,7 +122,7 @@ package struct Shrinker: Sendable {
         candidates[place] = candidate
         if before.isReliable, !candidate.isReliable {
             let new = enter(candidate.widenings(profile))
-            widenings = (widenings + new).sorted { size($0).steps < size($1).steps }
+            widenings = (widenings + new).sorted(on: { size($0).steps })
         }
         plan()
         return breach != nil && (before.first == nil || before.isConfirmed != candidate.isConfirmed) ? place : nil

@@ -1,3 +1,4 @@
+import Basics
 import HuntModel
 import HuntStories
 
@@ -118,7 +119,7 @@ extension Story {
 
     /// Returns the fault of this story that had begun last at a time of a life.
     package func latestFault(before time: Duration, in history: History) -> Fault? {
-        history.faults.filter { $0.time.lowerBound <= time }.sorted { $0.time.lowerBound < $1.time.lowerBound }
+        history.faults.filter { $0.time.lowerBound <= time }.sorted(on: \.time.lowerBound)
             .map(\.active.fault).last(where: unrolled.faults.contains)
     }
 
@@ -145,6 +146,6 @@ extension Story {
             let distances = witnesses.suffix(2).map { max(0, fault.at - $0.at, $0.at - fault.at - fault.length) }
             return (distances.min() ?? 0, distances.last ?? 0)
         }
-        return Array(faults.sorted { rank($0) < rank($1) }.prefix(Self.maxSuspects))
+        return Array(faults.sorted(on: rank, by: <).prefix(Self.maxSuspects))
     }
 }

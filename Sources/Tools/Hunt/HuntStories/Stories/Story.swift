@@ -1,3 +1,5 @@
+import Basics
+
 /// What happens to a cluster in one life: the requests of clients, and the faults.
 package struct Story: Hashable, Sendable {
     package var nodes: Int
@@ -6,13 +8,13 @@ package struct Story: Hashable, Sendable {
     /// If set, all nodes begin with the old version. This is the text of `--from`, or empty if hunt.yaml has the command.
     package var oldCommand: String?
     /// Both are ordered by time.
-    package var requests: [ClientRequest] { didSet { requests.sort { $0.at < $1.at } } }
-    package var faults: [Fault] { didSet { faults.sort { $0.at < $1.at } } }
+    package var requests: [ClientRequest] { didSet { requests = requests.sorted(on: \.at) } }
+    package var faults: [Fault] { didSet { faults = faults.sorted(on: \.at) } }
 
     package init(nodes: Int, requests: [ClientRequest] = [], faults: [Fault] = []) {
         self.nodes = nodes
-        self.requests = requests.sorted { $0.at < $1.at }
-        self.faults = faults.sorted { $0.at < $1.at }
+        self.requests = requests.sorted(on: \.at)
+        self.faults = faults.sorted(on: \.at)
     }
 
     package var startsOld: Bool { oldCommand != nil }

@@ -85,7 +85,7 @@ package struct TestRecord: Sendable {
     ///
     /// - Parameter availability: the share of the requests that have to succeed.
     package func unavailability(below availability: Double) -> Breach? {
-        let types = tallies.sorted { $0.key < $1.key }
+        let types = tallies.sorted(on: \.key)
         if let (type, tally) = types.first(where: { $0.value.useful == 0 }), let call = tally.failure {
             let text = "no \(type) has succeeded, of \(tally.requests) (\(call.node): \(call.answer.text))"
             return Breach(of: Self.availability, .safety, text, witnesses: [call])

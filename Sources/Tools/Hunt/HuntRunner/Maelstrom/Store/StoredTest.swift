@@ -38,7 +38,7 @@ struct StoredTest {
                 StoredTest(at: "\(workload)/\($0)", in: store)
             }
         }
-        return tests.sorted { $0.time > $1.time }
+        return tests.sorted(on: \.time, by: >)
     }
 
     func has(_ name: String) -> Bool { (try? FileInfo(at: "\(folder)/\(name)")) != nil }

@@ -46,14 +46,16 @@ extension StoryDraw {
 
     /// Adds steps to a story from a time on, and gives each write a value of its own.
     func add(_ requests: [ClientRequest], _ faults: [Fault], to story: inout Story, at start: Milliseconds) {
-        for (place, var request) in zip((story.requests.count + 1)..., requests) {
+        story.requests += zip((story.requests.count + 1)..., requests).map { place, request in
+            var request = request
             (request.at, request.value) = (start + request.at, request.value.map { _ in "v\(place)" })
             if profile.hasKeyForEachWrite { request.key = ClientRequest.key(place + 1) }
-            story.requests.append(request)
+            return request
         }
-        for var fault in faults {
+        story.faults += faults.map { fault in
+            var fault = fault
             fault.at += start
-            story.faults.append(fault)
+            return fault
         }
     }
 

@@ -32,13 +32,13 @@ extension Story {
     /// Returns a copy that sends its requests one after the other, and retries each write until a node acknowledges it.
     /// The writes then succeed even if a fault hits the leader and causes an election.
     func inTurn(tempo: Milliseconds) -> Story {
-        changed { story in
-            for (index, request) in requests.enumerated() where request.leaderSearch == nil {
-                story.requests[index].isAwaited = true
-                guard request.value != nil, request.expectation == nil else { continue }
-                story.requests[index].leaderSearch = .init(wantsNew: false, timeout: 5_000 + 4 * tempo)
-            }
+        var awaited = requests
+        for (index, request) in requests.enumerated() where request.leaderSearch == nil {
+            awaited[index].isAwaited = true
+            guard request.value != nil, request.expectation == nil else { continue }
+            awaited[index].leaderSearch = .init(wantsNew: false, timeout: 5_000 + 4 * tempo)
         }
+        return changed { $0.requests = awaited }
     }
 
     /// Without the idle time before the first fault.

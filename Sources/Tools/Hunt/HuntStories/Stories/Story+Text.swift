@@ -48,29 +48,40 @@ extension Story {
             try readVersion(&line)
             lines.removeFirst()
         }
+        try readSteps(lines)
+        if !startsOld, faults.first(where: \.kind.changesVersion)?.kind == .upgrade { oldCommand = "" }
+    }
+
+    private mutating func readSteps(_ lines: ArraySlice<StoryLine>) throws(StoryError) {
+        var (requests, faults) = (requests, faults)
+        var (joins, triggers, maxTriggers) = (0, 0, Self.maxTriggers)
         for var line in lines {
-            guard stepCount < Self.maxSteps / rounds else {
+            guard requests.count + faults.count < Self.maxSteps / rounds else {
                 throw line.mistake("a story has at most \(Self.maxSteps) steps" + inAllRounds)
             }
-            line.nodes = nodes
-            line.joins = faults.count { $0.kind == .join }
-            try read(&line)
+            (line.nodes, line.joins) = (nodes, joins)
+            let at = try line.milliseconds(in: Self.times)
+            guard let kind = line.words.first.flatMap({ Fault.Kind(named: String($0)) }) else {
+                requests.append(try readRequest(at: at, &line))
+                continue
+            }
+            line.words.removeFirst()
+            let fault = try Fault(kind, at: at, &line)
             try line.end()
-            if rounds > 1, let kind = faults.last?.kind, kind.changesMembers {
+            if rounds > 1, kind.changesMembers {
                 throw line.mistake("a \(kind.noun) cannot be repeated; delete the line \"rounds \(rounds)\"")
             }
-            let limit = Self.maxTriggers - (faults.contains { $0.race != nil } ? Race.reservedTraps : 0)
-            guard faults.count(where: { $0.trigger != nil }) * rounds <= limit else {
+            if kind == .join { joins += 1 }
+            if fault.trigger != nil { triggers += rounds }
+            if fault.race != nil { maxTriggers = Self.maxTriggers - Race.reservedTraps }
+            guard triggers <= maxTriggers else {
                 throw line.mistake(
-                    "at most \(limit) faults of a story can wait for a message with \"on\"" + inAllRounds
+                    "at most \(maxTriggers) faults of a story can wait for a message with \"on\"" + inAllRounds
                 )
             }
-            // Each round, and the write before it, takes new values.
-            guard rounds * (highestValue + 1) - 1 <= Self.maxValue else {
-                throw line.mistake("with \(rounds) rounds, the highest value is v\((Self.maxValue + 1) / rounds - 1)")
-            }
+            faults.append(fault)
         }
-        if !startsOld, faults.first(where: \.kind.changesVersion)?.kind == .upgrade { oldCommand = "" }
+        (self.requests, self.faults) = (requests, faults)
     }
 
     /// Reads `old`, or `old:` and a command, in which `#` begins no comment.
@@ -86,12 +97,7 @@ extension Story {
 
     private var inAllRounds: String { rounds > 1 ? " in all its rounds" : "" }
 
-    private mutating func read(_ line: inout StoryLine) throws(StoryError) {
-        let at = try line.milliseconds(in: Self.times)
-        if let kind = line.words.first.flatMap({ Fault.Kind(named: String($0)) }) {
-            line.words.removeFirst()
-            return faults.append(try Fault(kind, at: at, &line))
-        }
+    private func readRequest(at: Milliseconds, _ line: inout StoryLine) throws(StoryError) -> ClientRequest {
         let isCAS = line.skip("cas")
         let value = isCAS || line.skip("write") ? "v\(try line.number(in: 1...Self.maxValue, prefix: "v"))" : nil
         guard value != nil || line.skip("read") else {
@@ -111,7 +117,12 @@ extension Story {
         if request.isAwaited, value != nil, line.words.first?.first?.isNumber == true {
             request.leaderSearch = try ClientRequest.LeaderSearch(&line)
         }
-        requests.append(request)
+        try line.end()
+        // Each round, and the write before it, takes new values.
+        guard rounds * ((request.number ?? 0) + 1) - 1 <= Self.maxValue else {
+            throw line.mistake("with \(rounds) rounds, the highest value is v\((Self.maxValue + 1) / rounds - 1)")
+        }
+        return request
     }
 
     /// Higher values belong to an ``OwnWrite``.

@@ -63,6 +63,13 @@ import Testing
         #expect(history.hookFailure == "no such member" && ledger.change == nil)
     }
 
+    @Test func roundsRefuseAJoinThatIsWrittenAfterALaterFault() {
+        let error = #expect(throws: StoryError.self) {
+            try Story(parsing: "nodes 3\nrounds 2\n90ms kill node-1 for 10ms\n5ms join over 10ms\n")
+        }
+        #expect(String(describing: error).contains("a join cannot be repeated"))
+    }
+
     @Test func aNewcomersTimeToGetReadyBeginsAfterItsHook() {
         var change = MemberChange(.join, of: 4, numbered: 0, at: .zero)
         let running = HookProgress(isComplete: false, hasStarted: false, isHookRunning: true, failure: nil)

@@ -114,7 +114,7 @@ struct LinkFaults {
     ///
     /// - Returns: the messages of each link in order, and whether a link that had refused messages has room again.
     mutating func takeDue(now: Instant) -> [(link: LinkID, messages: [[UInt8]], hasRoomAgain: Bool)] {
-        lines.keys.filter { lines[$0].map { $0.nextDeadline <= now } ?? false }.sorted { $0.number < $1.number }.map {
+        lines.keys.filter { lines[$0].map { $0.nextDeadline <= now } ?? false }.sorted().map {
             link in
             var messages: [[UInt8]] = []
             while let message = lines[link]?.takeDue(now: now) { messages.append(message) }

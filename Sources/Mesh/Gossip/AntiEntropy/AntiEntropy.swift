@@ -160,7 +160,7 @@ struct AntiEntropy: Sendable {
     /// Removes and returns the links whose comparison has to start again, in the order of their numbers.
     mutating func takeUnfinished() -> [LinkID] {
         defer { unfinished = [] }
-        return unfinished.sorted { $0.number < $1.number }
+        return unfinished.sorted()
     }
 
     /// Returns whether a comparison is due, and if so sets the next deadline. A comparison is due once the pool has

@@ -95,7 +95,7 @@ extension GossipNode {
             let unfinished = antiEntropy.takeUnfinished().filter { links[$0]?.isNative == true }
             let message = MessageEncoder.digest(pool.summary)
             // The order of a set differs from process to process, and a simulation must be repeatable.
-            return Set(peers + unfinished).sorted { $0.number < $1.number }.map { .send($0, message) }
+            return Set(peers + unfinished).sorted().map { .send($0, message) }
         }
         if antiEntropy.takeDueIdleComparison(now: now), let peer = randomPeer, let link = links.link(to: peer) {
             return [.send(link, invitationToCompare)]

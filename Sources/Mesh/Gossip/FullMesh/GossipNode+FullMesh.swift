@@ -179,7 +179,7 @@ extension GossipNode {
         reminderAt = .distantFuture
         let peers = [ringSuccessor, randomPeer].compactMap { $0 }.compactMap(links.link(to:))
         let message = reminder()
-        return Set(peers).sorted { $0.number < $1.number }.map { .send($0, message) }
+        return Set(peers).sorted().map { .send($0, message) }
     }
 
     /// Returns a HANDSHAKE without addresses. Its fingerprint shows the peer whether both nodes know the same

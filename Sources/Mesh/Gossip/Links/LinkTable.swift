@@ -135,7 +135,7 @@ package struct LinkTable: Sendable {
     ///
     /// - Returns: the links that were not known to be naive before.
     mutating func recogniseNaive(at address: NodeAddress) -> [LinkID] {
-        let found = unnamedDialled.filter { links[$0]?.hasAddress(address) == true }.sorted { $0.number < $1.number }
+        let found = unnamedDialled.filter { links[$0]?.hasAddress(address) == true }.sorted()
         for id in found { recognise(id, as: .naive) }
         return found
     }
@@ -178,9 +178,9 @@ package struct LinkTable: Sendable {
     package mutating func pushTargets() -> PushTargets {
         if let targets { return targets }
         let fresh = PushTargets(
-            native: native.entries.map { preferred(of: $0, to: $0.identity) }.sorted { $0.number < $1.number },
-            naive: naiveDialled.sorted { $0.number < $1.number },
-            unnamed: unnamedDialled.sorted { $0.number < $1.number }
+            native: native.entries.map { preferred(of: $0, to: $0.identity) }.sorted(),
+            naive: naiveDialled.sorted(),
+            unnamed: unnamedDialled.sorted()
         )
         targets = fresh
         return fresh

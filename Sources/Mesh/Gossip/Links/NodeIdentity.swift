@@ -20,12 +20,14 @@ package struct NodeIdentity: Hashable, Comparable, Sendable {
 }
 
 /// Identifies a link. The shell chooses the number and never reuses it.
-package struct LinkID: Hashable, Sendable {
+package struct LinkID: Comparable, Hashable, Sendable {
     package let number: UInt64
 
     package init(number: UInt64) {
         self.number = number
     }
+
+    package static func < (one: LinkID, other: LinkID) -> Bool { one.number < other.number }
 }
 
 /// How to reach a native peer.

@@ -19,16 +19,17 @@ let executables: [Target] = [
 /// What a person does with a cluster.
 let tools: [Target] = [
     .library("Tools/Spread", on: ["Bench", "HuntRunner"], .unoptimised),
-    .library("Tools/Hunt/HuntRunner", on: ["HuntSearch", "Inspect", "Workload"], .unoptimised),
+    .library("Tools/Hunt/HuntRunner", on: ["Copies", "HuntSearch", "Inspect", "Workload"], .unoptimised),
     .library("Tools/Hunt/HuntSearch", on: ["HuntModel"], .unoptimised),
     .library("Tools/Hunt/Workload", on: ["HuntModel", "MaelstromLines", "Transport", "WireCalls"]),
     .library("Tools/Hunt/HuntModel", on: ["HuntStories", "MaelstromModel"]),
     .library("Tools/Hunt/HuntStories", on: ["ClusterConfig", "ControlAPI"], .unoptimised),
     // `check` sends the transactions of `bench`.
-    .library("Tools/Check", on: ["Bench"], .unoptimised),
+    .library("Tools/Check", on: ["Bench", "Copies"], .unoptimised),
     .library("Tools/Bench", on: ["CommandKit", "Transport"]),
     .library("Tools/Simulate", on: ["Inspect"], .unoptimised),
     .library("Tools/Inspect", on: ["CommandKit", "PageFiles", "Simulation"]),
+    .library("Tools/Copies", on: ["CommandKit"], .unoptimised),
     .library("Tools/CommandKit", on: ["WireCalls"]),
 ]
 
@@ -81,7 +82,7 @@ let tests: [Target] =
     [
         "Supervisor",
         "Tools/Hunt/Workload", "Tools/Check", "Tools/Simulate", "Tools/Inspect",
-        "Tools/CommandKit", "Tools/Spread",
+        "Tools/CommandKit", "Tools/Copies", "Tools/Spread",
         "Cluster/Daemon", "Cluster/Wire/WireProcess", "Cluster/Wire/WireCalls", "Cluster/Wire/WireModel",
         "Cluster/Page/PageFiles", "Cluster/ClusterFiles", "Cluster/ClusterConfig",
         "Cluster/Supervision", "Cluster/Maelstrom/MaelstromLines", "Cluster/Maelstrom/MaelstromModel",

@@ -1,6 +1,7 @@
 import ClusterConfig
 import ClusterFiles
 import CommandKit
+import Copies
 import Posix
 
 /// The directory of the lesson's cluster, which keeps the lesson away from the user's own nodes.

@@ -1,6 +1,7 @@
 import Basics
 import ClusterFiles
 import CommandKit
+import Copies
 import ControlAPI
 import Posix
 import Supervision

@@ -4,4 +4,3 @@
 //     Control/     finds or starts the daemon, sends requests, and subscribes to events
 //     Formation/   waits for the mesh, and explains what is missing
 //     Output/      the console, tables and output files
-//     Copies/      the temporary mesh of `hunt` and `check`

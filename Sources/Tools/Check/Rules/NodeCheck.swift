@@ -1,6 +1,7 @@
 import Basics
 import Bench
 import CommandKit
+import Copies
 import EventLoop
 import JSON
 import Posix

@@ -1,5 +1,6 @@
 import Basics
 import CommandKit
+import Copies
 import HuntModel
 import HuntStories
 import Inspect

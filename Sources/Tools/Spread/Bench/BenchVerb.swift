@@ -3,6 +3,7 @@ import Bench
 import ClusterConfig
 import ClusterFiles
 import CommandKit
+import Copies
 import ControlAPI
 import HuntModel
 import HuntRunner

@@ -1,3 +1,4 @@
+import CommandKit
 import ClusterConfig
 import Posix
 import WireCalls

@@ -1,3 +1,4 @@
+import CommandKit
 import ClusterFiles
 
 extension TemporaryMesh {

@@ -4,7 +4,8 @@ import Posix
 import TestSupport
 import Testing
 
-@testable import CommandKit
+import CommandKit
+@testable import Copies
 
 @Suite struct TemporaryMeshTests {
     private func withMesh(of files: [String: String], _ body: (TemporaryMesh, ClusterPlan) throws -> Void) throws {

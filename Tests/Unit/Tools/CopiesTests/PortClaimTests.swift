@@ -1,7 +1,8 @@
 import ClusterConfig
 import Testing
 
-@testable import CommandKit
+import CommandKit
+@testable import Copies
 
 @Suite struct PortClaimTests {
     @Test func meshesShareNoPortThoughNothingListens() throws {

@@ -1,3 +1,4 @@
+import CommandKit
 import Basics
 import ClusterConfig
 import ClusterFiles

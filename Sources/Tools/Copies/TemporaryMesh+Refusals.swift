@@ -1,3 +1,4 @@
+import CommandKit
 import Basics
 import ClusterFiles
 import Posix

@@ -1,8 +1,8 @@
 import Basics
 import ClusterFiles
 import CommandKit
-import Copies
 import ControlAPI
+import Copies
 import Posix
 
 // `run` gives a command a cluster of its own.

@@ -1,8 +1,8 @@
 import Basics
 import ClusterFiles
 import CommandKit
-import Copies
 import ControlAPI
+import Copies
 import Posix
 import Supervision
 import WebSocket

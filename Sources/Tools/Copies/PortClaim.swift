@@ -1,5 +1,5 @@
-import CommandKit
 import ClusterConfig
+import CommandKit
 import Posix
 import WireCalls
 

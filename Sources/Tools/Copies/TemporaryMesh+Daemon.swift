@@ -1,5 +1,5 @@
-import CommandKit
 import ClusterFiles
+import CommandKit
 
 extension TemporaryMesh {
     /// Starts and stops the daemon without a deadline or Ctrl-C, which would leave it running.

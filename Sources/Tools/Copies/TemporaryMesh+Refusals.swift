@@ -1,6 +1,6 @@
-import CommandKit
 import Basics
 import ClusterFiles
+import CommandKit
 import Posix
 
 /// What the user is told about the protection of their files and their cluster.

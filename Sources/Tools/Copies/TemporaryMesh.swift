@@ -1,7 +1,7 @@
-import CommandKit
 import Basics
 import ClusterConfig
 import ClusterFiles
+import CommandKit
 import ControlAPI
 import Glibc
 import JSON

@@ -1,7 +1,7 @@
 import Basics
-import HuntStories
 import ClusterConfig
 import ControlAPI
+import HuntStories
 
 /// Counts the types of message that the nodes have sent, so that faults can wait for the rare ones.
 package struct MessageCensus: Sendable {

@@ -1,5 +1,5 @@
-import HuntStories
 import ControlAPI
+import HuntStories
 
 /// All that a hunt knows about the program: what the user has said, and what the lives have shown so far.
 ///

@@ -1,5 +1,5 @@
-import HuntStories
 import Basics
+import HuntStories
 
 /// The rules for how long a life waits, and for when a wait has been long enough to accuse a program.
 package struct Waits: Equatable, Sendable {

@@ -1,8 +1,8 @@
 import Basics
 import CommandKit
 import HuntModel
-import HuntStories
 import HuntSearch
+import HuntStories
 import Posix
 
 /// Shrinks the story of a breach. Runs the lives that the ``Shrinker`` requests, and shows the progress.

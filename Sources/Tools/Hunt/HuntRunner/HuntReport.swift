@@ -2,8 +2,8 @@ import Basics
 import ClusterConfig
 import CommandKit
 import HuntModel
-import HuntStories
 import HuntSearch
+import HuntStories
 import JSON
 import Posix
 

@@ -2,12 +2,12 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import CommandKit
-import Copies
 import ControlAPI
+import Copies
 import EventLoop
 import HuntModel
-import HuntStories
 import HuntSearch
+import HuntStories
 import Posix
 import Transport
 import Workload

@@ -1,8 +1,8 @@
 import Basics
 import CommandKit
 import HuntModel
-import HuntStories
 import HuntSearch
+import HuntStories
 import Posix
 import Workload
 

@@ -4,8 +4,8 @@ import CommandKit
 import ControlAPI
 import EventLoop
 import HuntModel
-import HuntStories
 import HuntSearch
+import HuntStories
 import Posix
 import Workload
 

@@ -3,8 +3,8 @@ import ClusterConfig
 import CommandKit
 import ControlAPI
 import HuntModel
-import HuntStories
 import HuntSearch
+import HuntStories
 import Posix
 import Workload
 

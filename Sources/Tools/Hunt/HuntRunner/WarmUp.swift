@@ -2,8 +2,8 @@ import Basics
 import CommandKit
 import EventLoop
 import HuntModel
-import HuntStories
 import HuntSearch
+import HuntStories
 import Workload
 
 /// Makes the requests that ``FirstWrite`` asks for, to show that a cluster works before its story begins.

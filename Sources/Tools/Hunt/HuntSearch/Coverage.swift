@@ -1,8 +1,8 @@
-import HuntModel
-import HuntStories
 import Basics
 import ClusterConfig
 import ControlAPI
+import HuntModel
+import HuntStories
 import JSON
 
 /// Counts the faults and writes of a search, and decides whether they justify the verdict "not broken".

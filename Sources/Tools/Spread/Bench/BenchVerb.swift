@@ -3,8 +3,8 @@ import Bench
 import ClusterConfig
 import ClusterFiles
 import CommandKit
-import Copies
 import ControlAPI
+import Copies
 import HuntModel
 import HuntRunner
 import Posix

@@ -1,5 +1,5 @@
-import HuntStories
 import Basics
+import HuntStories
 
 /// Checks durability. Every node must hold each acknowledged write once, and no refused or invented value. An
 /// unanswered write may be present or absent, and an excused one may be absent from all nodes.

@@ -1,5 +1,5 @@
-import HuntStories
 import Basics
+import HuntStories
 
 /// Checks that every node counts all acknowledged increments, and no more than clients may have made.
 struct CounterChecker: Checker {

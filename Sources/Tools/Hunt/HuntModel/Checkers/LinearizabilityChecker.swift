@@ -1,5 +1,5 @@
-import HuntStories
 import Basics
+import HuntStories
 
 /// Checks that the history is linearizable: that each key behaves like one variable, at which every request takes effect
 /// at one moment between its start and its answer. ``LinearizationSearch`` decides that; this type explains its result.

@@ -1,5 +1,5 @@
-import HuntStories
 import ControlAPI
+import HuntStories
 
 /// What a checker says about an observation.
 package enum Verdict: Equatable, Sendable {

@@ -1,5 +1,5 @@
-import HuntStories
 import Basics
+import HuntStories
 
 /// What a client asks a node to do with a key.
 package enum ClientOperation: Hashable, Sendable {

@@ -1,7 +1,7 @@
-import HuntStories
 import Basics
 import ClusterConfig
 import ControlAPI
+import HuntStories
 import JSON
 
 /// The file of a history, as docs/reference/histories.md describes it. Users' commands read it, so the form is a promise.

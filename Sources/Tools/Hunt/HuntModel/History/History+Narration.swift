@@ -1,5 +1,5 @@
-import HuntStories
 import Basics
+import HuntStories
 
 /// Tells a life in words.
 extension History {

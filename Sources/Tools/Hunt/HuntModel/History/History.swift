@@ -1,6 +1,6 @@
-import HuntStories
 import Basics
 import ControlAPI
+import HuntStories
 
 /// What has really happened in a life. Times count from the beginning of its story.
 package struct History: Sendable {

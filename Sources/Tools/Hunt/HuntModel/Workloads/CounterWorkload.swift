@@ -1,5 +1,5 @@
-import HuntStories
 import Basics
+import HuntStories
 import JSON
 import MaelstromModel
 

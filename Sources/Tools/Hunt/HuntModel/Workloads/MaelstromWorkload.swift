@@ -1,6 +1,6 @@
-import HuntStories
 import Basics
 import ClusterConfig
+import HuntStories
 import JSON
 import MaelstromModel
 

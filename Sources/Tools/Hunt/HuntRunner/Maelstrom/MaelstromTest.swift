@@ -2,8 +2,8 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import CommandKit
-import Copies
 import ControlAPI
+import Copies
 import EventLoop
 import HuntModel
 import HuntSearch

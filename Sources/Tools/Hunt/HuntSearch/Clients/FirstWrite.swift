@@ -1,7 +1,7 @@
-import HuntModel
-import HuntStories
 import Basics
 import ClusterConfig
+import HuntModel
+import HuntStories
 
 /// Decides whether a new cluster works: a node has to acknowledge a write, and the promise has to hold for that write.
 ///

@@ -1,6 +1,6 @@
+import Basics
 import HuntModel
 import HuntStories
-import Basics
 
 /// Learns a program's habits from a cluster without faults, so that the hunt does not mistake them for bugs.
 ///

@@ -1,6 +1,6 @@
+import Basics
 import HuntModel
 import HuntStories
-import Basics
 
 /// Draws random stories that fit a program.
 struct StoryDraw {

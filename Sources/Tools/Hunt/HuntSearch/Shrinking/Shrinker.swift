@@ -1,6 +1,6 @@
+import Basics
 import HuntModel
 import HuntStories
-import Basics
 
 /// Looks for the shortest story that breaks a promise reliably, and counts how often it does.
 ///

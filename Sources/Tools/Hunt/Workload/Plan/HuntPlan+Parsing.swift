@@ -1,7 +1,7 @@
-import HuntModel
-import HuntStories
 import ClusterConfig
 import ControlAPI
+import HuntModel
+import HuntStories
 import JSON
 import Posix
 import YAML

@@ -1,6 +1,6 @@
+import ClusterConfig
 import HuntModel
 import HuntStories
-import ClusterConfig
 
 /// The contents of hunt.yaml: how clients use a node, and what the nodes promise them.
 package struct HuntPlan {

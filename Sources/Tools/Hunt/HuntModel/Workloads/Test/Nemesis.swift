@@ -1,5 +1,5 @@
-import HuntStories
 import Basics
+import HuntStories
 
 /// Draws the faults of `maelstrom test`. Each kind alternates with a time without it, independently of the others.
 package struct Nemesis: Sendable {

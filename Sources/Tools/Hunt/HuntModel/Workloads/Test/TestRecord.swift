@@ -1,5 +1,5 @@
-import HuntStories
 import Basics
+import HuntStories
 import JSON
 
 /// What the clients of `maelstrom test` have asked and heard, and the verdict on it.

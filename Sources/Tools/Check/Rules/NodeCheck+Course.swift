@@ -113,11 +113,12 @@ extension NodeCheck {
 
     /// Checks that the node no longer names a peer whose connection has ended.
     func omitsAddress(closedPolitely: Bool) throws(CheckError) {
-        let first = try listen()
+        // The second peer listens from the start, because it could otherwise get the port that the first has closed.
+        let (first, second) = (try listen(), try listen())
         try introduce(first)
         try close(first, politely: closedPolitely)
         try waitQuietly()
-        let addresses = try introduce(listen())
+        let addresses = try introduce(second)
         // Bring the lost peer back, so that later checks do not fail because of it.
         try resume(first)
         guard !addresses.contains(first.address) else {

@@ -102,7 +102,8 @@ def free_base_port(count: int = 120, named: int = 0) -> int:
     for _ in range(200):
         base = 10_000 + 1000 * (next(_thousands) % (10 - named)) + 200 * lane
         firsts = range(base, base + 1000 * named + 1, 1000)
-        if all(_is_free(first + number) for first in firsts for number in range(1, count + 1)):
+        # The port below the base needs five digits too, because nodes compare addresses as text.
+        if base > 10_000 and all(_is_free(first + number) for first in firsts for number in range(1, count + 1)):
             return base
     raise RuntimeError("no range of free ports between 10000 and 20000")
 

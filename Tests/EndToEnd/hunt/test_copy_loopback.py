@@ -254,10 +254,7 @@ def test_without_the_wire_a_copy_moves_and_warns(project, verb):
 def test_datagrams_are_duplicated_and_reordered(project):
     project.configure("udp")
     project.write("hunt.yaml", LINE_CLIENTS + "life: 1s\n")  # a fault counts only if it lasts until a datagram meets it
-    options = ["--seconds", 2, "--seed", 1, "--faults", "duplicate,reorder", "--clusters", 2, "--json"]
-    report = json.loads(project.cluster.run("hunt", *options).stdout)
-    # A busy machine may get through too few faults for a verdict.
-    assert not report["broken"] and all(reason.endswith("had an effect") for reason in report["reasons"]), report
+    report = project.hunt("hunt", "--seconds", 8, "--seed", 1, "--faults", "duplicate,reorder", "--clusters", 2, "--json")
     assert report["faults"] and set(report["faults"]) <= {"duplicate", "reorder"}, report
     assert not any("not tried" in note for note in report["notes"])
     project.assert_untouched()

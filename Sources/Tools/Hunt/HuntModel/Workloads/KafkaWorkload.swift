@@ -28,7 +28,7 @@ struct KafkaWorkload: MaelstromWorkload {
             return request(for: .write(String(value)), key: String(key))
         }
         if let offsets = positions[client], Int.random(in: 0..<Self.pollsPerAssignment, using: &random) > 0 {
-            let gist = "poll " + offsets.sorted(on: \.key).map { "key \($0) from \($1)" }.joined(separator: ", ")
+            let gist = "poll " + offsets.sorted(by: <).map { "key \($0) from \($1)" }.joined(separator: ", ")
             return Request(operation: .read, key: Self.severalKeys, body: Self.body("poll", offsets), gist: gist)
         }
         let chosen = Set(
@@ -90,7 +90,7 @@ struct KafkaWorkload: MaelstromWorkload {
     private static let severalKeys = "several"
 
     private static func body(_ type: String, _ offsets: [String: Int]) -> JSONObject {
-        let members = offsets.sorted(on: \.key).map { JSONObject.Member(key: $0, value: .integer($1)) }
+        let members = offsets.sorted(by: <).map { JSONObject.Member(key: $0, value: .integer($1)) }
         return ["type": .string(type), "offsets": .object(JSONObject(uniqueMembers: members))]
     }
 

@@ -23,6 +23,7 @@ let tools: [Target] = [
     .library("Tools/Hunt/HuntSearch", on: ["HuntModel"], .unoptimised),
     .library("Tools/Hunt/Workload", on: ["HuntModel", "MaelstromLines", "Transport", "WireCalls"]),
     .library("Tools/Hunt/HuntModel", on: ["HuntStories", "MaelstromModel"]),
+    // The optimiser of Swift 6.3.1 has crashed here, when it inlined `Fault.Kind.direction` into `FaultLedger`.
     .library("Tools/Hunt/HuntStories", on: ["ClusterConfig", "ControlAPI"], .unoptimised),
     // `check` sends the transactions of `bench`.
     .library("Tools/Check", on: ["Bench", "Copies"], .unoptimised),

@@ -1,11 +1,11 @@
 extension Sequence {
-    /// Returns the elements in the ascending order of their keys. Elements with equal keys keep their order.
+    /// Sorts the elements by a key, the smallest first. Elements with equal keys keep their order.
     package func sorted<Key: Comparable>(on key: (Element) -> Key) -> [Element] { sorted(on: key, by: <) }
 
-    /// Returns the elements in the given order of their keys, which are computed once each.
+    /// Sorts the elements by a key that `isBefore` compares. Calls `key` once for each element.
     ///
-    /// This sort is compiled once, whereas the optimiser compiles `sorted(by:)` anew for each caller. Comparisons cost more
-    /// here, so code that runs for each message should use that one.
+    /// All callers share one compiled copy of this function, which shortens the build. The standard `sorted(by:)` runs
+    /// faster, so use it in code that runs for each message.
     package func sorted<Key>(on key: (Element) -> Key, by isBefore: (Key, Key) -> Bool) -> [Element] {
         let elements = Array(self)
         let keys = elements.map(key)

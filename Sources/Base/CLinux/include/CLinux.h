@@ -209,7 +209,7 @@ struct linux_opening {
 };
 
 /// Reads the arguments from the caller's memory: 0, or -1 and errno.
-/// The path is not in the struct, because Swift imports an array as a tuple, and compiles one of this size very slowly.
+/// The caller passes a buffer for the path. Swift would import an array in the struct as a huge tuple, which slows the build.
 int linux_read_opening(const struct linux_call *call, struct linux_opening *opening, char *path, size_t room);
 
 /// Makes answers faster where the kernel can.

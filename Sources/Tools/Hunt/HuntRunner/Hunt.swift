@@ -8,8 +8,8 @@ import Posix
 import Workload
 
 // The hunt runs schedules of requests and faults (stories) in copies of the user's cluster, until one run (a life) violates
-// an invariant (a promise). HuntStories has the stories, HuntModel the checkers and Workload the clients. HuntSearch
-// decides what to try, and this target drives them.
+// an invariant (a promise). HuntStories defines the stories, and HuntSearch chooses the next one. This target runs it with
+// the clients in Workload, and the checkers in HuntModel judge the result.
 //
 //     Hunt            the verb: searches, or runs saved stories again; HistoryFiles checks histories from anywhere
 //     Survey          begins the program's Profile before the first fault; each life adds to it

@@ -1,4 +1,4 @@
-/// The part of a program's `Profile` on which faults depend. `Profile` explains the members.
+/// The facts that faults need about a program. `Profile` supplies and documents them.
 package protocol FaultProfile: Sendable {
     var nodes: Int { get }
     var reads: Bool { get }

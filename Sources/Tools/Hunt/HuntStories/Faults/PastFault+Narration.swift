@@ -2,7 +2,7 @@ import Basics
 
 package typealias Sentence = (at: Duration, text: String)
 
-/// Tells the faults of a life in words.
+/// Describes the faults of a life.
 extension [PastFault] {
     /// - Parameter lastStart: when the last step of the life began.
     package func sentences(lastStart: Duration) -> [Sentence] {

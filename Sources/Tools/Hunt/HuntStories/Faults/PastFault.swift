@@ -1,6 +1,6 @@
 import ControlAPI
 
-/// A fault as it has really happened.
+/// Records when a fault happened, and what it did.
 package struct PastFault: Sendable {
     package internal(set) var active: ActiveFault
     package internal(set) var time: ClosedRange<Duration>
@@ -9,7 +9,7 @@ package struct PastFault: Sendable {
     /// What a power cut has taken from the files.
     package var losses: [FileLoss] = []
     package var race: RaceRecord?
-    /// Whether the hunt has given up waiting for a newcomer to get ready.
+    /// Whether a joining node failed to get ready in time.
     var isStuck = false
 
     package init(_ active: ActiveFault, time: ClosedRange<Duration>, hadEffect: Bool) {
@@ -18,7 +18,7 @@ package struct PastFault: Sendable {
         self.hadEffect = hadEffect
     }
 
-    /// The same fault, whose words give the time that it has really taken. A reader can add that to its beginning.
+    /// A copy that states the measured length instead of the planned one, so that the times in a report add up.
     package var asMeasured: PastFault {
         var measured = active
         measured.overtime = length - .milliseconds(active.fault.length)

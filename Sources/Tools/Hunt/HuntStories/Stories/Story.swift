@@ -7,7 +7,7 @@ package struct Story: Hashable, Sendable {
     package var rounds = 1
     /// If set, all nodes begin with the old version. This is the text of `--from`, or empty if hunt.yaml has the command.
     package var oldCommand: String?
-    /// Both are ordered by time. Each change sorts them again, so make many changes in a copy.
+    /// Both lists stay sorted by time. Each change sorts again, so a loop should edit a local array and assign it once.
     package var requests: [ClientRequest] { didSet { requests = requests.sorted(on: \.at) } }
     package var faults: [Fault] { didSet { faults = faults.sorted(on: \.at) } }
 

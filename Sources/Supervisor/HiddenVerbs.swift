@@ -68,17 +68,16 @@ extension Verb {
         run: RotateLog.run
     )
 
-    /// What the daemon runs for programs that write to a terminal; it outlives the daemon.
-    static let copyTerminal = Verb(
-        name: TerminalLog.verb,
-        summary: "append the output of a terminal to a log",
+    /// What ``NodeOutput`` runs for a user's program; it outlives the daemon.
+    static let copyOutput = Verb(
+        name: NodeOutput.verb,
+        // A daemon of an earlier release runs this executable once it has replaced its own.
+        aliases: ["copy-terminal"],
+        summary: "append the output of a program to its log",
         details: "The daemon runs this; you need not do so yourself.",
-        examples: [("copy-terminal", "with the terminal as descriptor 3 and the log as standard output")],
+        examples: [("copy-output", "with a pipe or a terminal as descriptor 3, and the log as standard output")],
         isHidden: true,
-        run: { _ throws(Failure) in
-            let (terminal, log) = (Int32(3), Int32(1))
-            PseudoTerminal.copyOutput(from: FileDescriptor(owning: terminal), to: FileDescriptor(owning: log))
-        }
+        run: { _ throws(Failure) in NodeOutput.runCopier() }
     )
 
     /// What ``FolderSync`` runs in a process of its own, for the same reason.

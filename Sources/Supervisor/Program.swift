@@ -106,7 +106,7 @@ extension Verb {
 
     static let all: [Verb] =
         groups.flatMap(\.verbs) + [
-            .daemon, .rotateLog, .syncFolders, .copyTerminal, .wire, .testInterception, .guardTerminal,
+            .daemon, .rotateLog, .syncFolders, .copyOutput, .wire, .testInterception, .guardTerminal,
         ]
 
     /// Whether the verb starts from the user's files, also in a command of `run`.

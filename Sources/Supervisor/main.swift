@@ -1,5 +1,6 @@
 import BuiltInNode
 import ClusterConfig
+import Daemon
 import Posix
 
 // This executable contains the node, so that it works wherever it is copied alone: as `supervisor node-worker`, and
@@ -12,5 +13,7 @@ if let index = words.prefix(2).firstIndex(where: { "/\($0)".hasSuffix("/\(NodePr
     try? CurrentProcess.rename(NodeProgram.builtInName)
     CurrentProcess.exit(WorkerProcess.run(Array(words[(index + 1)...])))
 }
+// `up` starts a copier for each node, and setting up all verbs would double the time that it takes to start.
+if words.count == 2, words[1] == NodeOutput.verb { NodeOutput.runCopier() }
 CurrentProcess.reserveStandardStreams()
 CurrentProcess.exit(Program.run(Array(words.dropFirst())))

@@ -139,6 +139,17 @@ extension FileDescriptor {
 
 /// Waits for readable descriptors in programs without an event loop.
 package enum Readable {
+    /// Whether waits end with the reader of standard output. Each process has one thread.
+    nonisolated(unsafe) private static var watchesOutput = false
+
+    /// Makes every later wait act like a write to standard output once the reader of that pipe or socket has gone: it raises
+    /// SIGPIPE, or throws EPIPE if the process ignores that signal. A follower with nothing to say would never notice.
+    package static func endWaitsWithReaderOfOutput(_ isOn: Bool = true) {
+        var status = stat()
+        watchesOutput =
+            isOn && fstat(STDOUT_FILENO, &status) == 0 && [S_IFIFO, S_IFSOCK].contains(status.st_mode & S_IFMT)
+    }
+
     /// Waits until one of the descriptors can be read or has ended.
     ///
     /// - Returns: false when the deadline has passed first.
@@ -152,9 +163,16 @@ package enum Readable {
         until deadline: Instant
     ) throws(SystemCallError) -> [Int32] {
         var waiting = descriptors.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
+        // poll(2) reports errors and hang-ups without being asked.
+        if watchesOutput { waiting.append(pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)) }
         while true {
             let count = poll(&waiting, nfds_t(waiting.count), milliseconds(until: deadline))
-            if count > 0 { return waiting.filter { $0.revents != 0 }.map(\.fd) }
+            if count > 0 {
+                let readable = waiting.filter { $0.revents != 0 && $0.events != 0 }.map(\.fd)
+                if !readable.isEmpty { return readable }
+                raise(SIGPIPE)
+                throw SystemCallError("write", "standard output", code: EPIPE)
+            }
             if count < 0, errno != EINTR { throw SystemCallError("poll", "\(descriptors.count) descriptors") }
             if MonotonicClock.now() >= deadline { return [] }
         }

@@ -58,20 +58,6 @@ package struct PseudoTerminal: ~Copyable {
         self.reader = reader
         self.writer = writer
     }
-
-    /// Copies the output of the programs to a descriptor. Returns when all programs have closed the terminal.
-    ///
-    /// If the disk is full, output is lost, but the programs keep running.
-    package static func copyOutput(from reader: borrowing FileDescriptor, to output: borrowing FileDescriptor) {
-        var buffer = [UInt8](repeating: 0, count: 16 << 10)
-        while true {
-            let count = read(reader.rawValue, &buffer, buffer.count)
-            if count < 0, errno == EINTR { continue }
-            // The kernel reports the end as EIO.
-            if count <= 0 { return }
-            try? output.writeAll(Array(buffer[..<count]))
-        }
-    }
 }
 
 /// How a terminal treats what is typed (termios(3)).

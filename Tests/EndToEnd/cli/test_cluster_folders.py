@@ -137,12 +137,15 @@ def test_a_deleted_cluster_ends(own):
         os.close(process)
 
 
-def test_up_makes_what_git_clean_has_deleted(own):
+@pytest.mark.parametrize("also", ["", ".supervisor"])
+def test_up_makes_what_git_clean_has_deleted(own, also):
     (own.directory / ".gitignore").write_text(".env\n*.log\n")
     subprocess.run("git init -q && git add -A", shell=True, cwd=own.directory, check=True)
     own.do("up")
     subprocess.run(["git", "clean", "-fdq"], cwd=own.directory, check=True)
-    eventually(lambda: not own.processes(), "the cluster has ended")
+    if also:
+        subprocess.run(["git", "clean", "-fdxq", also], cwd=own.directory, check=True)
+        eventually(lambda: not own.processes(), "the cluster has ended")
     own.do("up")
     assert (own.folder(3) / "node").read_text() == PROGRAM
 

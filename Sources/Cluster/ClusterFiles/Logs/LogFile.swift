@@ -1,7 +1,8 @@
 import Basics
 import Posix
 
-// A node writes its log itself. Readers address its bytes by position, counted from the first byte ever written.
+// The daemon is not in the way between a node and its log. Readers address its bytes by position, counted
+// from the first byte ever written.
 //
 //     LogSegment            one file of a log, with its range of positions
 //     LogFile               reads one log across its segments, as LogLines
@@ -9,6 +10,7 @@ import Posix
 //     LineTime, LogGrowth   tell when a line was written: from its text, or else from when the log grew
 //     LogRotation           moves old bytes to a new segment while the node keeps writing
 //     StrayLog              copies the lines back if the log was deleted or moved
+//     LogBackup             puts back the last lines if a starting program erases the log
 
 /// Reads a node's log from a point in its history and follows it through rotation, replacement and truncation.
 package final class LogFile {

@@ -12,7 +12,7 @@ struct LogStep: Equatable {
 
 /// When the parts of a log were written, for lines that do not say so.
 ///
-/// Programs write into their log themselves. So all that can be known is how long the log was when the daemon looked
+/// The daemon does not see what programs write. So all that can be known is how long the log was when the daemon looked
 /// (see ``LogGrowthNotes``), and when the file was last changed.
 struct LogGrowth {
     private var steps: [LogStep]

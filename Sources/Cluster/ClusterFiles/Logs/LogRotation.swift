@@ -107,13 +107,25 @@ package struct LogRotation {
         of file: borrowing FileDescriptor,
         at position: Int64
     ) throws(SystemCallError) {
+        try Self.addPart(to: path, at: position, keep: keep) { part throws(SystemCallError) in
+            try file.copy(piece, to: part)
+        }
+    }
+
+    /// Makes a new `.1` of a log, whose first byte has this position, and drops the oldest part.
+    static func addPart(
+        to path: String,
+        at position: Int64,
+        keep: Int,
+        fill: (borrowing FileDescriptor) throws(SystemCallError) -> Void
+    ) throws(SystemCallError) {
         let unfinished = "\(path).part"
         try File.remove(unfinished)
         do {
-            let copy = try File.open(unfinished, .creating, mode: Self.mode)
-            try file.copy(piece, to: copy)
-            try LogStart(position: position).note(on: copy)
-            for number in stride(from: keep - 1, to: 0, by: -1) { try shift(number) }
+            let part = try File.open(unfinished, .creating, mode: mode)
+            try fill(part)
+            try LogStart(position: position).note(on: part)
+            for number in stride(from: keep - 1, to: 0, by: -1) { try shift(number, of: path) }
             try File.rename(unfinished, to: "\(path).1")
         } catch {
             try File.remove(unfinished)
@@ -121,7 +133,7 @@ package struct LogRotation {
         }
     }
 
-    private func shift(_ number: Int) throws(SystemCallError) {
+    private static func shift(_ number: Int, of path: String) throws(SystemCallError) {
         do {
             try File.rename("\(path).\(number)", to: "\(path).\(number + 1)")
         } catch let error where error.isNoSuchPath {

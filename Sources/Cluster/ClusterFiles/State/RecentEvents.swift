@@ -49,6 +49,14 @@ package struct RecentEvents {
         return gap(after: cursor, before: newer.last?.cursor) + newer.reversed()
     }
 
+    /// Returns the warning for a client that resumes after an id which nobody has given out here. It then gets all that is kept.
+    package static func warning(ofUnknown cursor: Int) -> ClusterEvent {
+        let message =
+            "the id \(cursor) is from an earlier cluster or daemon, whose later entries are no longer available; "
+            + "all present ones follow"
+        return ClusterEvent(cursor: 0, time: "\(Timestamp.now())", kind: .warning, message: message)
+    }
+
     /// Parses lines lazily. Skips a line that is incomplete because the daemon was killed.
     private var newestFirst: some Sequence<ClusterEvent> {
         kept.newestFirst.lazy.compactMap { try? ClusterEvent(parsing: $0) }

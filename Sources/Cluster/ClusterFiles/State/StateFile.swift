@@ -1,5 +1,6 @@
 import Basics
 import ControlAPI
+import Glibc
 import JSON
 import Posix
 
@@ -66,6 +67,20 @@ package enum StateFolder {
             throw APIError(.internalError, "\(error)")
         }
         if let problem { throw APIError(.internalError, problem) }
+        // The file usually exists. On a full disk, `down` has to work without it.
+        try? File.create("\(layout.stateFolder)/\(ignoreFile)", with: Array("*\n".utf8))
+    }
+
+    /// Keeps the folder, with the page's key, out of git.
+    private static let ignoreFile = ".gitignore"
+
+    /// Deletes the folder, unless it holds more than what ``make(_:)`` has put there.
+    package static func removeIfUnused(_ layout: Layout) {
+        // Either call fails if another daemon is starting, or if the folder is gone.
+        if (try? Directory.list(layout.stateFolder)) == [ignoreFile] {
+            _ = try? File.remove("\(layout.stateFolder)/\(ignoreFile)")
+        }
+        _ = rmdir(layout.stateFolder)
     }
 
     /// Returns the first problem in the folder with advice, or nil if there is none: a symbolic link, or a folder, pipe

@@ -1,4 +1,5 @@
 import Basics
+import ClusterFiles
 import ControlAPI
 import EventLoop
 import HTTP1
@@ -45,6 +46,8 @@ final class EventStreams {
         /// The last entry to send; nil for a client that follows, and until the stream has begun.
         var end: Int?
         var hasBegun = false
+        /// The cursor that the client has named, if the log has never had it.
+        var unknownCursor: Int?
 
         var isAtEnd: Bool { end.map { cursor >= $0 } ?? false }
 
@@ -82,8 +85,10 @@ final class EventStreams {
             )
         }
         for (log, cursor) in logs {
-            let cursor = min(cursor ?? (follows ? .max : 0), log.lastCursor)
-            let reader = Reader(connection, log, after: cursor, follows: follows, rate: rate)
+            let named = cursor ?? (follows ? log.lastCursor : 0)
+            let isKnown = named <= log.lastCursor
+            let reader = Reader(connection, log, after: isKnown ? named : 0, follows: follows, rate: rate)
+            if !isKnown { reader.unknownCursor = named }
             readers[connection.id, default: []].append(reader)
             // The stream begins to flow at the end of the turn in which the log is ready.
             log.readerJoined(rate: rate) { [weak self, weak reader] in
@@ -96,6 +101,9 @@ final class EventStreams {
         guard let stream = readers[reader.connection.id] else { return }
         if !stream.contains(where: \.hasBegun) {
             reader.connection.beginStream(Reply.fieldsOfStream(type: "text/event-stream"))
+        }
+        if let cursor = reader.unknownCursor {
+            reader.connection.stream(Array(RecentEvents.warning(ofUnknown: cursor).serverSentText.utf8))
         }
         reader.hasBegun = true
         if !reader.follows { reader.end = reader.log.lastCursor }

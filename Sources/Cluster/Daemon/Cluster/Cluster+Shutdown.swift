@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
@@ -26,6 +27,7 @@ extension Cluster {
     /// Deletes the folder of a removed node, whose process has exited, then forgets the node.
     func finishRemoval(of node: Node) {
         pageCache?.forget(node.name)
+        node.output.awaitCopier(until: MonotonicClock.now() + NodeOutput.exitTimeout)
         logRotator.forget(node.logPath, isToBeDeleted: !node.keepsFolder)
         if node.keepsFolder {
             DaemonLog.noting { try folders.markAsKept(node.name, node.folder) }
@@ -87,6 +89,8 @@ extension Cluster {
         if let result = shutdown?.result { return result }
         let keepsData = shutdown?.keepsData ?? true
         folderSync.end(areToBeDeleted: !keepsData)
+        let deadline = MonotonicClock.now() + NodeOutput.exitTimeout
+        for node in nodes { node.output.awaitCopier(until: deadline) }
         if let copy { DaemonLog.noting(copy.removeSharedMemory) }
         var result = DownResult(stopped: shutdown?.stopped ?? [], left: [])
         if !keepsData {
@@ -105,6 +109,11 @@ extension Cluster {
         events.record(.supervisor, message: "the cluster is down")
         // Before the lock file is deleted: after that another daemon may write events.
         events.close()
+        if copy == nil {
+            DaemonLog.noting {
+                try LastCursors(event: events.lastCursor, message: messages.lastCursor).save(in: layout)
+            }
+        }
         wire.stop()
         // Faults do not outlive the mesh: users would not expect them in the next one.
         faults = Faults()

@@ -66,7 +66,6 @@ final class Cluster {
     let census: ProcessCensus
     private lazy var shape = MeshShape(self)
     let folderSync: FolderSync
-    let terminalLog: TerminalLog
     private(set) lazy var stateSaver = StateSaver(
         layout,
         loop: loop,
@@ -92,12 +91,12 @@ final class Cluster {
         formation = ClusterFormation(isPartial: plan.mesh.topology == .partial || plan.expectedLinks == .connected)
         waiters = Waiters(loop)
         census = ProcessCensus(layout, runsOwnPrograms: plan.runsOwnPrograms)
-        messages = MessageLog(loop)
+        let cursors = LastCursors(in: layout)
+        messages = MessageLog(loop, after: cursors.message)
         folders = NodeFolders(layout: layout)
-        events = EventLog(layout.eventsPath)
+        events = EventLog(layout.eventsPath, after: cursors.event)
         let program = try CurrentProcess.executablePath()
         folderSync = FolderSync(program: program, daemonLog: layout.daemonLogPath, loop: loop)
-        terminalLog = TerminalLog(program: program, loop: loop)
         logRotator = try LogRotator(
             setup.plan.logs,
             program: program,

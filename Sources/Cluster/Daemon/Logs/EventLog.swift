@@ -26,15 +26,18 @@ final class EventLog: FollowedLog {
 
     /// Continues the file of an earlier daemon.
     ///
-    /// - Parameter path: evaluated at each write, since the cluster's directory may be moved.
-    init(_ path: @escaping @autoclosure () -> String) {
+    /// - Parameters:
+    ///   - path: evaluated at each write, since the cluster's directory may be moved.
+    ///   - cursor: the event after which to continue if the file has none.
+    init(_ path: @escaping @autoclosure () -> String, after cursor: Int = 0) {
         self.path = path
         // An unreadable file is started over: nothing depends on old events.
         let bytes = (try? File.read(path(), limitInBytes: 2 * RecentEvents.maxFileBytes)) ?? []
         fileBytes = bytes.count
         isDamaged = bytes.last.map { $0 != UInt8(ascii: "\n") } ?? false
         kept = RecentEvents(of: bytes)
-        lastCursor = kept.lastCursor
+        let recorded = kept.lastCursor
+        lastCursor = recorded > 0 ? recorded : cursor
     }
 
     /// The number of events so far.

@@ -8,7 +8,7 @@ final class LogRescue {
     private static let delay: Duration = .seconds(1)
 
     private let path: String
-    private let writer: Int32
+    private let writer: () -> Int32?
     private let isFolderOurs: () -> Bool
     private let report: (String) -> Void
     /// The log as it was last seen at its path; nil before the first look.
@@ -18,10 +18,15 @@ final class LogRescue {
     private var pauseEnd = Instant.origin
 
     /// - Parameters:
-    ///   - writer: the process that has the log as its output.
+    ///   - writer: returns the process that has the log as its output; nil if there is none.
     ///   - isFolderOurs: returns whether the log's folder is still the node's.
     ///   - report: called with a sentence for the user.
-    init(_ path: String, writer: Int32, isFolderOurs: @escaping () -> Bool, report: @escaping (String) -> Void) {
+    init(
+        _ path: String,
+        writer: @escaping () -> Int32?,
+        isFolderOurs: @escaping () -> Bool,
+        report: @escaping (String) -> Void
+    ) {
         self.path = path
         self.writer = writer
         self.isFolderOurs = isFolderOurs
@@ -50,7 +55,8 @@ final class LogRescue {
     func pause(until end: Instant) { pauseEnd = end }
 
     /// Copies the last lines, because the process has exited.
-    func finish() throws(SystemCallError) {
+    func finish(now: Instant) throws(SystemCallError) {
+        if stray == nil, try FileInfo.ifExists(at: path)?.identity != last?.identity { try notice(now: now) }
         guard let log = stray, !log.isBack, isFolderOurs() else { return }
         for _ in 0..<Self.maxLastPortions where try !log.copy() { return }
     }
@@ -65,7 +71,7 @@ final class LogRescue {
         let seen = last ?? (nil, end ?? 0)
         let hasChanged = last == nil || identity != seen.identity
         last = (identity, end ?? seen.end)
-        guard hasChanged, !isOutput(identity) else { return }
+        guard hasChanged, let writer = writer(), !isOutput(identity, of: writer) else { return }
         if let log = try StrayLog(of: path, writer: writer, last: seen) {
             (stray, pauseEnd) = (log, now + Self.delay)
             if isFolderOurs() { report("node.log was deleted or moved; later lines go to a new node.log") }
@@ -74,7 +80,7 @@ final class LogRescue {
         }
     }
 
-    private func isOutput(_ identity: FileInfo.Identity?) -> Bool {
+    private func isOutput(_ identity: FileInfo.Identity?, of writer: Int32) -> Bool {
         identity != nil && (try? FileInfo(at: "/proc/\(writer)/fd/1", followingLinks: true))?.identity == identity
     }
 }

@@ -72,7 +72,7 @@ final class LogRotator: EventSource {
     /// Copies the last lines of a deleted or moved log, because its process has exited.
     func writerExited(of path: String) {
         guard let rescue = rescues.removeValue(forKey: path) else { return }
-        DaemonLog.noting(rescue.finish)
+        DaemonLog.noting { try rescue.finish(now: loop.now) }
     }
 
     /// Stops watching a log. Kills its rotation if the log will be deleted; otherwise lets it finish, because readers

@@ -32,7 +32,7 @@ final class MessageLog: FollowedLog {
 
     /// The oldest first.
     private var blocks: [Block] = []
-    private(set) var lastCursor = 0
+    private(set) var lastCursor: Int
     /// The second of the last decoded message, as text without its fraction: formatting a date takes longer than
     /// everything else about a message.
     private var second: (microseconds: Int64, text: Substring) = (.min, "")
@@ -53,7 +53,9 @@ final class MessageLog: FollowedLog {
     /// Calls its argument once everybody who reports messages has reported those that are sent already.
     var catchUp: (@escaping () -> Void) -> Void = { $0() }
 
-    init(_ loop: EventLoop) {
+    /// - Parameter cursor: the last message of an earlier daemon.
+    init(_ loop: EventLoop, after cursor: Int = 0) {
+        lastCursor = cursor
         self.loop = loop
     }
 

@@ -8,7 +8,7 @@ import Posix
 import Supervision
 import WireCalls
 
-/// Starts, signals and watches the node's processes.
+/// Starts and watches the node's processes.
 extension Node {
     /// Creates the node's next process, and tells the lifecycle and the driver.
     func createProcess(_ id: SpawnID) {
@@ -33,18 +33,16 @@ extension Node {
         if let process { driver.attach(to: process) }
     }
 
-    /// Spawns the program, with a terminal if it needs one, and with its calls intercepted if the cluster has a wire.
+    /// Spawns the program, with its calls intercepted if the cluster has a wire.
     private func spawn(_ request: SpawnRequest) throws(SpawnError) -> ProcessHandle {
         var request = request
+        let stream = try openOutput()
+        // The request has only the descriptor's number, so the optimiser would close it before the spawn.
+        defer { withExtendedLifetime(stream) {} }
+        request.output = .descriptors(output: stream.rawValue, error: stream.rawValue)
+        // Keeps colours and cursor movements out of the log.
+        if driver.usesTerminal { request.environment["TERM"] = "dumb" }
         try driver.willSpawn(&request)
-        var terminal: TerminalLog.Attachment?
-        if driver.usesTerminal {
-            let attachment = try cluster.terminalLog.attach(to: &request)
-            terminalCopier = attachment.copier
-            terminal = consume attachment
-        }
-        // The request has only the terminal's descriptor numbers, so the optimiser would close it before the spawn.
-        defer { withExtendedLifetime(terminal) {} }
         guard cluster.interception.isActive else { return try request.spawn() }
         return try cluster.interception.nodes.spawnIntercepted(request, for: name)
     }
@@ -69,7 +67,6 @@ extension Node {
             environment: cluster.environment.variables(of: settings, with: driver.environment, marker: marker),
             workingDirectory: folderPath,
             takesInput: cluster.setup.plan.worker.takesInput,
-            output: .append(toFile: logPath),
             // A paused node has to survive the daemon: when the last process of a session that looks after a stopped
             // group ends, the kernel sends that group SIGHUP (POSIX.1-2017, _Exit).
             standing: .sessionLeader
@@ -136,77 +133,27 @@ extension Node {
         identity: ProcessIdentity? = nil
     ) throws(SystemCallError) {
         process = try NodeProcess(handle, id, startedAt: startedAt, identity: identity, loop: loop) {
-            [unowned self] status in processEnded(id, status)
+            [unowned self] status in firstProcessEnded(id, status)
         }
         cluster.hasRunNodes = true
     }
 
-    /// - Parameter notingGrowth: whether to note when lines are written, for a program that does not date them.
-    func watchLog(notingGrowth: Bool) {
-        guard cluster.shutdown == nil, let writer = terminalCopier ?? process?.pid else { return }
-        let path = logPath
-        let rescue = LogRescue(
-            path,
-            writer: writer,
-            isFolderOurs: { [folders = cluster.folders, name, folder] in (try? folders.isOurs(name, folder)) == true },
-            report: { [events = cluster.events, name] in events.record(.warning, node: name, message: "\(name): \($0)")
-            }
-        )
-        cluster.logRotator.startWatching(path, notingGrowth: notingGrowth, rescue: rescue)
-    }
-
+    /// Tells the driver and the lifecycle of an exit.
     func processEnded(_ id: SpawnID, _ status: ExitStatus) {
-        // Many programs exit once the hook `removed` has told the others, and must not start again.
-        if departure != nil, lifecycle.state != .stopping { handle { $0.stopRequested(at: loop.now) } }
-        cluster.logRotator.writerExited(of: logPath)
-        driver.exited(status)
-        cluster.interception.exited(self)
-        memory = nil
+        // A process that was lost has never had a driver.
+        if lost == nil {
+            // Many programs exit once the hook `removed` has told the others, and must not start again.
+            if departure != nil, lifecycle.state != .stopping { handle { $0.stopRequested(at: loop.now) } }
+            finishLog()
+            driver.exited(status)
+            cluster.interception.exited(self)
+            memory = nil
+            lastHung = hung
+            place = nil
+            cluster.formation.processEnded(name)
+        }
         exitedAt = Timestamp.now()
-        lastHung = hung
-        place = nil
-        cluster.formation.processEnded(name)
         handle { $0.exited(id, status: status, at: loop.now, using: &random) }
-    }
-
-    func signalGroup(_ signal: Signal, _ id: SpawnID) {
-        guard let process, process.spawn == id else { return }
-        let isOrderly = cluster.options.passesStopSignals && !cluster.isResetting && cluster.shutdown == nil
-        let substitute =
-            process.isReaped ? nil : cluster.copy?.substitute(for: signal, to: process.pid, isOrderly: isOrderly)
-        process.signalGroup(substitute ?? signal)
-        if signal == .pause { disk.completeStop { getpgid($0) == process.pid } }
-    }
-
-    func killGroup(_ id: SpawnID) {
-        signalGroup(.kill, id)
-        orphans?.kill()
-    }
-
-    /// Checks whether the group of an exited process is empty, and tells the lifecycle.
-    func verifyGroupEmpty(_ id: SpawnID) {
-        guard let pid = process?.pid ?? lost?.pid else {
-            handle { $0.groupEmptied(id, at: loop.now) }
-            return
-        }
-        let orphans = self.orphans ?? makeOrphans(of: pid, id)
-        if orphans.isEmpty() {
-            orphans.cancel()
-            self.orphans = nil
-            process = nil
-            lost = nil
-            handle { $0.groupEmptied(id, at: loop.now) }
-        } else {
-            self.orphans = orphans
-            handle { $0.groupNotEmpty(id, at: loop.now) }
-        }
-    }
-
-    /// Returns a watcher for the rest of the group. If the leader exited while no daemon ran, its group id may have been
-    /// reused, so only members with the node's marker count.
-    private func makeOrphans(of pid: Int32, _ id: SpawnID) -> Orphans {
-        let marker = lost == nil ? nil : cluster.layout.marker(of: name)
-        return Orphans(ofGroup: pid, marker: marker, loop: loop) { [weak self] in self?.verifyGroupEmpty(id) }
     }
 }
 

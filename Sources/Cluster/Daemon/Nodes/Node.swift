@@ -24,9 +24,15 @@ final class Node {
     private(set) var lifecycle: NodeLifecycle
     /// The running process, or the exited one whose group is being cleared.
     var process: NodeProcess?
-    /// The process that copies the program's terminal to the log; nil without one, or if the program was adopted.
-    var terminalCopier: Int32?
+    private(set) lazy var output = NodeOutput({ [unowned self] in logPath }, loop: loop)
+    /// The end of the log before the latest process, while that is starting.
+    var logBackup: LogBackup?
+    /// The node's other processes, from the stop signal or the kill until all have exited.
     var orphans: Orphans?
+    /// How the first process has exited, while the others still have time to stop.
+    var pendingExit: ExitStatus?
+    /// The descendants that had left the group when the node got ready. A crash leaves no time to search for them.
+    var detached: [ProcessStat] = []
     /// A process that exited while no daemon was running, and whose group has to be cleared.
     var lost: NodeRecord.Process?
     private(set) lazy var driver = cluster.observer?.makeDriver(for: self) ?? ReportingNode(self)
@@ -46,7 +52,7 @@ final class Node {
     /// Whether a client has asked to kill the latest process.
     private var isKilledByRequest = false
     /// Whether the latest process has been sent the stop signal.
-    private var wasAskedToStop = false
+    var wasAskedToStop = false
     /// What the process was doing when it last missed a deadline.
     var place: String?
     /// Whether a signal had stopped the program at that time.
@@ -112,6 +118,7 @@ final class Node {
         for action in actions {
             if case .refuse(let reason) = action { refusal = reason } else { carryOut(action) }
         }
+        if lifecycle.isAtRest { output.release() }
         cluster.changed(self)
         return refusal
     }
@@ -149,7 +156,7 @@ final class Node {
         switch action {
         case .spawn(let id): cluster.startGate.admit(self, id)
         case .signal(let signal, let id): signalGroup(signal, id)
-        case .killGroup(let id): killGroup(id)
+        case .killGroup(let id): signalGroup(.kill, id)
         case .verifyGroupEmpty(let id): verifyGroupEmpty(id)
         case .arm(let deadline): arm(deadline)
         case .disarm: timer.cancel()
@@ -175,7 +182,11 @@ final class Node {
         case .started, .adopted:
             (hung, missedDeadline, isKilledByRequest) = (nil, nil, false)
             wasAskedToStop = false
-        case .ready: cluster.pageCache?.hasStarted(name)
+        case .ready:
+            cluster.pageCache?.hasStarted(name)
+            output.flush()
+            checkLog()
+            detached = descendants().filter { $0.group != process?.pid }
         case .unready, .paused, .resumed, .killing, .exited, .spawnFailed, .groupLingers, .stopped,
             .gaveUp:
             break
@@ -201,6 +212,7 @@ final class Node {
 
     private var placeText: String? {
         guard let place else { return nil }
+        output.flush()
         let said = LogFile(of: name, at: logPath).tail(lines: 1).first
         return place + (said.map { "; its last log line: \($0.text.prefix(Self.maxQuoteLength))" } ?? "")
     }

@@ -21,7 +21,7 @@ protocol NodeDriver: AnyObject {
     /// What the next process has to wait for; nil if it can start.
     var startCondition: StartCondition? { get }
     var environment: NodeEnvironment.Additions { get }
-    /// Whether the next process writes to a terminal, instead of straight to its log.
+    /// Whether the next process writes to a terminal, instead of a pipe.
     var usesTerminal: Bool { get }
     /// A process is about to be spawned. The driver may connect its standard streams.
     func willSpawn(_ request: inout SpawnRequest) throws(SpawnError)

@@ -14,8 +14,11 @@ final class NodeProcess: EventSource {
     private let ended: (ExitStatus) -> Void
     /// Whether the process has exited and been reaped, so that its id may be reused.
     private(set) var isReaped = false
+    /// Whether the rest of the group outlives this process, because it has time to stop.
+    var sparesGroup = false
     private var knownIdentity: ProcessIdentity?
-    /// - Parameter ended: called once, after the process has exited, its group was killed and it was reaped.
+
+    /// - Parameter ended: called once, after the process has exited and was reaped.
     init(
         _ handle: consuming ProcessHandle,
         _ spawn: SpawnID,
@@ -60,7 +63,7 @@ final class NodeProcess: EventSource {
     /// moment to kill the rest of the group.
     override func ready(_ readiness: Readiness) {
         loop.deregister(self)
-        signalGroup(.kill)
+        if !sparesGroup { signalGroup(.kill) }
         let status = reap()
         isReaped = true
         ended(status)

@@ -1,16 +1,22 @@
-import ClusterFiles
+import Basics
 import EventLoop
 import Posix
 
-/// Kills processes that outlived their node's main process, and waits through pidfds until they have exited.
+/// Ends the processes of a node besides its first one, and waits through pidfds until they have exited.
 final class Orphans {
     private let find: () throws(SystemCallError) -> [ProcessStat]
     private let loop: EventLoop
     private let emptied: () -> Void
     private var members: [Int32: ChildExitSource] = [:]
+    /// The signal that asks the processes to exit; nil if they are killed.
+    private var stopSignal: Signal?
+    /// The groups that have got that signal.
+    private var askedGroups: Set<Int32> = []
+    /// The node's first process, which is a parent but no member.
+    private var leader: Int32?
 
     /// - Parameters:
-    ///   - find: returns the remaining processes, all of which will be killed.
+    ///   - find: returns the remaining processes, all of which will be killed unless ``ask(with:besides:)`` is called.
     ///   - emptied: called when all known processes have exited; call ``isEmpty()`` again then.
     init(loop: EventLoop, find: @escaping () throws(SystemCallError) -> [ProcessStat], emptied: @escaping () -> Void) {
         self.find = find
@@ -18,28 +24,25 @@ final class Orphans {
         self.emptied = emptied
     }
 
-    /// Watches the remaining members of a process group.
+    var isKilling: Bool { stopSignal == nil }
+
+    /// From now on, asks the processes to exit instead of killing them.
     ///
-    /// - Parameter marker: if the group's leader exited unseen, the marker that each member must carry, because the
-    ///   group's id may have been reused. Nil if the group is known to be ours.
-    convenience init(ofGroup pid: Int32, marker: String?, loop: EventLoop, emptied: @escaping () -> Void) {
-        let group = ProcessGroup(id: pid)
-        self.init(
-            loop: loop,
-            find: { () throws(SystemCallError) in
-                if marker == nil, try group.isEmpty() { return [] }
-                return try group.members().filter { member in
-                    !member.hasEnded && (marker.map { ProcessMarker.isPresent($0, in: member.pid) } ?? true)
-                }
-            },
-            emptied: emptied
-        )
+    /// A group gets the signal once a member has lost its parent. Until then the parent decides: PostgreSQL, for example,
+    /// gives each child a session of its own, to stop them in the right order.
+    ///
+    /// - Parameter group: the group of the node's first process, if that has got the signal.
+    func ask(with signal: Signal, besides group: Int32?) {
+        stopSignal = signal
+        leader = group
+        if let group { askedGroups.insert(group) }
     }
 
-    /// Returns whether all processes have exited. Kills and watches those that have not.
+    /// Returns whether all processes have exited. Signals and watches those that have not.
     func isEmpty() -> Bool {
         do {
             for process in try find() where members[process.pid] == nil { try watch(process) }
+            askAbandonedGroups()
             return members.isEmpty
         } catch {
             DaemonLog.write("\(error)")
@@ -47,10 +50,16 @@ final class Orphans {
         }
     }
 
-    /// Kills all watched processes.
+    /// Kills all watched processes, and those that are found later.
     func kill() {
+        stopSignal = nil
+        send(.kill)
+    }
+
+    /// Signals all watched processes.
+    func send(_ signal: Signal) {
         for member in members.values {
-            DaemonLog.noting { try member.process.send(.kill) }
+            DaemonLog.noting { try member.process.send(signal) }
         }
     }
 
@@ -60,18 +69,32 @@ final class Orphans {
         members = [:]
     }
 
-    /// Kills and watches a process, unless it has already exited.
+    /// Watches a process, unless it has already exited.
     private func watch(_ process: ProcessStat) throws(SystemCallError) {
         let boot = try ProcessIdentity.currentBootID()
         let identity = ProcessIdentity(pid: process.pid, startTicks: process.startTicks, bootID: boot)
         guard let handle = try ProcessHandle.adopt(identity) else { return }
-        try handle.send(.kill)
+        if isKilling { try handle.send(.kill) }
         let pid = process.pid
         members[pid] = try ChildExitSource(handle, loop: loop) { [weak self] _ in self?.ended(pid) }
     }
 
+    private func askAbandonedGroups() {
+        guard let stopSignal else { return }
+        // Each process may exit meanwhile.
+        let unasked = members.keys.compactMap { try? ProcessStat.read(pid: $0) }.filter {
+            !askedGroups.contains($0.group)
+        }
+        let groups = Set(unasked.filter { $0.parent != leader && members[$0.parent] == nil }.map(\.group))
+        askedGroups.formUnion(groups)
+        for process in unasked where groups.contains(process.group) {
+            // A suspended process takes the signal only after SIGCONT.
+            for signal in [stopSignal, .resume] { DaemonLog.noting { try members[process.pid]?.process.send(signal) } }
+        }
+    }
+
     private func ended(_ pid: Int32) {
         members[pid] = nil
-        if members.isEmpty { emptied() }
+        if members.isEmpty { emptied() } else { askAbandonedGroups() }
     }
 }

@@ -1,7 +1,8 @@
+import Basics
 import ClusterFiles
 import Posix
 
-/// Finds all processes of a node, to add up their memory and processor time.
+/// Finds all processes of a node, to stop them, and to add up their memory and processor time.
 ///
 /// Most descend from the node's first process. One whose parent has exited, such as a server that a script has put into the
 /// background, can only be recognised by its ``ProcessMarker``.
@@ -12,6 +13,8 @@ final class ProcessCensus {
     private var seen: Set<Int32> = []
     /// Those that have the marker of a node, by its name.
     private var marked: [String: Set<Int32>] = [:]
+    /// The turn of the loop in which a stop has last caused an update.
+    private var lastSearch: Instant?
 
     init(_ layout: Layout, runsOwnPrograms: Bool) {
         self.layout = layout
@@ -30,6 +33,14 @@ final class ProcessCensus {
             marked[node.name, default: []].insert(pid)
         }
         seen = running
+    }
+
+    /// Returns the processes that have a node's marker. All nodes that stop in one turn of the loop share one update.
+    func markedProcesses(of node: String, among nodes: [Node], now: Instant) throws(SystemCallError) -> [Int32] {
+        if lastSearch != now { try update(for: nodes) }
+        lastSearch = now
+        // An id may have passed to another process between two updates.
+        return marked[node, default: []].filter { ProcessMarker.isPresent(layout.marker(of: node), in: $0) }
     }
 
     /// - Parameter pid: the node's first process.

@@ -16,12 +16,10 @@ final class PipedNode: NodeDriver {
     private final class Streams {
         let input: Pipe
         let output: Pipe
-        let log: FileDescriptor
 
-        init(logPath: String) throws(SystemCallError) {
+        init() throws(SystemCallError) {
             input = try Pipe(nonblocking: .writer)
             output = try Pipe(nonblocking: .reader)
-            log = try File.open(logPath, .appending)
         }
     }
 
@@ -50,11 +48,14 @@ final class PipedNode: NodeDriver {
     var usesTerminal: Bool { false }
 
     func willSpawn(_ request: inout SpawnRequest) throws(SpawnError) {
+        guard case .descriptors(_, let log) = request.output else {
+            preconditionFailure("the node opens the log first")
+        }
         program.forgetLastProcess()
         do {
-            let made = try Streams(logPath: node.logPath)
+            let made = try Streams()
             request.input = made.input.reader.rawValue
-            request.output = .descriptors(output: made.output.writer.rawValue, error: made.log.rawValue)
+            request.output = .descriptors(output: made.output.writer.rawValue, error: log)
             streams = made
         } catch {
             throw .system(error)

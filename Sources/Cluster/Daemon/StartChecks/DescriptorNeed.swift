@@ -11,10 +11,13 @@ struct DescriptorNeed {
     /// Whether the wire process carries the connections between nodes.
     let isObserved: Bool
     private let carrier: Carrier
+    /// The daemon's descriptors for the output of a node: a pipe and the pidfd of its copier, unless it is built in.
+    private let forOutput: Int
 
     init(_ nodes: Int, of plan: ClusterPlan) {
         self.nodes = nodes
         (isObserved, carrier) = (plan.observesConnections, plan.carrier)
+        forOutput = plan.runsOwnPrograms ? 2 : 0
     }
 
     /// The need of the process that needs the most.
@@ -23,7 +26,10 @@ struct DescriptorNeed {
     /// connections to it. In a full mesh a node has one link to each other node, or two while both have dialled. The
     /// wire process has two sockets for each link, and each node's calls.
     var count: Int {
-        Self.reserve + nodes * (isObserved && carrier.hasConnections ? max(4, nodes) : carrier.descriptorsPerNode)
+        guard isObserved && carrier.hasConnections else {
+            return Self.reserve + nodes * max(2 + forOutput, carrier.descriptorsPerNode)
+        }
+        return Self.reserve + nodes * max(4 + forOutput, nodes)
     }
 
     /// Whether the cluster is small enough for the hard limit (`ulimit -Hn`).

@@ -1,6 +1,5 @@
 import ClusterFiles
 import ControlAPI
-import Glibc
 import Posix
 
 /// The files that a daemon deletes when it exits.
@@ -22,8 +21,7 @@ struct DaemonFiles {
         }
         // The lock file last, so that no other daemon starts before. The lock itself is held until this process exits.
         remove(layout.lockPath)
-        // Fails if the folder contains foreign files, which are kept.
-        if !keepingState { _ = rmdir(layout.stateFolder) }
+        if !keepingState { StateFolder.removeIfUnused(layout) }
     }
 
     private func remove(_ path: String) {

@@ -79,11 +79,12 @@ final class FolderWatch: EventSource {
         let path = node.folderPath
         let isMissing = try FileInfo.ifExists(at: path) == nil
         // A folder that was only moved may come back, and a script may have put a new clone in a deleted one's place.
-        if let pid = node.process?.pid, let place = try? Directory.linkTarget("/proc/\(pid)/cwd") {
+        // `git clean` leaves the folder in its place, but without its id.
+        if let pid = node.process?.pid, let place = try? Directory.linkTarget("/proc/\(pid)/cwd"), place != path {
             return isMissing ? place.hasSuffix(" (deleted)") : place == "\(path) (deleted)"
         }
-        let isReplaced = try cluster.folders.isReplaced(node.name, node.folder)
-        return isMissing || isReplaced && cluster.setup.plan.original != nil
+        if isMissing || cluster.setup.plan.original == nil { return isMissing }
+        return try cluster.folders.isReplaced(node.name, node.folder)
     }
 
     /// Exits if `.supervisor` was deleted or emptied, or if another daemon has taken the lock.
@@ -114,15 +115,8 @@ final class FolderWatch: EventSource {
         cluster.hooks.cancel()
         // The loop will not see the exits, and drivers may have readiness commands to end.
         for node in cluster.nodes { node.driver.exited(.unknown) }
-        let (processes, policy) = (cluster.nodes.compactMap(\.process), cluster.setup.plan.lifecycle.stop)
-        for process in processes { for signal in [policy.signal, .resume] { process.signalGroup(signal) } }
-        let deadline = MonotonicClock.now() + policy.timeout
-        for process in processes {
-            if let identity = process.identity, let handle = try? ProcessHandle.adopt(identity) {
-                _ = try? Readable.wait(for: [handle.descriptor.rawValue], until: deadline)
-            }
-            process.signalGroup(.kill)
-        }
+        let stop = LowDescriptorStop(layout: cluster.layout, policy: cluster.setup.plan.lifecycle.stop)
+        DaemonLog.noting { try stop.stopNodes(ledBy: cluster.nodes.compactMap(\.process?.identity)) }
         CurrentProcess.exit(0)
     }
 }

@@ -16,8 +16,6 @@ struct LowDescriptorStop {
 
     /// Stops the nodes, and records them as stopped.
     ///
-    /// Processes that nodes have started and left behind are not touched; the end of the cluster kills them.
-    ///
     /// - Returns: the names of the nodes that were running.
     func perform(on record: inout ClusterRecord) throws(SystemCallError) -> [String] {
         let marked = try ProcessMarker.processes(of: layout)
@@ -38,24 +36,37 @@ struct LowDescriptorStop {
             record.nodes[index].process = nil
             if node.isMeantToRun { record.nodes[index].intent = .stopped }
         }
-        // All of them exit at the same time, so the wait is no longer than for one.
-        for (_, process) in running { try signal(process, [policy.signal, .resume]) }
-        let deadline = MonotonicClock.now() + policy.timeout
-        for (_, process) in running where try !hasEnded(process, by: deadline) {
-            try signal(process, [.kill])
-            _ = try hasEnded(process, by: MonotonicClock.now() + Self.killTimeout)
-        }
+        try stopNodes(ledBy: running.map(\.process))
         return record.nodes.map(\.name).filter { name in running.contains { $0.name == name } }
+    }
+
+    /// Stops these processes, their groups and their descendants, and returns when all have exited.
+    func stopNodes(ledBy leaders: [ProcessIdentity]) throws(SystemCallError) {
+        var groups: Set<Int32> = []
+        for leader in leaders where try leader.isAlive() { groups.insert(leader.pid) }
+        let descendants = Set(groups.flatMap { ProcessTree.members(under: $0) })
+        let all = try ProcessStat.all().filter { groups.contains($0.group) || descendants.contains($0.pid) }
+        let boot = try ProcessIdentity.currentBootID()
+        // All groups exit at the same time, so the wait is no longer than for one.
+        for leader in leaders { try signal(leader, [policy.signal, .resume]) }
+        let deadline = MonotonicClock.now() + policy.timeout
+        // Those outside the groups come last, because their parents may stop them.
+        for stat in all.filter({ groups.contains($0.group) }) + all.filter({ !groups.contains($0.group) }) {
+            let process = ProcessIdentity(pid: stat.pid, startTicks: stat.startTicks, bootID: boot)
+            guard let handle = try ProcessHandle.adopt(process) else { continue }
+            if !groups.contains(stat.group) { for signal in [policy.signal, .resume] { try handle.send(signal) } }
+            let exit = [handle.descriptor.rawValue]
+            if try Readable.wait(for: exit, until: deadline) { continue }
+            if groups.contains(stat.pid) { try signal(process, [.kill]) }
+            try handle.send(.kill)
+            _ = try Readable.wait(for: exit, until: MonotonicClock.now() + Self.killTimeout)
+            _ = consume handle
+        }
     }
 
     /// Signals the process group that a process leads, unless the process has exited.
     private func signal(_ process: ProcessIdentity, _ signals: [Signal]) throws(SystemCallError) {
         guard try process.isAlive() else { return }
         for signal in signals { try ProcessGroup(id: process.pid).send(signal) }
-    }
-
-    private func hasEnded(_ process: ProcessIdentity, by deadline: Instant) throws(SystemCallError) -> Bool {
-        guard let handle = try ProcessHandle.adopt(process) else { return true }
-        return try Readable.wait(for: [handle.descriptor.rawValue], until: deadline)
     }
 }

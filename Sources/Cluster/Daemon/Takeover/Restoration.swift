@@ -138,22 +138,22 @@ final class Restoration {
             let handle = try ProcessHandle.adopt(identity)
         {
             try adopt(handle, identity, recorded.lastSpawn, process.startedAt, node, recorded)
+            node.wasAskedToStop = recorded.isStopping
             return true
         }
         // The daemon may have been killed after starting a process and before recording it.
         let leaders = try leaders(of: node.name)
-        for older in leaders.dropFirst() { try endGroup(of: older) }
+        for older in leaders.dropFirst() where !recorded.isStopping { try endGroup(of: older) }
         if let identity = leaders.first.map(identity), let handle = try ProcessHandle.adopt(identity) {
             try adopt(handle, identity, SpawnID(recorded.lastSpawn.rawValue &+ 1), Timestamp.now(), node, recorded)
             return true
         }
         // A process from an earlier boot or another directory has left nothing here, and starting the node again is not
         // a restart.
-        guard let process = recorded.process, recorded.isMeantToRun, record.bootID == cluster.bootID,
-            record.isFrom(cluster.layout)
-        else { return false }
-        reportDead(node, process, recorded)
-        return true
+        guard let process = recorded.process, record.bootID == cluster.bootID, record.isFrom(cluster.layout) else {
+            return false
+        }
+        return try adoptLost(node, process, recorded)
     }
 
     private func adopt(
@@ -168,20 +168,35 @@ final class Restoration {
         // SIGCONT makes a built-in worker reconnect at once. Other programs ignore it.
         if recorded.intent != .paused { try handle.send(.resume) }
         try node.watchProcess(handle, spawn, startedAt: startedAt, identity: identity)
+        if !node.settings.program.isBuiltIn { node.output.adopt(from: identity.pid) }
         node.handle {
             $0.adopted(spawn, startedAt: Instant(of: startedAt, now: now), paused: recorded.intent == .paused, at: now)
         }
         if let process = node.process { node.driver.attach(to: process) }
     }
 
-    /// The process exited while no daemon was running. Its group is cleared before a successor starts.
-    private func reportDead(_ node: Node, _ process: NodeRecord.Process, _ recorded: NodeRecord) {
+    /// Handles a first process that has exited while no daemon was running. Those that it has left are stopped before a
+    /// successor starts. Returns false if there is nothing to do.
+    private func adoptLost(
+        _ node: Node,
+        _ process: NodeRecord.Process,
+        _ recorded: NodeRecord
+    ) throws(SystemCallError) -> Bool {
         let now = cluster.loop.now
         let spawn = recorded.lastSpawn
         node.lost = process
-        node.exitedAt = Timestamp.now()
+        let marked = try processes(marked: cluster.layout.marker(of: node.name))
+        let hasSurvivors = try !(marked + node.remainingMembers(ofGroup: process.pid)).isEmpty
+        guard recorded.isMeantToRun || recorded.isStopping && hasSurvivors else {
+            node.lost = nil
+            return false
+        }
         node.handle { $0.adopted(spawn, startedAt: Instant(of: process.startedAt, now: now), at: now) }
-        node.handle { $0.exited(spawn, status: .unknown, at: now, using: &node.random) }
+        node.wasAskedToStop = recorded.isStopping
+        resumeIntent(node, recorded)
+        if hasSurvivors { node.handle { $0.survivorsFound(at: now) } }
+        node.firstProcessEnded(spawn, .unknown)
+        return true
     }
 
     private func resumeIntent(_ node: Node, _ recorded: NodeRecord) {
@@ -197,4 +212,7 @@ final class Restoration {
 extension NodeRecord {
     /// Whether its process is started again when there is none.
     var isMeantToRun: Bool { intent == .running || intent == .paused }
+
+    /// Whether its process has got the stop signal, which a daemon sends before it records this.
+    fileprivate var isStopping: Bool { process != nil && (intent == .stopped || intent == .removed) }
 }

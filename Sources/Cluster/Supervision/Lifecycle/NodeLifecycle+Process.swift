@@ -51,7 +51,15 @@ extension NodeLifecycle {
         return (paused ? enter(.paused(incarnation)) : enterRunning(incarnation, from: now)) + [.report(.adopted(id))]
     }
 
-    /// The process has exited; other members of its group may remain.
+    /// The adopted process has exited unseen, and has left others. They may be in the middle of a stop, so they get its
+    /// time. Then the restart policy decides.
+    package mutating func survivorsFound(at now: Instant) -> [LifecycleAction] {
+        guard case .running(let incarnation) = phase else { return [] }
+        return beginGracefulStop(of: incarnation, then: .applyPolicy, at: now)
+    }
+
+    /// The process has exited; other members of its group may remain, and are killed. After a stop signal, the shell
+    /// therefore calls this only when all have exited, or after `.killGroup`.
     package mutating func exited(
         _ id: SpawnID,
         status: ExitStatus,

@@ -1,6 +1,5 @@
 import ClusterFiles
 import ControlAPI
-import Glibc
 import HTTP1
 import JSON
 import Posix
@@ -129,7 +128,7 @@ package final class ControlClient {
         let result = try Self.read(DownResult(parsing: bytes))
         if let daemon { try waiter.wait(for: [daemon.descriptor.rawValue], of: daemon.pid) }
         // NFS and FUSE keep deleted files under other names while they are open, so the daemon could not do this.
-        if !keep { _ = rmdir(layout.stateFolder) }
+        if !keep { StateFolder.removeIfUnused(layout) }
         return result
     }
 

@@ -25,6 +25,16 @@ struct AdoptionTests {
         #expect(node.state == .ready)
     }
 
+    @Test mutating func survivorsGetTheStopSignalBeforeThePolicyApplies() {
+        var node = restored(.running)
+        _ = node.adopted(id, startedAt: .origin, at: now)
+        #expect(node.survivorsFound(at: now).first == .signal(.terminate, id))
+        #expect(node.deadline == Deadline(.stop, at: now + .seconds(5)))
+        _ = node.exited(id, status: .unknown, at: now, using: &random)
+        #expect(node.groupEmptied(id, at: now) == [.spawn(SpawnID(42))])
+        #expect(node.restarts == 4)
+    }
+
     @Test mutating func whatDiedMeanwhileIsClearedAndRestarted() {
         var node = restored(.running)
         _ = node.adopted(id, startedAt: .origin, at: now)

@@ -127,8 +127,8 @@ final class NodePipes {
         let pid = Int32(clamping: order.pid)
         let threads = ProcessTree.threads(under: pid)
         let isAsleep = threads.allSatisfy { $0.state == "S" }
-        let isOnlyReading =
-            isAsleep && channel.waitingBytes == 0 && ProcessTree.isOnlyReading(channel.files, under: pid)
+        let pipes = channel.files.union([OutputChannel.identityOfPipe(of: pid)].compactMap(\.self))
+        let isOnlyReading = isAsleep && channel.waitingBytes == 0 && ProcessTree.isOnlyReading(pipes, under: pid)
         timer.set(after: Self.checkInterval)
         // The process may have written its answer just before it went to sleep.
         if channel.read() || threads.isEmpty { return }

@@ -5,11 +5,14 @@ import Inspect
 import Posix
 import Supervision
 
-/// The part of `up` that stays: follows the logs, and with `--watch` restarts the nodes when their program was edited.
+/// The part of `up` that stays: follows the logs and the crashes, and with `--watch` restarts the nodes when their
+/// program was edited.
 struct Foreground {
     private let client: ControlClient
     private let invocation: Invocation
+    /// Explains a crash that most nodes have in common.
     private var crashes: CrashWatch
+    private var news: CrashNews
     private var sources: SourceWatch?
     /// When the nodes were started, until their mesh has formed.
     private var startedAt: Instant?
@@ -36,11 +39,13 @@ struct Foreground {
     init(
         _ client: ControlClient,
         _ invocation: Invocation,
+        _ news: CrashNews,
         _ sources: SourceWatch?,
         startedAt: Instant? = nil
     ) throws(Failure) {
         self.client = client
         self.invocation = invocation
+        self.news = news
         self.sources = sources
         self.startedAt = startedAt
         printer = try LogPrinter(invocation)
@@ -60,9 +65,13 @@ struct Foreground {
         guard let daemon = try client.daemon() else { return }
         let ends = [interruption.rawValue, daemon.descriptor.rawValue]
         try reportFormation()
+        Readable.endWaitsWithReaderOfOutput()
+        // The cluster has to be stopped afterwards, with or without a reader.
+        defer { Readable.endWaitsWithReaderOfOutput(false) }
         while true {
-            let news = [crashes.descriptor, sources?.descriptor].compactMap(\.self)
-            if let lines = try reporting(logs.next(orUntil: ends + news, before: endOfHold)) {
+            try reportCrashes(in: logs)
+            let others = [crashes.descriptor, isHeld ? nil : news.descriptor, sources?.descriptor].compactMap(\.self)
+            if let lines = try reporting(logs.next(orUntil: ends + others, before: endOfHold)) {
                 try show(lines)
             } else if try reporting(Readable.which(of: ends, until: .origin)).isEmpty {
                 if try crashes.look(isSilent: isMuted), startedAt != nil, sources != nil {
@@ -84,6 +93,16 @@ struct Foreground {
     }
 
     private var isMuted: Bool { if case .muted = output { true } else { false } }
+
+    private var isHeld: Bool { endOfHold != .distantFuture }
+
+    /// Tells of new crashes, below the lines that have led to them. While lines are held, the crashes wait too.
+    private mutating func reportCrashes(in logs: LogFollower) throws(Failure) {
+        let notes = isHeld ? [] : try news.take(withCrashes: !isMuted)
+        if notes.isEmpty { return }
+        try show(try reporting(logs.readNewLines()))
+        for note in notes { invocation.console.note(note) }
+    }
 
     private var endOfHold: Instant {
         if case .held(_, let end) = output { end } else { .distantFuture }

@@ -66,12 +66,19 @@ enum Up {
         let waiter = DaemonWaiter(layout, invocation.console, until: nil, interruption)
         do {
             let start = MonotonicClock.now()
+            let news = stays ? try CrashNews(layout, waiter) : nil
             // Under --watch nobody waits for the mesh: a program with a mistake shows it in the logs, and may be mended.
             try grow(daemon.client, count.map(AddNodes.Amount.upTo) ?? .configured, invocation, waits: sources == nil)
             UI.mention(daemon.client, invocation)
-            if stays {
+            if let news {
                 let client = try ControlClient(layout, waiter)
-                var foreground = try Foreground(client, invocation, sources, startedAt: sources == nil ? nil : start)
+                var foreground = try Foreground(
+                    client,
+                    invocation,
+                    news,
+                    sources,
+                    startedAt: sources == nil ? nil : start
+                )
                 try foreground.stay(until: interruption)
             }
         } catch {

@@ -37,6 +37,7 @@ enum Attach {
         var history = logs.history(last: earlierLines, since: .min)
         while let lines = history.next() { try printer.print(lines) }
 
+        Readable.endWaitsWithReaderOfOutput()
         var typed = InputLines(of: try reporting(.standardInput()))
         while MonotonicClock.now() < invocation.endOfFollowing {
             if !typed.hasLine, try show(logs, &printer, orUntil: [typed.rawValue], before: invocation.endOfFollowing) {

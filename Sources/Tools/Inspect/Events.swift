@@ -28,6 +28,7 @@ enum Events {
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let follows = invocation.arguments.has(follow)
+        if follows { Readable.endWaitsWithReaderOfOutput() }
         let layout = try invocation.layout()
         var cursor = try invocation.arguments.number(since, in: 0...(.max), of: invocation.verb) ?? (follows ? nil : 0)
         var isConnected = false
@@ -55,6 +56,10 @@ enum Events {
             guard error.exitCode == .noCluster else { throw error }
             // The daemon writes each event to its file before sending it, so the file has everything that is missing.
             guard let recorded = try reporting(RecentEvents.left(at: layout.eventsPath)) else { throw error }
+            if let unknown = cursor, unknown > recorded.lastCursor, !isConnected {
+                try show(RecentEvents.warning(ofUnknown: unknown), invocation)
+                cursor = 0
+            }
             for event in recorded.events(after: cursor ?? .max) { try show(event, invocation) }
             guard follows else {
                 let directory = layout.directory

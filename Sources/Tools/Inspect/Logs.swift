@@ -48,6 +48,7 @@ enum Logs {
         let names = try arguments.operands.isEmpty ? nil : NodeSelection(invocation).typedNames
         let logs = try reporting(LogFollower(layout, nodes: names.map(Set.init)))
         let follows = arguments.has(follow)
+        if follows { Readable.endWaitsWithReaderOfOutput() }
         try check(logs, layout, needing: follows ? [] : names ?? [])
         var printer = try LogPrinter(invocation)
         let daemon = follows ? try daemon(of: layout, invocation) : nil

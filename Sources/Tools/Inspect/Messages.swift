@@ -58,6 +58,7 @@ enum Messages {
             try showRecorded(count ?? 100, &output, layout, invocation)
             return
         }
+        Readable.endWaitsWithReaderOfOutput()
         let cursor = try count.map { count throws(Failure) in
             try showRecorded(count, &output, layout, invocation)
         }

@@ -57,6 +57,7 @@ enum Status {
 
     /// Redraws the status after each event and each resizing of the window, until the daemon exits.
     private static func follow(_ client: ControlClient, _ invocation: Invocation) throws(Failure) {
+        Readable.endWaitsWithReaderOfOutput()
         let events = try EventStream<ClusterEvent>(client.layout, client.waiter)
         // After SIGCONT other text may cover the window.
         let window = try reporting(SignalWatch([.resize, .resume]))

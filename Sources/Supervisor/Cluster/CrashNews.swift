@@ -1,0 +1,41 @@
+import ClusterFiles
+import CommandKit
+import ControlAPI
+
+/// Tells of each node that crashes or is given up, for `up --foreground` and `--watch`.
+struct CrashNews {
+    /// Nil once the daemon has exited.
+    private var events: EventStream<ClusterEvent>?
+
+    /// Subscribes, so that no later crash is missed.
+    init(_ layout: Layout, _ waiter: DaemonWaiter) throws(Failure) {
+        events = try EventStream(layout, waiter)
+    }
+
+    /// Readable when there may be news.
+    var descriptor: Int32? { events?.rawValue }
+
+    /// Returns a note for each crash, and for each node that was given up, since the last call.
+    ///
+    /// - Parameter withCrashes: false if the user has been told of a crash that all nodes repeat.
+    mutating func take(withCrashes: Bool) throws(Failure) -> [String] {
+        var news: [ClusterEvent]?
+        do {
+            news = try events?.drain()
+        } catch {
+            // The caller watches the daemon's process itself.
+            guard error.exitCode == .noCluster else { throw error }
+        }
+        if news == nil { events = nil }
+        return (news ?? []).compactMap { event in
+            guard event.kind == .nodeState, let node = event.node else { return nil }
+            if event.state == .failed, event.message.hasPrefix("\(node): failed") {
+                return "\(event.message)\nStart it again with: supervisor start \(node)"
+            }
+            guard withCrashes, let reason = event.crash else { return nil }
+            let exit = event.message.dropFirst("\(node): ".count)
+            let verb = exit.hasPrefix("exit code 0;") ? "exited" : "crashed"
+            return "\(node) \(verb): \(exit)" + (exit.hasPrefix(reason) ? "" : "\n    \(reason)")
+        }
+    }
+}

@@ -28,7 +28,7 @@ package enum UI {
         if !invocation.wantsJSON {
             try invocation.console.print(url)
             if let note = address.note { invocation.console.note(note) }
-            if let advice = address.advice, invocation.console.isPrivate { invocation.console.note(advice) }
+            if invocation.console.isPrivate { advise(on: address, client.layout, invocation.console) }
         }
         if invocation.arguments.has(open) { try show(url, client.layout) }
     }
@@ -60,9 +60,19 @@ package enum UI {
         guard console.isPrivate, !console.isQuiet, !invocation.wantsJSON, let address = try? client.pageAddress() else {
             return
         }
-        if let advice = address.advice { console.note(advice) }
+        advise(on: address, client.layout, console)
         let note = address.note.map { " (\($0))" } ?? ""
         if let url = address.url { console.note("watch it: \(url)\(note)") }
+    }
+
+    /// Says what keeps the user from the page, or what does not keep others from it.
+    private static func advise(on address: PageAddress, _ layout: Layout, _ console: Console) {
+        if let advice = address.advice { console.note(advice) }
+        guard let url = address.url else { return }
+        // A mistake in cluster.yaml is no concern of the running cluster.
+        if !url.hasPrefix("http://localhost:") || (try? layout.loadPlan())?.pageAccess.isLocal == false {
+            console.note("others may reach the page; only the key in its address protects the cluster")
+        }
     }
 
     /// Opens the page by way of a file, because every user can read the arguments of a process, and so a key in them.

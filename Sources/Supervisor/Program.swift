@@ -32,7 +32,7 @@ enum Program {
             for option in arguments.respelled {
                 console.note("\(option) has a typographic dash in your command; it counts as the option anyway")
             }
-            return try run(verb, arguments, console, since: start).rawValue
+            return try run(verb, arguments, console, typed: words, since: start).rawValue
         } catch {
             console.report(error)
             return error.exitCode.rawValue
@@ -43,6 +43,7 @@ enum Program {
         _ verb: Verb?,
         _ arguments: ParsedArguments,
         _ console: Console,
+        typed words: [String],
         since start: Instant
     ) throws(Failure) -> ExitCode {
         if arguments.has(.help) { return try explain(verb, arguments, console) }
@@ -63,8 +64,14 @@ enum Program {
         let deadline = try arguments.duration(.timeout, of: verb).map { start + $0 }
         var invocation = Invocation(verb: verb, arguments: arguments, console: console, deadline: deadline)
         if !verb.worksOnProject { invocation.copyOfRun = CurrentProcess.environment()[TemporaryRoot.clusterVariable] }
+        invocation.onlyLooks = verb.onlyLooks
         if verb.destroys { try invocation.refuseIgnoredParts() }
-        try verb.run(invocation)
+        if verb.usesDefaultNodes(arguments) { invocation.noteProjectAbove(typed: words) }
+        do {
+            try verb.run(invocation)
+        } catch {
+            throw invocation.pointingToProject(error, typed: words)
+        }
         return .done
     }
 
@@ -112,6 +119,23 @@ extension Verb {
     /// Whether the verb starts from the user's files, also in a command of `run`.
     fileprivate var worksOnProject: Bool {
         [Verb.runCommand, .hunt, .checkNode, .config, .export, .simulate, .maelstrom].contains { $0.name == name }
+    }
+
+    /// Whether the verb changes nothing in the cluster.
+    fileprivate var onlyLooks: Bool {
+        [Verb.status, .wait, .config, .ui, .top, .logs, .events, .messages, .record].contains { $0.name == name }
+    }
+
+    /// Whether the command falls back on built-in nodes in a directory without cluster.yaml.
+    fileprivate func usesDefaultNodes(_ arguments: ParsedArguments) -> Bool {
+        let typed = options.filter(arguments.has).map(\.name)
+        return switch name {
+        case Verb.up.name, Verb.runCommand.name, Verb.export.name: true
+        case Verb.hunt.name: arguments.operands.first != "judge"
+        case Verb.checkNode.name: !typed.contains("list") && !typed.contains("address")
+        case Verb.bench.name: typed.contains("churn")
+        default: false
+        }
     }
 
     /// Whether the verb deletes, replaces or stops something in the user's cluster.

@@ -56,6 +56,7 @@ enum Init {
         }
         for path in written + huntPaths { invocation.console.note("wrote \(path)") }
         if keepsHunt { invocation.console.note("kept the existing \(huntFile), which may not suit this example") }
+        invocation.console.note("These belong in .gitignore: /node-*/ /\(Layout.failedRunsName)/")
         for line in advice(example) { invocation.console.note(line) }
     }
 

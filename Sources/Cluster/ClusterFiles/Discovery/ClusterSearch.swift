@@ -17,7 +17,7 @@ package struct ClusterSearch {
     ///
     /// - Parameter looksDown: false if the user has named the directory, as scripts do.
     package func layout(looksDown: Bool) -> Layout {
-        if here.file != nil || Self.isCluster(here) { return here }
+        if isAtCluster { return here }
         if let above { return above }
         guard looksDown else { return here }
         let below = folders.filter { OriginalNode($0)?.command != nil }
@@ -31,6 +31,49 @@ package struct ClusterSearch {
         let isMeant = parent.hasState || Self.exists(parent.configFile) || OriginalNode(parent)?.command != nil
         return isMeant ? parent : nil
     }
+
+    // MARK: Subfolders
+
+    /// A cluster's directory that contains the one in which the search began.
+    package struct Project: Equatable, Sendable {
+        package let layout: Layout
+        /// The way up, such as `../..`.
+        package let relativePath: String
+        /// False if another user could have put its files there, as anybody can in /tmp.
+        package let isOwn: Bool
+    }
+
+    /// Whether the directory has a cluster, or files from which `up` would make one.
+    package var isAtCluster: Bool { here.file != nil || Self.isCluster(here) }
+
+    /// The nearest project above; nil if there is none, or if the directory describes nodes of its own.
+    package var project: Project? {
+        if here.file != nil || Self.exists(here.configFile) || OriginalNode(here) != nil { return nil }
+        var folders = here.directory.split(separator: "/")
+        var steps: [String] = []
+        // The root is no project, and its layout would have a trailing slash.
+        while folders.popLast() != nil, !folders.isEmpty {
+            steps.append("..")
+            let layout = Layout(directory: "/" + folders.joined(separator: "/"))
+            let owners = Self.owners(ofClusterIn: layout)
+            if owners.isEmpty { continue }
+            let isOwn =
+                owners.allSatisfy { $0 == CurrentProcess.uid }
+                && [CurrentProcess.uid, 0].contains(try? FileInfo(at: layout.directory).uid)
+            return Project(layout: layout, relativePath: steps.joined(separator: "/"), isOwn: isOwn)
+        }
+        return nil
+    }
+
+    /// Returns the owners of the files that make a directory a project; none if it is not one.
+    private static func owners(ofClusterIn layout: Layout) -> [UInt32] {
+        var paths = [layout.configFile]
+        if layout.hasState { paths.append(layout.stateFolder) }
+        if OriginalNode(layout)?.command != nil { paths.append(layout.nodePath("node-1")) }
+        return paths.compactMap { try? FileInfo(at: $0).uid }
+    }
+
+    // MARK: Folders below
 
     /// The entries of the directory; none if it cannot be read or is no project's.
     private var names: [String] {
@@ -66,7 +109,7 @@ package struct ClusterSearch {
         let misnamed = here.file == nil ? misnamed("cluster.yaml") : []
         if plan.runsOwnPrograms { return misnamed }
         let programs = recognisedPrograms(plan) + clustersBelow
-        return misnamed + (programs.isEmpty ? project : programs)
+        return misnamed + (programs.isEmpty ? projectFiles : programs)
     }
 
     /// Returns a sentence for each file that is not read, although its name resembles `wanted`, such as `hunt.yaml`.
@@ -117,7 +160,7 @@ package struct ClusterSearch {
         return ["the nodes are built-in ones, not the cluster in \(ReadableText.few(names)); \(way)"]
     }
 
-    private var project: [String] {
+    private var projectFiles: [String] {
         let candidates = folders.map { File.split($0.directory).name }
             .filter { $0 != "node_modules" && NodeName.number(ofName: $0) == nil }
         return ProjectFiles.note(in: here, names: names, folders: candidates).map { [$0] } ?? []

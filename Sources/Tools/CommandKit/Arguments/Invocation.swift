@@ -12,6 +12,8 @@ package struct Invocation: Sendable {
     package var deadline: Instant?
     /// The directory of the temporary cluster, if a command of `run` has started this process.
     package var copyOfRun: String?
+    /// Whether the verb only looks at a cluster, and so may use that of a ``projectAbove``.
+    package var onlyLooks = false
 
     package init(verb: Verb, arguments: ParsedArguments, console: Console, deadline: Instant? = nil) {
         self.verb = verb
@@ -34,7 +36,7 @@ package struct Invocation: Sendable {
 
     /// Returns the paths of the cluster that the user means: that of `run`, or else the one in or next to the directory.
     package func layout() throws(Failure) -> Layout {
-        if let copyOfRun, !copyOfRun.isEmpty, !arguments.has(.directory) {
+        if let copyOfRun, usesCopyOfRun {
             // Falling back to the working directory would let a late `down` hit the user's own cluster.
             guard let directory = try? Directory.canonicalPath(copyOfRun) else {
                 throw Failure(
@@ -45,8 +47,17 @@ package struct Invocation: Sendable {
             }
             return Layout(directory: directory)
         }
-        return ClusterSearch(from: try exactLayout()).layout(looksDown: !arguments.has(.directory))
+        let here = try exactLayout()
+        let search = ClusterSearch(from: here)
+        let near = search.layout(looksDown: !arguments.has(.directory))
+        // A script that names a directory asks about that very one.
+        guard onlyLooks, near == here, !arguments.has(.directory), !search.isAtCluster, let project = search.project,
+            project.isOwn
+        else { return near }
+        return project.layout
     }
+
+    var usesCopyOfRun: Bool { copyOfRun?.isEmpty == false && !arguments.has(.directory) }
 
     /// Returns ``layout()``, and tells the user if the cluster is in another directory.
     package func announcedLayout() throws(Failure) -> Layout {

@@ -1,0 +1,66 @@
+import Basics
+import ClusterFiles
+import Posix
+
+/// What a verb says in a subfolder of a project, where `up` would start built-in nodes.
+extension Invocation {
+    /// The project around the directory, unless all verbs find a cluster without it.
+    var projectAbove: ClusterSearch.Project? {
+        // The verb reports a directory that cannot be used.
+        guard !usesCopyOfRun, let here = try? exactLayout() else { return nil }
+        let search = ClusterSearch(from: here)
+        return search.layout(looksDown: !arguments.has(.directory)) == here ? search.project : nil
+    }
+
+    /// Tells the user that the verb does not use the project above.
+    ///
+    /// - Parameter words: the command line, without the program's name.
+    package func noteProjectAbove(typed words: [String]) {
+        guard let project = projectAbove else { return }
+        let file = project.layout.configFile
+        let unused = (try? FileInfo(at: file)) == nil ? "the cluster in \(project.layout.directory)" : file
+        guard project.isOwn else {
+            return console.note("\(unused) lies above this folder and is not used; it belongs to another user")
+        }
+        let way = verb.name == "up" ? "type `\(command(in: nil)) down`, then" : "type"
+        console.note(
+            "\(unused) lies above this folder and is not used; to use it, \(way): \(command(words, in: project))"
+        )
+    }
+
+    /// Returns the failure with advice that leads to the project above, if there is one.
+    package func pointingToProject(_ failure: Failure, typed words: [String]) -> Failure {
+        guard failure.advice != nil, let project = projectAbove, let used = try? layout() else { return failure }
+        if used == project.layout {
+            let advice = failure == .noCluster(in: used.directory) ? "Start it with: supervisor up" : failure.advice
+            return Failure(
+                failure.exitCode,
+                failure.message,
+                advice: advice?.replacing(": supervisor ", with: ": \(command(in: project)) ")
+                    .replacing("&& supervisor ", with: "&& \(command(in: project)) ")
+            )
+        }
+        guard failure == .noCluster(in: used.directory) else { return failure }
+        let cluster = project.isOwn ? "The project's cluster" : "Another user's cluster"
+        return Failure(
+            failure.exitCode,
+            failure.message,
+            advice:
+                "\(cluster) is in \(project.layout.directory); to mean that one, type: \(command(words, in: project))"
+        )
+    }
+
+    /// Returns the beginning of a command for a project, or for this command's own directory.
+    private func command(in project: ClusterSearch.Project?) -> String {
+        let named = arguments[.directory]
+        let path = project.map { named == nil ? $0.relativePath : $0.layout.directory } ?? named
+        return "supervisor" + (path.map { " -C \(ReadableText.forShell($0))" } ?? "")
+    }
+
+    /// Returns this command for the project. The words that name another directory are hard to tell from values.
+    private func command(_ words: [String], in project: ClusterSearch.Project) -> String {
+        let rest =
+            arguments.has(.directory) ? "\(verb.name) …" : words.map(ReadableText.forShell).joined(separator: " ")
+        return "\(command(in: project)) \(rest)"
+    }
+}

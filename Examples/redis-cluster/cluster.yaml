@@ -31,8 +31,17 @@ lists:
   others: {of: others, each: "{{port}}", join: " "}
 
 hooks:
-  # Makes a cluster of the nodes of the first `supervisor up`.
-  ready: [redis-cli, --cluster, create, "{{list.nodes}}", --cluster-replicas, "1", --cluster-yes]
+  # Makes a cluster of the nodes of the first `supervisor up`, and waits until each takes writes.
+  ready:
+    - sh
+    - -ec
+    - |
+      redis-cli --cluster create "$@" --cluster-replicas 1 --cluster-yes
+      for port in {{port}} {{list.others}}; do
+        until redis-cli -p $port cluster info | grep -q cluster_state:ok; do sleep 0.05; done
+      done
+    - sh
+    - "{{list.nodes}}"
   # Adds a node as a replica.
   added: [redis-cli, --cluster, add-node, "127.0.0.1:{{port}}@{{port.bus}}", "127.0.0.1:{{port - 1}}", --cluster-slave]
   # Makes the others forget a node, unless it is a master, which has keys.

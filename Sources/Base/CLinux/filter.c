@@ -8,6 +8,7 @@
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -152,14 +153,15 @@ enum linux_call_kind linux_kind_of_call(const struct linux_call *call) {
     return LINUX_CALL_OTHER;
 }
 
-int linux_install_filter(unsigned kinds) {
+enum { FIRST_RULE = 3, FIRST_CONDITION = FIRST_RULE + RULE_COUNT, INSTRUCTION_COUNT = FIRST_CONDITION + NEVER + 1 };
+_Static_assert(INSTRUCTION_COUNT * sizeof(struct sock_filter) <= LINUX_FILTER_BYTES, "the filter has to fit");
+
+size_t linux_write_filter(unsigned kinds, void *buffer) {
 #ifdef NATIVE_ARCHITECTURE
-    enum { FIRST_RULE = 3, FIRST_CONDITION = FIRST_RULE + RULE_COUNT };
-    struct sock_filter code[FIRST_CONDITION + sizeof conditions / sizeof *conditions] = {
-        LOAD(arch),
-        BRANCH(1, BPF_JEQ, NATIVE_ARCHITECTURE, 2, FIRST_CONDITION + NEVER),
-        LOAD(nr),
-    };
+    struct sock_filter *code = buffer;
+    code[0] = (struct sock_filter)LOAD(arch);
+    code[1] = (struct sock_filter)BRANCH(1, BPF_JEQ, NATIVE_ARCHITECTURE, 2, FIRST_CONDITION + NEVER);
+    code[2] = (struct sock_filter)LOAD(nr);
     for (int here = FIRST_RULE; here < FIRST_CONDITION; here++) {
         const struct rule *rule = &rules[here - FIRST_RULE];
         int yes = FIRST_CONDITION + (kinds & 1U << rule->kind ? rule->condition : NEVER);
@@ -167,14 +169,25 @@ int linux_install_filter(unsigned kinds) {
         code[here] = (struct sock_filter)BRANCH(here, BPF_JEQ, rule->number, yes, no);
     }
     for (int place = 0; place <= NEVER; place++) code[FIRST_CONDITION + place] = conditions[place];
-    struct sock_fprog program = {sizeof code / sizeof *code, code};
+    return INSTRUCTION_COUNT * sizeof *code;
+#else
+    return 0;
+#endif
+}
+
+int linux_install_filter(unsigned kinds) {
+    struct sock_filter code[INSTRUCTION_COUNT];
+    // The kernel refuses the empty filter of an unknown architecture with EINVAL.
+    struct sock_fprog program = {linux_write_filter(kinds, code) / sizeof *code, code};
     unsigned long flags = SECCOMP_FILTER_FLAG_NEW_LISTENER | SECCOMP_FILTER_FLAG_SPEC_ALLOW;
     for (const unsigned long *optional = signal_flags;; optional++) {
         int listener = (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags | *optional, &program);
         if (listener >= 0 || errno != EINVAL || *optional == 0) return listener;
     }
-#else
-    errno = ENOSYS;
-    return -1;
-#endif
+}
+
+int linux_install_own_filter(unsigned kinds) {
+    int listener = linux_install_filter(kinds);
+    if (listener >= 0 || errno != EACCES) return listener;
+    return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 ? linux_install_filter(kinds) : -1;
 }

@@ -127,3 +127,15 @@ pid_t linux_fork(int death_signal, int adopts_orphans) {
     if (getppid() != parent) raise(death_signal);
     return 0;
 }
+
+void linux_close_others(int kept) {
+    for (int number = 3; number < kept; number++) close(number);
+    closefrom(kept < 3 ? 3 : kept + 1);
+}
+
+void linux_copy_limits(pid_t source) {
+    struct rlimit limit;
+    for (int resource = 0; resource < RLIM_NLIMITS; resource++) {
+        if (prlimit(source, resource, NULL, &limit) == 0) setrlimit(resource, &limit);
+    }
+}

@@ -39,12 +39,13 @@ enum Exec {
         let own = CurrentProcess.environment()
         for variable in terminalVariables { node.variables[variable] = own[variable] }
         node.variables["PWD"] = node.directory
-        let request = SpawnRequest(
+        var request = SpawnRequest(
             command: operands[1],
             arguments: Array(operands.dropFirst(2)),
             environment: node.variables,
             workingDirectory: node.directory
         )
+        request.runsPlainScripts = true
         let syncs = syncObserver(invocation, in: node.directory)
         let view = NodeView(of: name, in: try client.status(), try reporting(copy(at: client.layout)), syncs: syncs)
         let error: SpawnError

@@ -31,6 +31,12 @@ int linux_continue_in_background(int exit_code);
 /// fork(2), with a child that gets a signal when its parent exits, and that may be a subreaper (prctl(2)).
 pid_t linux_fork(int death_signal, int adopts_orphans);
 
+/// Closes all descriptors above the standard streams, except one.
+void linux_close_others(int kept);
+
+/// Gives the calling process the resource limits of another one, as far as it may have them.
+void linux_copy_limits(pid_t source);
+
 /// SIOCOUTQ: the bytes of a stream socket that its peer has not acknowledged, or -1 and errno.
 int linux_unacknowledged_bytes(int socket);
 
@@ -173,6 +179,14 @@ struct linux_call {
 
 /// Suspends the calling thread's calls of these kinds from now on: the descriptor at which they arrive, or -1 and errno.
 int linux_install_filter(unsigned kinds);
+
+/// The same, but gives up the rights of setuid programs if the kernel demands that, as it does of all users but root.
+int linux_install_own_filter(unsigned kinds);
+
+enum { LINUX_FILTER_BYTES = 1024 };
+
+/// Writes the instructions of that filter into a buffer of LINUX_FILTER_BYTES, and returns their size in bytes.
+size_t linux_write_filter(unsigned kinds, void *buffer);
 
 enum linux_call_kind linux_kind_of_call(const struct linux_call *call);
 

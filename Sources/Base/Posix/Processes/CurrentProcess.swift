@@ -22,6 +22,25 @@ package enum CurrentProcess {
         return result
     }
 
+    /// Removes a variable from the environment, and returns its value.
+    package static func takeVariable(_ name: String) -> String? {
+        defer { unsetenv(name) }
+        return getenv(name).map { String(cString: $0) }
+    }
+
+    /// Returns a C string for the caller to free. A text that stands for one of this process's arguments or variables
+    /// gets their bytes, because Swift has replaced those that are not UTF-8.
+    static func duplicateOriginal(_ text: String) -> UnsafeMutablePointer<CChar>? {
+        guard text.unicodeScalars.contains("\u{FFFD}") else { return strdup(text) }
+        for var entry in [CommandLine.unsafeArgv, linux_environment()].compactMap(\.self) {
+            while let bytes = entry.pointee {
+                if String(cString: bytes) == text { return strdup(bytes) }
+                entry += 1
+            }
+        }
+        return strdup(text)
+    }
+
     /// Lets processes that wait for this processor run first.
     package static func yieldProcessor() { sched_yield() }
 
@@ -127,5 +146,15 @@ extension CurrentProcess {
     /// process must have only one thread.
     package static func continueInBackground(exitingWith code: Int32) throws(SystemCallError) {
         _ = try systemCall("fork", "this process") { linux_continue_in_background(code) }
+    }
+
+    /// Runs a function in a fork that outlives this process, and that has no terminal, no standard streams and only one
+    /// of its descriptors. The process must have only one thread.
+    package static func detach(keeping descriptor: Int32, _ body: () -> Void) throws(SystemCallError) {
+        let child = try systemCall("fork", "this process") { linux_fork(0, 0) }
+        if child != 0 { return _ = waitpid(child, nil, 0) }
+        linux_close_others(descriptor)
+        if chdir("/") == 0, linux_continue_in_background(0) == 0 { body() }
+        _exit(0)
     }
 }

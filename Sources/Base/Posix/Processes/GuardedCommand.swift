@@ -10,6 +10,7 @@ import Glibc
 ///     this process   waits, and forwards signals
 ///       guard        adopts the command's orphans, and ends them when the command or this process has exited
 ///         command    has the process group, the descriptors and the ignored signals that it would get from a shell
+///         starter    only if the command's calls are intercepted; see ``OutsideStarter``
 ///
 /// This process must have only one thread.
 package struct GuardedCommand {
@@ -17,21 +18,47 @@ package struct GuardedCommand {
         /// As a shell reports it: 128 plus the number of a signal that has ended the command.
         package var code: Int32
         /// Whether the user has pressed Ctrl-C.
-        package var wasInterrupted = false
+        package var wasInterrupted: Bool
+
+        package init(code: Int32, wasInterrupted: Bool = false) {
+            self.code = code
+            self.wasInterrupted = wasInterrupted
+        }
     }
 
-    private static let forwarded = [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2]
+    /// How this process answers the command's calls.
+    package struct Interception {
+        /// Installs the filter. Runs in the command's process, before its program.
+        let begin: () throws(SystemCallError) -> Void
+        /// Answers calls until a descriptor is readable.
+        let serve: (_ until: Int32) throws(SystemCallError) -> Void
+        let starter: OutsideStarter
+
+        package init(
+            begin: @escaping () throws(SystemCallError) -> Void,
+            serve: @escaping (_ until: Int32) throws(SystemCallError) -> Void,
+            starter: OutsideStarter
+        ) {
+            self.begin = begin
+            self.serve = serve
+            self.starter = starter
+        }
+    }
+
+    static let forwarded = [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2]
     /// How long the remaining processes have between SIGTERM and SIGKILL.
     private static let stopTimeout: Duration = .seconds(2)
     /// How long the guard then waits for processes that it cannot kill, such as those of `sudo`.
     private static let killTimeout: Duration = .seconds(3)
 
     private let request: SpawnRequest
+    private let interception: Interception?
     private let report: (SpawnError) -> Void
 
     /// - Parameter report: tells the user why the command has not started. It may run in a child.
-    package init(_ request: SpawnRequest, report: @escaping (SpawnError) -> Void) {
+    package init(_ request: SpawnRequest, interception: Interception? = nil, report: @escaping (SpawnError) -> Void) {
         self.request = request
+        self.interception = interception
         self.report = report
     }
 
@@ -43,6 +70,7 @@ package struct GuardedCommand {
         _ = signal(SIGCHLD, SIG_DFL)
         Self.block(Self.forwarded + [SIGCHLD])
         let owner = getpid()
+        let signals = try FileDescriptor.receiving((Self.forwarded + [SIGCHLD]).map(Signal.init))
         let guardID = try systemCall("fork", request.command) { linux_fork(SIGCHLD, 1) }
         if guardID == 0 {
             let code = guardCommand(for: owner)
@@ -51,7 +79,9 @@ package struct GuardedCommand {
             _exit(code)
         }
         var wasInterrupted = false
+        interception?.starter.close()
         while true {
+            try interception?.serve(signals.rawValue)
             let info = Self.nextSignal()
             // The terminal sends the signals of its keys to the command too.
             if Int(info.si_code) == Int(SI_KERNEL), info.si_signo != SIGHUP {
@@ -68,19 +98,33 @@ package struct GuardedCommand {
     private func guardCommand(for owner: Int32) -> Int32 {
         // The new name only spares the guard from `killall supervisor`.
         try? CurrentProcess.rename("command-guard")
+        var starter: Int32?
+        do {
+            starter = try interception?.starter.fork()
+        } catch {
+            return fail(.system(error))
+        }
+        defer { if let starter { kill(starter, SIGKILL) } }
         let command = linux_fork(SIGKILL, 0)
         if command < 0 { return fail(.system(SystemCallError("fork", request.command))) }
         if command == 0 {
             Self.block([])
+            do {
+                try interception?.begin()
+            } catch {
+                _exit(fail(.system(error)))
+            }
             _exit(fail(request.replaceCurrentProcess()))
         }
-        // In a group of its own, the guard survives a SIGKILL for the whole job.
-        setpgid(0, 0)
+        // In a session of its own, the guard survives a SIGKILL for the whole job. In a mere group, it would count as the
+        // job's shell, and Ctrl-Z would stop a job that nobody can resume (POSIX, "Orphaned Process Group").
+        setsid()
         while getppid() == owner {
             let number = Self.nextSignal().si_signo
             if number != SIGCHLD { kill(command, number) }
             while let child = Self.reap(-1) {
                 if child.pid == command { return child.code }
+                if child.pid == starter { starter = nil }
             }
         }
         return 1
@@ -141,7 +185,7 @@ package struct GuardedCommand {
         return info
     }
 
-    private static func block(_ signals: [Int32]) {
+    static func block(_ signals: [Int32]) {
         var mask = set(of: signals)
         pthread_sigmask(SIG_SETMASK, &mask, nil)
     }

@@ -17,6 +17,20 @@ package struct InterceptedCalls: ~Copyable {
         linux_hasten_answers(self.descriptor.rawValue)
     }
 
+    /// Suspends these kinds of call in this process and its descendants, from now on. The caller has to pass the
+    /// descriptor to another process before it makes such a call.
+    package init(ofThisProcess kinds: [InterceptedCall.Kind]) throws(SystemCallError) {
+        let number = try systemCall("seccomp", "this process") { linux_install_own_filter(kinds.mask) }
+        self.init(FileDescriptor(owning: number))
+    }
+
+    /// Returns the instructions with which another program can suspend its own calls (`struct sock_filter`).
+    package static func filter(for kinds: [InterceptedCall.Kind]) -> [UInt8] {
+        [UInt8](unsafeUninitializedCapacity: Int(LINUX_FILTER_BYTES)) { buffer, count in
+            count = linux_write_filter(kinds.mask, buffer.baseAddress)
+        }
+    }
+
     /// Takes the next call; nil if its thread was killed meanwhile. Waits if there is none.
     package func next() throws(SystemCallError) -> InterceptedCall? {
         var call = linux_call()
@@ -100,6 +114,11 @@ package struct InterceptedCalls: ~Copyable {
         }
         return FileDescriptor(owning: try systemCall("pidfd_open", "process \(process)") { pidfd_open(process, 0) })
     }
+}
+
+extension [InterceptedCall.Kind] {
+    /// The kinds as the filter takes them, a bit for each.
+    var mask: UInt32 { reduce(0) { $0 | 1 << $1.rawValue } }
 }
 
 /// A thread that has made an intercepted call.

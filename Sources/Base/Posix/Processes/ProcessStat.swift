@@ -39,7 +39,12 @@ package struct ProcessStat: Equatable, Sendable {
     package static func all() throws(SystemCallError) -> [ProcessStat] {
         var found: [ProcessStat] = []
         for pid in try Directory.list("/proc").compactMap({ Int32($0) }).sorted() {
-            if let stat = try read(pid: pid) { found.append(stat) }
+            do {
+                if let stat = try read(pid: pid) { found.append(stat) }
+            } catch let error where error.isPermissionDenied {
+                // With hidepid=1, /proc lists the processes of other users, but does not describe them (proc(5)).
+                continue
+            }
         }
         return found
     }

@@ -48,7 +48,7 @@ package final class SignalWatch {
         pthread_sigmask(SIG_BLOCK, &mask, nil)
     }
 
-    private static func isIgnored(_ signal: Signal) -> Bool {
+    static func isIgnored(_ signal: Signal) -> Bool {
         var action = sigaction()
         guard sigaction(signal.rawValue, nil, &action) == 0 else { return false }
         // Swift cannot compare functions, so compare the addresses.

@@ -35,6 +35,9 @@ package struct SpawnRequest: Sendable {
     /// Whether the kernel kills the child, but not its descendants, when the thread that starts it exits.
     package var endsWithParent = false
 
+    /// Whether an executable file without a `#!` line is run by /bin/sh, as by a shell or execvp(3).
+    package var runsPlainScripts = false
+
     /// Where standard output and standard error go.
     package enum Output: Hashable, Sendable {
         case discard
@@ -90,7 +93,7 @@ extension SpawnRequest {
         intercepting kinds: [InterceptedCall.Kind],
         _ take: (Int32, consuming InterceptedCalls) -> Void
     ) throws(SpawnError) -> ProcessHandle {
-        let started = try start(intercepting: kinds.reduce(0) { $0 | 1 << $1.rawValue })
+        let started = try start(intercepting: kinds.mask)
         if let calls = started.calls { take(started.process.pid, calls) }
         return started.process
     }
@@ -130,12 +133,13 @@ extension SpawnRequest {
             let folder = try absoluteWorkingDirectory()
             let executable = try ExecutableSearch(workingDirectory: folder, environment: environment).find(command)
             guard chdir(folder) == 0 else { return .system(SystemCallError("chdir", folder)) }
-            let code = withCStrings([command] + arguments) { arguments in
-                withCStrings(variables) { variables in
+            let code = withCStrings([command] + arguments, CurrentProcess.duplicateOriginal) { arguments in
+                withCStrings(variables, CurrentProcess.duplicateOriginal) { variables in
                     execve(executable, arguments, variables)
                     return errno
                 }
             }
+            if code == ENOEXEC, let shell = shell(for: executable) { return shell.replaceCurrentProcess() }
             return SpawnError(SystemCallError("execve", executable, code: code), starting: executable)
         } catch {
             return error
@@ -145,6 +149,16 @@ extension SpawnRequest {
     /// Throws if the command is missing or may not be executed.
     package func checkExecutable() throws(SpawnError) {
         _ = try ExecutableSearch(workingDirectory: absoluteWorkingDirectory(), environment: environment).find(command)
+    }
+
+    /// Returns the request that runs a file which the kernel has refused; nil without ``runsPlainScripts``.
+    private func shell(for script: String) -> SpawnRequest? {
+        guard runsPlainScripts else { return nil }
+        var shell = self
+        shell.command = "/bin/sh"
+        shell.arguments = [script] + arguments
+        shell.runsPlainScripts = false
+        return shell
     }
 
     private var variables: [String] { environment.map { "\($0.key)=\($0.value)" }.sorted() }
@@ -162,6 +176,9 @@ extension SpawnRequest {
         do {
             return try start(executable, in: folder, intercepting: intercepting)
         } catch {
+            if error.code == ENOEXEC, let shell = shell(for: executable) {
+                return try shell.start(intercepting: intercepting)
+            }
             throw SpawnError(error, starting: executable)
         }
     }
@@ -267,9 +284,10 @@ extension SpawnRequest.Standing {
 /// Lends texts as the NULL-terminated array of C strings that exec takes.
 func withCStrings<Result>(
     _ texts: [String],
+    _ duplicate: (String) -> UnsafeMutablePointer<CChar>? = { strdup($0) },
     _ body: (UnsafePointer<UnsafeMutablePointer<CChar>?>) -> Result
 ) -> Result {
-    var pointers = texts.map { strdup($0) } + [nil]
+    var pointers = texts.map(duplicate) + [nil]
     defer { pointers.forEach { free($0) } }
     return pointers.withUnsafeMutableBufferPointer { buffer in
         guard let start = buffer.baseAddress else { preconditionFailure("the array has its final NULL at least") }

@@ -23,6 +23,9 @@ package struct Loopback: Equatable {
         let closedPort: UInt16
         /// The cluster's directory, by which its processes are recognised.
         let directory: String
+        /// The directory of the user's own cluster, if the programs are tests. These may reach all other clusters, since
+        /// they may have started them.
+        var spared: String?
     }
 
     /// What is added to a port that the user may not bind. The results lie above the ports that Linux hands out.

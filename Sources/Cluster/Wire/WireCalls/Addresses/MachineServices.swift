@@ -15,6 +15,8 @@ struct MachineServices {
 
     private static let maxKnown = 1_024
     private static let maxAncestors = 16
+    /// Where Linux begins to choose the ports of clients. A datagram to such a port is an answer, not the use of a service.
+    private static let firstEphemeralPort: UInt16 = 32_768
 
     /// By the inode of the socket. Finding its process means reading the descriptors of all processes.
     private var known: [UInt64: Access] = [:]
@@ -24,7 +26,14 @@ struct MachineServices {
         _ transport: IPProtocol,
         from copy: Loopback.Copy
     ) -> Access {
-        guard let inode = try? TCPSocket.inode(serving: address, transport) else { return Access(isAllowed: false) }
+        if let spared = copy.spared {
+            // A test keeps the machine's ports, except those of the copy. Their node may be down just now.
+            if copy.ports.actual(of: address.port ?? 0) != nil { return Access(isAllowed: false) }
+            if !Layout(directory: spared).hasRecord { return Access(isAllowed: true) }
+        }
+        guard let inode = try? TCPSocket.inode(serving: address, transport) else {
+            return Access(isAllowed: copy.spared != nil)
+        }
         if let access = known[inode] { return access }
         // The youngest holder counts: whoever answers a program's call has a duplicate of its socket for a moment.
         let processes = ((try? ProcessStat.all()) ?? []).sorted(on: { ($0.startTicks, $0.pid) }, by: >)
@@ -60,7 +69,12 @@ struct MachineServices {
         if cluster == copy.directory { return Access(isAllowed: true, isInCopy: true) }
         if address.port == NameService.port { return Access(isAllowed: true) }
         let port = "\(transport.rawValue.uppercased()) port \(address.port ?? 0)"
+        if let spared = copy.spared {
+            let remark = "a connection to \(port) was refused, because that port belongs to your own cluster"
+            return cluster == spared ? Access(isAllowed: false, remark: remark) : Access(isAllowed: true)
+        }
         guard let cluster else {
+            if transport == .udp, address.port ?? 0 >= firstEphemeralPort { return Access(isAllowed: true) }
             let name = holder.map { ReadableText.harmless($0.command) } ?? "a process of another user"
             let remark =
                 "the nodes use \(port) of this machine (\(name)), which is not copied: what they do there is real"

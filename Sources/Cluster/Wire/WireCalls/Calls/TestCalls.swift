@@ -1,0 +1,146 @@
+import Basics
+import ClusterConfig
+import ControlAPI
+import JSON
+import Posix
+
+/// Shows a test the loopback of its copy, so that an address which a node gives to a client leads to the copy.
+///
+/// Unlike a hook, a test keeps the ports that it binds, and may reach every program but the user's own cluster. It also
+/// outlives its copy: pytest has one filter for all its clusters. So both arrive as packets, at a name:
+///
+/// | packet | means |
+/// |---|---|
+/// | with a descriptor | answer the calls that arrive there |
+/// | a ``TestedCopy`` | translate for this copy until the connection is closed |
+package final class TestCalls {
+    package static let kinds: [InterceptedCall.Kind] = [.socket, .duplicate, .renumber, .connect, .send, .peerAddress]
+
+    private final class Client {
+        let service: LocalService
+        var copy: TestedCopy?
+        var sockets: SocketCalls?
+        var rawValue: Int32 { service.socket.rawValue }
+
+        init(_ service: consuming LocalService) {
+            self.service = service
+        }
+    }
+
+    private let listener: LocalService
+    private var calls: InterceptedCalls?
+    /// The one whose copy the test has dialled last comes first.
+    private var clients: [Client] = []
+
+    /// - Parameter name: that of the ``OutsideStarter`` for the same test.
+    package init(at name: String) throws(SystemCallError) {
+        listener = try LocalService(listeningAt: Self.service(at: name))
+    }
+
+    package var rawValue: Int32 { listener.socket.rawValue }
+
+    // MARK: In other processes
+
+    /// Has the calls of this process and its descendants answered at a name.
+    package static func interceptThisProcess(at name: String) throws(SystemCallError) {
+        let service = try LocalService(connectingTo: service(at: name))
+        let calls = try InterceptedCalls(ofThisProcess: kinds)
+        try service.send([0], with: [calls.descriptor.rawValue])
+    }
+
+    /// Has the calls that are answered at a name translated for a copy.
+    ///
+    /// - Returns: the connection. It gets a packet once the copy counts, and then one for each remark.
+    package static func offer(_ copy: TestedCopy, at name: String) throws(SystemCallError) -> LocalService {
+        let service = try LocalService(connectingTo: service(at: name))
+        try service.send(copy.json.bytes())
+        return service
+    }
+
+    /// The abstract name of the socket.
+    package static func service(at name: String) -> String { name + "-calls" }
+
+    // MARK: Answering
+
+    /// Answers calls until a descriptor is readable; without one, until no test and no copy is left.
+    package func serve(until end: Int32? = nil) throws(SystemCallError) {
+        var hasBegun = false
+        while end != nil || !hasBegun || calls != nil || !clients.isEmpty {
+            let intercepted = calls?.descriptor.rawValue
+            let watched = [end, rawValue, intercepted].compactMap(\.self) + clients.map(\.rawValue)
+            let ready = try Readable.which(of: watched, until: .distantFuture)
+            // Packets come first, so that a call does not meet a copy that has gone.
+            for client in clients where ready.contains(client.rawValue) { try read(from: client) }
+            if let intercepted, ready.contains(intercepted) { try answerNextCall() }
+            if ready.contains(rawValue), let service = try listener.accept() {
+                clients.insert(Client(service), at: 0)
+                hasBegun = true
+            }
+            if let end, ready.contains(end) { return }
+        }
+    }
+
+    private func read(from client: Client) throws(SystemCallError) {
+        guard let (packet, descriptor) = try client.service.receive() else {
+            return clients.removeAll { $0 === client }
+        }
+        if let descriptor {
+            calls = InterceptedCalls(FileDescriptor(owning: descriptor))
+            return
+        }
+        // A copy that is not understood ends its connection, which tells its command.
+        client.copy = try? TestedCopy(parsing: packet)
+        if client.copy == nil || (try? client.service.send([0])) == nil { clients.removeAll { $0 === client } }
+    }
+
+    private func answerNextCall() throws(SystemCallError) {
+        if calls?.descriptor.isHungUp == true { return calls = nil }
+        guard let call = try calls?.next() else { return }
+        guard let client = client(for: call), let copy = client.copy, let sockets = try sockets(of: client) else {
+            calls?.proceed(call.id)
+            return
+        }
+        do {
+            try sockets.answer(call)
+        } catch {
+            // The call's address is unknown, so it fails only where it could lead to the user's cluster.
+            guard [.connect, .send].contains(call.kind), copy.sharesPortsWithRunningCluster else {
+                return sockets.calls.proceed(call.id)
+            }
+            if error.isPermissionDenied {
+                let text =
+                    "\(call.executable ?? "a program") may not open connections beside your running cluster, "
+                    + "because the supervisor cannot read where they lead; to allow them, add --direct"
+                sockets.book.remark(text, on: [], limitsFaults: false)
+            }
+            sockets.calls.end(call.id, .failure(code: error.code))
+        }
+    }
+
+    /// Returns the client whose copy a call is about. The copies of one cluster name the same ports, so a redirect counts
+    /// for the copy that the test has last dialled at an actual address.
+    private func client(for call: InterceptedCall) -> Client? {
+        let offered = clients.filter { $0.copy != nil }
+        guard offered.count > 1, call.kind == .connect, let address = try? call.address()?.asPeer else {
+            return offered.first
+        }
+        guard let dialled = offered.first(where: { $0.copy?.has(actual: address) == true }) else {
+            return offered.first { $0.copy?.translates(address) == true } ?? offered.first
+        }
+        clients = [dialled] + clients.filter { $0 !== dialled }
+        return dialled
+    }
+
+    private func sockets(of client: Client) throws(SystemCallError) -> SocketCalls? {
+        guard client.sockets == nil, let copy = client.copy, let descriptor = try calls?.descriptor.duplicate() else {
+            return client.sockets
+        }
+        let book = AddressBook(copy.loopback)
+        book.changed = { [unowned client] change in
+            // The command of a copy may have exited. The book limits the remarks, so they fit into the socket.
+            if case .remark(let remark) = change { try? client.service.send(Array(remark.text.utf8)) }
+        }
+        client.sockets = SocketCalls(InterceptedCalls(descriptor), on: nil, book)
+        return client.sockets
+    }
+}

@@ -1,29 +1,30 @@
-"""A temporary cluster for tests. `supervisor run` owns it, and each method runs a verb. plugin.py has pytest's fixture."""
+"""A temporary cluster for tests. `supervisor run` owns it, and each method runs a verb.
+
+    plugin.py       pytest's fixture, and its reports
+    _run.py         the process of `supervisor run --fixture`
+    _calls.py       leads this process from the addresses that nodes announce to their copy
+    _waiting.py     `eventually`
+
+A test may replace `subprocess.run`, `time.sleep` and their like, so these modules import what they need by its name.
+"""
 
 from __future__ import annotations
 
-import json
 import os
-import shutil
-import subprocess
 import sys
-import sysconfig
-import tempfile
-import time
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
+from json import loads
 from pathlib import Path
-from typing import Any, ClassVar, TypeVar
+from subprocess import DEVNULL, PIPE, Popen
+from typing import Any, ClassVar
+
+from . import _calls, _waiting
+from ._run import Run, SupervisorError
 
 __all__ = ["Cluster", "Node", "SupervisorError"]
 
-_Result = TypeVar("_Result")
-# This command of `run` ends with its input, which the kernel closes even if Python is killed.
-_HOLD = ["/bin/sh", "-c", 'printf "%s\\n" "$SUPERVISOR_CLUSTER" "$SUPERVISOR_SOCKET"; read -r _; exit 0']
-
-
-class SupervisorError(Exception):
-    """A verb has failed. The message is what it printed."""
+_NODES_VARIABLE = "SUPERVISOR_NODES"
 
 
 @dataclass(frozen=True)
@@ -50,78 +51,105 @@ class Node:
 
 
 class Cluster:
-    """A formed copy of the cluster in `directory`, until `close` or the end of a `with`. `options` go to `supervisor run`."""
+    """A formed copy of the cluster in `directory`, until `close` or the end of a `with`. `options` go to `supervisor run`.
+
+    Meanwhile this process has the variables of `run`, so verbs that it starts act on the newest copy.
+    """
 
     #: The clusters of this process that have not been closed.
     running: ClassVar[list[Cluster]] = []
+    #: Gets each warning, crash and place of logs. pytest's plugin replaces it.
+    tell: ClassVar[Callable[[str], object]] = lambda text: print(text, file=sys.stderr)
+    #: The variables of `run` that this process had before its first cluster.
+    _own_variables: ClassVar[dict[str, str]] = {}
 
-    def __init__(self, nodes: int | None = None, directory: str | Path = ".", options: Iterable[str] = ()) -> None:
+    eventually = staticmethod(_waiting.eventually)
+    eventually_async = staticmethod(_waiting.eventually_async)
+
+    def __init__(
+        self, nodes: int | None = None, directory: str | Path = ".", options: Iterable[str] = (), fail_on_crash: bool = False
+    ) -> None:
         self.project = Path(directory).resolve(strict=True)
-        self._executable = _find_executable()
-        self._errors = tempfile.TemporaryFile()
-        # In a session of its own, the cluster survives Ctrl-C until the fixtures that use it have been torn down.
-        self._process = subprocess.Popen(
-            [self._executable, "run", *options, *([] if nodes is None else [str(nodes)]), "--", *_HOLD],
-            cwd=self.project,
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=self._errors,
-            start_new_session=True,
-        )
-        self.running.append(self)
+        words = [*options, *(["--fail-on-crash"] if fail_on_crash else []), *([] if nodes is None else [str(nodes)])]
+        self._run = Run(words, self.project, _calls.variables())
         try:
-            assert self._process.stdout
-            with self._process.stdout as output:
-                copy, socket = (os.fsdecode(output.readline()).rstrip("\n") for _ in range(2))
+            formed = self._run.answer()
+            if formed["intercepts"]:
+                _calls.lead_to_copy(self._run)
         except BaseException:
-            self._process.terminate()
-            self._finish()
+            self._run.abandon()
             raise
-        if not socket:
-            raise SupervisorError(self._finish())
-        self.directory = Path(copy)
-        self.socket = Path(socket)
+        self._variables: dict[str, str] = formed["variables"]
+        self.directory = Path(self._variables["SUPERVISOR_CLUSTER"])
+        self.socket = Path(self._variables["SUPERVISOR_SOCKET"])
+        if not self.running:
+            Cluster._own_variables = _variables_of_run()
+        self.running.append(self)
+        self._export_variables()
+        self._tell(self._run.take_notes())
 
     def __enter__(self) -> Cluster:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
+        self._close(has_failed=_waiting.is_failure(error))
 
     def close(self) -> None:
         """Stops the nodes and deletes the copy."""
+        self._close(has_failed=False)
+
+    def _close(self, has_failed: bool) -> None:
         if self not in self.running:
             return
-        errors = self._finish()
-        if self._process.returncode != 0:
-            raise SupervisorError(errors or f"supervisor run exited with {self._process.returncode}")
-        sys.stderr.write(errors)
-
-    def _release(self) -> None:
         self.running.remove(self)
-        assert self._process.stdin
-        self._process.stdin.close()
+        self._export_variables()
+        try:
+            review = self._review("finish", has_failed)
+        finally:
+            self._tell(self._run.end())
+        if review["fails"] and not has_failed:
+            raise SupervisorError(review["text"])
+        self._tell(review["text"])
 
-    def _finish(self) -> str:
-        """Waits until `run` has cleaned up, and returns its standard error."""
-        self._release()
-        self._process.wait()
-        with self._errors as errors:
-            errors.seek(0)
-            return errors.read().decode(errors="replace")
+    def _review(self, kind: str, has_failed: bool, test: str | None = None) -> dict[str, Any]:
+        """Looks for crashes, and keeps the logs and the page after a crash or a failure."""
+        current = os.environ.get("PYTEST_CURRENT_TEST", "").rpartition(" ")[0].rpartition("::")[2]
+        return self._run.ask(kind, failed=has_failed, name=test or current)
+
+    @staticmethod
+    def _tell(text: str) -> None:
+        if text:
+            Cluster.tell(text)
+
+    @classmethod
+    def _export_variables(cls) -> None:
+        wanted = cls.running[-1]._variables if cls.running else cls._own_variables
+        os.environ.update({**wanted, **_calls.variables()})
+        for name in _variables_of_run().keys() - wanted.keys():
+            del os.environ[name]
 
     def command(self, *words: object) -> str:
         """Runs any verb and returns its output, as in `command("link", 1, 2, "--delay", "50ms")`."""
-        command = [self._executable, "-C", str(self.directory), *map(str, words)]
-        result = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, encoding="utf-8", errors="replace")
-        if result.returncode != 0:
-            raise SupervisorError(f"`{' '.join(command[3:])}` exited with {result.returncode}\n{result.stderr.rstrip()}")
-        sys.stderr.write(result.stderr)
-        return result.stdout
+        command = [self._run.executable, "-C", str(self.directory), *map(str, words)]
+        environment = {**os.environ, **_calls.variables()}
+        with Popen(command, env=environment, stdin=DEVNULL, stdout=PIPE, stderr=PIPE, encoding="utf-8", errors="replace") as verb:
+            try:
+                output, errors = verb.communicate()
+            finally:
+                verb.kill()
+        if verb.returncode != 0:
+            raise SupervisorError(f"`{' '.join(command[3:])}` exited with {verb.returncode}\n{errors.rstrip()}")
+        for line in errors.splitlines():
+            # pytest hides the output of a test that passes.
+            if line.startswith("warning: "):
+                self._tell(line)
+            else:
+                print(line, file=sys.stderr)
+        return output
 
     def status(self) -> dict[str, Any]:
         """Returns the document of `supervisor status --json`."""
-        return dict(json.loads(self.command("status", "--json")))
+        return dict(loads(self.command("status", "--json")))
 
     @property
     def nodes(self) -> list[Node]:
@@ -163,40 +191,16 @@ class Cluster:
         """Waits until all nodes that should run are ready and linked."""
         self.command("wait")
 
-    @staticmethod
-    def eventually(condition: Callable[[], _Result], timeout: float = 10) -> _Result:
-        """Returns the first true result of `condition`. Retries after an exception too, for `timeout` seconds."""
-        __tracebackhide__ = True
-        deadline = time.monotonic() + timeout
-        # The error of pytest.fail and pytest.raises is no Exception.
-        failed: type[BaseException] = sys.modules["pytest"].fail.Exception if "pytest" in sys.modules else Exception
-        while True:
-            cause = None
-            try:
-                if result := condition():
-                    return result
-                last = f"returned {result!r}"
-            except (Exception, failed) as error:
-                cause = error
-                last = f"raised {error!r}"
-            if time.monotonic() >= deadline:
-                raise AssertionError(f"the condition did not hold within {timeout:g} s; its last call {last}") from cause
-            time.sleep(0.05)
 
-
-def _find_executable() -> str:
-    """Prefers the wheel's executable, which is not in PATH unless its environment has been activated."""
-    folders = [sysconfig.get_path("scripts"), *os.get_exec_path(), sysconfig.get_path("scripts", "posix_user")]
-    if found := shutil.which("supervisor", path=os.pathsep.join(folders)):
-        return os.path.abspath(found)
-    raise SupervisorError("cannot find the executable `supervisor`; add its folder to PATH")
+def _variables_of_run() -> dict[str, str]:
+    names = ("SUPERVISOR_CLUSTER", "SUPERVISOR_SOCKET")
+    return {name: value for name, value in os.environ.items() if name in names or name.startswith(_NODES_VARIABLE)}
 
 
 def _release_in_child() -> None:
     """Closes the inputs of `run` in a forked process, which would otherwise keep the clusters alive."""
-    for cluster in list(Cluster.running):
-        cluster._release()
-        cluster._errors.close()
+    while Cluster.running:
+        Cluster.running.pop()._run.release()
 
 
 os.register_at_fork(after_in_child=_release_in_child)

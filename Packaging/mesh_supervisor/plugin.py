@@ -1,20 +1,26 @@
-"""The fixture `cluster`, and the logs and the page in the report of a failed test. pytest finds this by its entry point."""
+"""The fixture `cluster`, and what pytest reports of a test's clusters. pytest finds this by its entry point."""
 
 from __future__ import annotations
 
-import re
-import tempfile
 from collections.abc import Generator, Iterator
-from pathlib import Path
 from typing import Any
 
 import pytest
 
 from . import Cluster, SupervisorError
 
+#: An attribute of a report, which xdist carries from its workers. Python's warnings would not do: they can be hidden, or
+#: turned into errors.
+_NOTES = "supervisor_notes"
+#: What clusters have told since the last report.
+_told: list[str] = []
+
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "cluster(nodes, directory, options): changes the fixture `cluster`")
+    config.addinivalue_line("markers", "cluster(nodes, directory, options, fail_on_crash): changes the fixture `cluster`")
+    config.pluginmanager.register(_Summary())
+    before, Cluster.tell = Cluster.tell, _told.append
+    config.add_cleanup(lambda: setattr(Cluster, "tell", before))
 
 
 @pytest.fixture
@@ -25,43 +31,56 @@ def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     nearest = next((folder for folder in request.path.parents if (folder / "cluster.yaml").exists()), root)
     arguments = {**marker.kwargs, "directory": root / marker.kwargs.get("directory", nearest)}
     try:
-        started = Cluster(*marker.args, **arguments)
+        with Cluster(*marker.args, **arguments) as started:
+            yield started
     except SupervisorError as error:
         raise pytest.fail.Exception(str(error), pytrace=False) from None
-    with started:
-        yield started
 
 
 # `tryfirst` makes this the outermost wrapper, which sees a report after `xfail` has changed it.
 @pytest.hookimpl(hookwrapper=True, tryfirst=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
     report = (yield).get_result()
-    if not report.failed:
+    reviews = [_review(running, report.failed, item.name) for running in Cluster.running if report.failed or report.when == "call"]
+    notes = [*_told, *(review["text"] for review in reviews if review["text"])]
+    _told.clear()
+    if not notes:
         return
-    for running in Cluster.running:
-        section = ("supervisor", _keep_evidence(running, item.name))
+    text = "\n".join(notes)
+    if report.passed and any(review["fails"] for review in reviews):
+        report.outcome, report.longrepr = "failed", text
+    elif not report.failed:
+        setattr(report, _NOTES, notes)
+    elif hasattr(report.longrepr, "addsection"):
         # A section of the traceback also reaches the JUnit file.
-        if hasattr(report.longrepr, "addsection"):
-            report.longrepr.addsection(*section)
-        else:
-            report.sections.append(section)
+        report.longrepr.addsection("supervisor", text)
+    else:
+        report.sections.append(("supervisor", text))
 
 
-def _keep_evidence(running: Cluster, test: str) -> str:
-    """Saves the logs and the page while the cluster still runs, and returns the text for the report."""
-    last_lines = ""
-    parent = running.project / "failed-runs"
+def _review(running: Cluster, has_failed: bool, test: str) -> dict[str, Any]:
     try:
-        last_lines = running.command("logs", "--lines", 10)
-        parent.mkdir(exist_ok=True)
-        folder = Path(tempfile.mkdtemp(prefix=re.sub(r"\W+", "-", test, flags=re.ASCII)[:100] + "-", dir=parent))
-        for node in sorted(running.directory.glob("node-*/node.log")):
-            log = running.command("logs", node.parent.name, "--lines", "all")
-            (folder / f"{node.parent.name}.log").write_text(log, encoding="utf-8")
-    except (OSError, SupervisorError) as error:
-        return f"{last_lines}Cannot keep the logs and the page in {parent}: {error}"
-    try:
-        running.command("record", folder / "run.html", "--quiet", "--timeout", "10s")
-    except (OSError, SupervisorError) as error:
-        return f"{last_lines}The logs are in {folder}, but the page cannot be saved: {error}"
-    return f"{last_lines}The logs and the page run.html are in {folder}"
+        return running._review("review", has_failed, test)
+    # The test's mocks are still in place, and an exception in a hook would end the whole session.
+    except Exception as error:
+        return {"text": f"Cannot look for crashes, nor keep the logs: {error}", "fails": False}
+
+
+class _Summary:
+    """Shows the notes on tests that have not failed, each once, at the end of the session."""
+
+    def __init__(self) -> None:
+        self._tests: dict[str, list[str]] = {}
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        for note in getattr(report, _NOTES, []):
+            self._tests.setdefault(note, []).append(report.nodeid)
+
+    def pytest_terminal_summary(self, terminalreporter: Any) -> None:
+        for note in _told:
+            self._tests.setdefault(note, ["outside the tests"])
+        if self._tests:
+            terminalreporter.section("supervisor", yellow=True)
+        for note, (first, *others) in self._tests.items():
+            terminalreporter.line(first + (f" and {len(others)} more" if others else ""), yellow=True)
+            terminalreporter.line("".join(f"  {line}\n" for line in note.splitlines()))

@@ -4,15 +4,18 @@ import CommandKit
 import ControlAPI
 import Copies
 import Posix
+import WireCalls
 
 // `run` gives a command a cluster of its own.
 //
 //     TemporaryMesh    makes the copy, whose daemon cleans up if `run` is killed
 //     GuardedCommand   runs the command, and ends what it leaves behind
-//     FailedRun        shows and keeps the logs and the page
+//     TestNetwork      leads the command from the addresses that nodes announce to the copy
+//     RunReview        finds crashes with a CrashSearch, keeps the evidence in a FailedRun, and delivers CoverageFiles
+//     Run+Fixture      takes requests from pytest, in place of a command
 //
-// The command's calls are not intercepted. So the status of this copy has the addresses at which the kernel has the
-// nodes' sockets, and the command's variables are made from that status.
+// The status of this copy has the addresses at which the kernel has the nodes' sockets, so they also serve programs whose
+// calls are not intercepted. The command's variables are made from that status.
 
 extension Verb {
     static let runCommand = Verb(
@@ -20,16 +23,21 @@ extension Verb {
         summary: "run a command, such as your tests, with a temporary cluster",
         operands: "[N] -- COMMAND…",
         operandCount: 0...Int.max,
-        options: [FailedRun.output, Run.freePorts, TemporaryMesh.copy],
+        options: [
+            RunReview.failOnCrash, FailedRun.output, TemporaryMesh.freePorts, TemporaryMesh.copy, TestNetwork.direct,
+            Run.fixture,
+        ],
         details: """
             Starts a copy of the cluster with N new nodes, waits until it has formed, runs the command, cleans up, and exits
-            with the command's code. If the command fails, the logs and a recorded page are kept. --timeout limits the start.
+            with the command's code. If the command fails or a node crashes, the logs and a recorded page are kept.
+            --timeout limits the start.
 
             The command finds the nodes in SUPERVISOR_NODES (host:port,…), a named port in a variable such as
-            SUPERVISOR_NODES_CLIENT, and the control socket in SUPERVISOR_SOCKET. Verbs that it runs without -C act on the copy.
+            SUPERVISOR_NODES_CLIENT, and the control socket in SUPERVISOR_SOCKET. Verbs that it runs without -C act on the
+            copy, and an address that a node gives it leads there too.
             """,
         examples: [
-            ("run -- go test ./...", "the tests get a cluster of their own"),
+            ("run -- go test -count=1 ./...", "Go's cache would miss a changed node"),
             ("run 5 -- npm test", "with five nodes"),
             ("run -- bash", "a shell, whose cluster ends with it"),
         ],
@@ -38,24 +46,21 @@ extension Verb {
 }
 
 struct Run {
-    static let freePorts = CommandOption("free-ports", "give the nodes other ports, instead of translating theirs")
     private static let nodesVariable = "SUPERVISOR_NODES"
 
-    private let invocation: Invocation
-    private let mesh: TemporaryMesh
-    private let failedRun: FailedRun
-    private let interruption: SignalWatch
+    let invocation: Invocation
+    let mesh: TemporaryMesh
+    let network: TestNetwork
+    let review: RunReview
+    let interruption: SignalWatch
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let (count, request) = try operands(of: invocation)
-        do {
-            try request.checkExecutable()
-        } catch {
-            report(error, invocation.console)
-            CurrentProcess.exit(error.exitCode)
-        }
+        if let request { check(request, invocation.console) }
         let run = try Run(nodes: count, invocation)
-        let result = Result { () throws(Failure) in try run.perform(request) }
+        let result = Result { () throws(Failure) in
+            if let request { try run.perform(request) } else { try run.serveFixture() }
+        }
         do {
             try run.cleanUp()
         } catch {
@@ -69,88 +74,127 @@ struct Run {
         CurrentProcess.exit(outcome.code)
     }
 
-    private static func operands(of invocation: Invocation) throws(Failure) -> (count: Int?, SpawnRequest) {
+    /// Returns no request for pytest's fixture.
+    private static func operands(of invocation: Invocation) throws(Failure) -> (count: Int?, SpawnRequest?) {
         let arguments = invocation.arguments
         let hasCount = arguments.operands.first.flatMap { Int($0) } != nil
         let count = hasCount ? try arguments.count(in: 1...AddNodes.maxCount, of: invocation.verb) : nil
         var words = arguments.operands.dropFirst(hasCount ? 1 : 0)
         guard let command = words.popFirst() else {
+            if arguments.has(fixture) { return (count, nil) }
             throw .usage("missing argument: COMMAND; for a cluster that stays, did you mean up?", of: invocation.verb)
         }
+        if arguments.has(fixture) { throw .usage("unexpected argument \"\(command)\"", of: invocation.verb) }
         // An outer `run` may have set the variables of named ports that this cluster lacks.
         let environment = CurrentProcess.environment().filter { !$0.key.hasPrefix(nodesVariable) }
-        return (count, SpawnRequest(command: command, arguments: Array(words), environment: environment))
+        var request = SpawnRequest(command: command, arguments: Array(words), environment: environment)
+        request.runsPlainScripts = true
+        return (count, request)
     }
 
-    private static func report(_ error: SpawnError, _ console: Console) {
-        console.report(Failure(.failed, "cannot run the command: \(error)"))
+    /// Exits as a shell does if the command cannot run, before a cluster is started for it.
+    private static func check(_ request: SpawnRequest, _ console: Console) {
+        do {
+            try request.checkExecutable()
+        } catch {
+            report(error, console, advice: error.exitCode == 127 ? advice(onMissing: request) : nil)
+            CurrentProcess.exit(error.exitCode)
+        }
+    }
+
+    private static func advice(onMissing request: SpawnRequest) -> String? {
+        let rest = request.arguments.map { " " + ReadableText.forShell($0) }.joined()
+        guard request.command.contains(where: \.isWhitespace) else {
+            return request.command.contains("=")
+                ? "To set a variable, write: supervisor run -- env \(request.command)\(rest)" : nil
+        }
+        let needsShell = request.command.contains { "|&;<>$*()`=".contains($0) }
+        return "The command and its arguments are separate words: supervisor run -- "
+            + (needsShell ? "sh -c \(ReadableText.forShell(request.command + rest))" : request.command + rest)
+    }
+
+    private static func report(_ error: SpawnError, _ console: Console, advice: String? = nil) {
+        console.report(Failure(.failed, "cannot run the command: \(error)", advice: advice))
     }
 
     private init(nodes count: Int?, _ invocation: Invocation) throws(Failure) {
         self.invocation = invocation
         let layout = try invocation.announcedLayout()
         try Up.refuseNodeFolder(layout)
-        var plan = try layout.loadPlan()
+        let original = try layout.loadPlan()
+        var plan = original
         plan.nodes = count ?? plan.nodes
         invocation.noteUnused(by: plan, in: layout)
-        failedRun = try FailedRun(beside: layout, invocation)
+        let failedRun = try FailedRun(beside: layout, invocation)
         interruption = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
         mesh = try TemporaryMesh(
             forCommand: plan,
             in: layout,
             copyingWhole: try TemporaryMesh.wholePaths(invocation),
-            onFreePorts: invocation.arguments.has(Self.freePorts)
+            onFreePorts: invocation.arguments.has(TemporaryMesh.freePorts)
         )
-        for warning in mesh.warnings { invocation.console.note(warning) }
-        if mesh.translatesPorts, layout.runningDaemon != nil {
-            invocation.console.note(
-                "your own cluster is running; a client that follows a node's redirect would reach it, unless you add --free-ports"
-            )
-        }
+        network = TestNetwork(of: mesh, beside: layout, original, invocation.arguments)
+        let coverage = CoverageFiles(of: mesh, for: layout, template: layout.path(of: plan.template))
+        review = RunReview(of: mesh, coverage, failedRun, invocation)
     }
 
     private func perform(_ request: SpawnRequest) throws(Failure) -> GuardedCommand.Outcome {
         var request = request
-        request.environment.merge(variables(try form())) { _, new in new }
+        let status = try form()
+        request.environment.merge(variables(status)) { _, new in new }
         guard try reporting(interruption.take()).isEmpty else { throw .interrupted }
-        let command = GuardedCommand(request) { Self.report($0, invocation.console) }
-        let outcome = try reporting(
+        let interception = try reporting(network.intercept(&request, status))
+        let command = GuardedCommand(request, interception: interception) { Self.report($0, invocation.console) }
+        var outcome = try reporting(
             command.run {
                 // A running daemon deletes the copy itself. Nobody is left to read of an error.
                 if mesh.layout.runningDaemon == nil { try? cleanUp() }
             }
         )
         CurrentProcess.ignoreBrokenPipes()
-        if outcome.code != 0, !outcome.wasInterrupted {
-            failedRun.showLogs(of: mesh)
-            let message = "\(request.command) exited with \(outcome.code)"
-            invocation.console.report(Failure(.failed, message, advice: failedRun.keep(mesh)))
+        for remark in network.takeRemarks() { invocation.console.note(remark) }
+        let hasFailed = outcome.code != 0 && !outcome.wasInterrupted
+        let findings = review.finish(hasFailed: hasFailed)
+        for note in findings.logs + findings.notes { invocation.console.note(note) }
+        let problems = findings.crashes + (hasFailed ? ["\(request.command) exited with \(outcome.code)"] : [])
+        if !problems.isEmpty {
+            invocation.console.report(Failure(.failed, problems.joined(separator: "\n"), advice: findings.evidence))
         }
+        if findings.fails, outcome.code == 0 { outcome.code = ExitCode.failed.rawValue }
         return outcome
     }
 
-    private func form() throws(Failure) -> ClusterStatus {
+    /// Starts the nodes, and waits until they have formed.
+    func form() throws(Failure) -> ClusterStatus {
+        if let obstacle = mesh.obstacle, let refusal = network.refusal(because: obstacle) { throw refusal }
+        for warning in mesh.warnings { invocation.console.note(warning) }
         _ = try mesh.daemon(invocation.console).start()
         let client = try ControlClient(mesh.layout, DaemonWaiter(invocation, mesh.layout, interruption))
         let formation = try Formation(client, invocation.console)
         _ = try client.addNodes(AddNodes(.configured))
         do {
             let progress = FormationProgress(wanted: mesh.plan.nodes)
-            return try formation.wait(from: progress, until: invocation.deadlineForNodes()).status
+            let status = try formation.wait(from: progress, until: invocation.deadlineForNodes()).status
+            review.begin()
+            return status
         } catch {
             if error.exitCode == .interrupted { throw error }
+            let isLate = error.exitCode == .timedOut
+            let isStarting = isLate && (try? client.status())?.nodes.contains { $0.state == .starting } == true
+            let findings = review.look(hasFailed: true)
             // The report of failed nodes has their last lines already.
-            if error.exitCode == .timedOut { failedRun.showLogs(of: mesh) }
+            for note in (isLate ? findings.logs : []) + findings.notes { invocation.console.note(note) }
             // The usual advice names verbs for a cluster that is about to be deleted.
+            let advice = [isStarting ? mesh.noteOnPorts : nil, findings.evidence].compactMap(\.self)
             throw Failure(
                 error.exitCode == .someOnly ? .failed : error.exitCode,
                 "the command has not run: \(error.message)",
-                advice: failedRun.keep(mesh)
+                advice: advice.joined(separator: "\n")
             )
         }
     }
 
-    private func variables(_ status: ClusterStatus) -> [String: String] {
+    func variables(_ status: ClusterStatus) -> [String: String] {
         func addresses(_ port: (NodeStatus) -> Int?) -> String {
             status.nodes.compactMap { node in port(node).map { "\(node.host):\($0)" } }.joined(separator: ",")
         }

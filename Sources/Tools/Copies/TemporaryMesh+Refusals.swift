@@ -37,6 +37,16 @@ extension TemporaryMesh {
             + "if the program needs more, add: --copy \(ReadableText.forShell(first))"
     }
 
+    /// What may explain that a node gets ready in the user's cluster, but not in the copy; nil if no port is translated.
+    package var noteOnPorts: String? {
+        guard translatesPorts, plan.runsOwnPrograms else { return nil }
+        let remedy =
+            purpose == .check || plan.hosts == .separate
+            ? "" : "; if it takes all ports from cluster.yaml, add --\(Self.freePorts.name)"
+        return "A copy translates the nodes' ports, so ss, lsof and /proc/net list other numbers. "
+            + "A program that waits to find its port there, as Galera does, never gets ready\(remedy)"
+    }
+
     /// Looks for a refused write in the nodes' logs, and in what a hook, a client or the checking command has said.
     package func refusedWrite(besidesLogs said: String) -> RefusedWrite? {
         guard let barrier = enclosure.barrier else { return nil }
@@ -74,6 +84,11 @@ extension TemporaryMesh {
             guard let first = contents.linkedData.first ?? contents.linked.first else { return naming }
             return "The copy has only links to \(ReadableText.few(contents.linked)). "
                 + "If it is one of these, add: --copy \(ReadableText.forShell(first))\n\(naming)"
+        }
+        let name = File.split(path).name
+        if let variable = name.hasSuffix(".gcda") ? "GCOV_PREFIX" : name.hasPrefix(".coverage") ? "COVERAGE_FILE" : nil
+        {
+            return "To get this coverage data, name a place outside your directory: \(variable)=/tmp/coverage"
         }
         guard contents.originals.contains(where: path.isWithin) else {
             return "To protect your files here, Landlock refuses new files directly in \(File.split(path).folder)\n"

@@ -12,7 +12,7 @@ import WireCalls
 /// A mesh in a temporary directory, to try a program without touching the user's cluster.
 /// ``Enclosure`` has the map of the parts that keep it apart.
 package struct TemporaryMesh {
-    private enum Purpose: String { case check, hunt, maelstrom, run }
+    enum Purpose: String { case check, hunt, maelstrom, run }
 
     /// The first node's port and known peers in the user's own cluster.
     package struct Original: Equatable, Sendable {
@@ -36,6 +36,11 @@ package struct TemporaryMesh {
         "copy these files or folders whole, such as data,target"
     )
 
+    package static let freePorts = CommandOption(
+        "free-ports",
+        "give the nodes other ports, instead of translating theirs"
+    )
+
     package let layout: Layout
     package let plan: ClusterPlan
     package let enclosure: Enclosure
@@ -51,7 +56,7 @@ package struct TemporaryMesh {
     /// Contains the cluster's directory and the template.
     private let root: TemporaryRoot
     private let ports: PortClaim
-    private let purpose: Purpose
+    let purpose: Purpose
 
     /// Creates the directory for three nodes with the program of the user's plan; nothing runs in it yet.
     ///
@@ -79,12 +84,14 @@ package struct TemporaryMesh {
     ///
     /// - Parameters:
     ///   - count: how many copies the hunt makes.
+    ///   - onFreePorts: whether the user says that the program takes all ports from cluster.yaml.
     ///   - first: another copy of the same hunt, whose files this one gets even if the user's have changed since.
     package init(
         forHunting plan: ClusterPlan,
         in layout: Layout,
         copyingWhole wholes: [String] = [],
         asOneOf count: Int = 1,
+        onFreePorts: Bool = false,
         like first: TemporaryMesh? = nil
     ) throws(Failure) {
         var own = plan
@@ -93,7 +100,8 @@ package struct TemporaryMesh {
         own.allowsPowerCuts = false
         let room = try Self.room(forCopies: count)
         let contents = first?.contents ?? CopyContents(of: layout, plan, copyingWhole: wholes, into: room)
-        try self.init(own, .hunt, from: plan, in: layout, contents, snapshot: first?.enclosure.snapshot)
+        let snapshot = first?.enclosure.snapshot
+        try self.init(own, .hunt, from: plan, in: layout, contents, snapshot: snapshot, onFreePorts: onFreePorts)
     }
 
     /// Creates the directory for `run`: the user's cluster with all its policies, but without its pools.
@@ -222,12 +230,22 @@ package struct TemporaryMesh {
         try reporting(root.delete())
     }
 
+    /// Returns the regular files below a folder of the copy, without following links. A node may delete one at any time,
+    /// so what cannot be read is left out.
+    package func files(in folder: String) -> [(path: String, info: FileInfo)] {
+        ((try? Directory.list(folder)) ?? []).flatMap { name -> [(path: String, info: FileInfo)] in
+            let path = "\(folder)/\(name)"
+            guard let info = try? FileInfo(at: path) else { return [] }
+            return info.kind == .folder ? files(in: path) : info.kind == .regular ? [(path, info)] : []
+        }
+    }
+
     package func node(_ number: Int) -> NodeSettings { plan.node(number) }
 
     // MARK: The plan
 
     /// Returns whether the plan shows that its nodes work on any ports: it tells them those of their peers, and spells
-    /// out none. Free ports serve outside clients better than translated ones, because redirects lead to the copy.
+    /// out none. Free ports serve outside clients better than translated ones, because no redirect needs translating.
     private static func canMove(_ plan: ClusterPlan) -> Bool {
         let words = plan.lists.values.flatMap { $0.each.split { !$0.isLetter } }
         let numbers = Set(plan.yaml.split { !$0.isNumber }.compactMap { Int($0) })

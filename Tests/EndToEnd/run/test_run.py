@@ -128,10 +128,8 @@ def test_the_minority_of_etcd_catches_up(project, source):
 @pytest.mark.skipif(not shutil.which("redis-server"), reason="Redis is not installed")
 def test_the_redirects_of_redis_lead_to_the_copy(project):
     shutil.copy(REPOSITORY / "Examples/redis-cluster/cluster.yaml", project.directory)
-    script = """for node in ${SUPERVISOR_NODES//,/ }; do
-        until redis-cli -u redis://$node cluster info | grep -q state:ok; do sleep 0.1; done; done
-        redis-cli -c -u redis://$node incr counter"""
-    assert project.run(script)[0] == "1\n"
+    script = "for key in a b c; do redis-cli -c -u redis://${SUPERVISOR_NODES%%,*} incr $key; done"
+    assert project.run(script)[0] == "1\n" * 3
 
 
 def test_streams_descriptors_and_arguments_are_the_commands(project):
@@ -144,6 +142,9 @@ def test_streams_descriptors_and_arguments_are_the_commands(project):
     ("words", "code", "text"),
     [
         (["--", "no-such-command"], 127, "command not found"),
+        (["npm test"], 127, "supervisor run -- npm test"),
+        (["make && make test"], 127, "supervisor run -- sh -c 'make && make test'"),
+        (["DEBUG=1", "make"], 127, "-- env DEBUG=1 make"),
         (["--", "./cluster.yaml"], 126, "not an executable"),
         (["--", "sh", "-c", "kill -9 $$"], 137, "sh exited with 137"),
         (["--", "sh", "-c", "supervisor down; exit 8"], 8, "No logs were kept"),
@@ -156,6 +157,37 @@ def test_streams_descriptors_and_arguments_are_the_commands(project):
 )
 def test_exit_codes(project, words, code, text):
     assert text in project.finish(project.start("supervisor", "run", *words), code)[1]
+
+
+def test_a_plain_script_gets_its_arguments_and_variables_byte_for_byte(project):
+    project.write("plain", 'printf %s "$1$LATIN" | od -An -tx1')
+    (project.directory / "plain").chmod(0o755)
+    line = "LATIN=$'\\xe4' supervisor run 1 -- ./plain $'\\xff'"
+    assert project.finish(project.start("bash", "-c", line))[0].split() == ["ff", "e4"]
+    assert project.run("supervisor exec 1 $PWD/plain a", "1")[0].split() == ["61"]
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can mount /proc")
+def test_a_process_that_proc_hides_does_not_end_the_search_for_leftovers(project):
+    script = """mount -t proc -o hidepid=1 proc /proc
+        setpriv --regid 61200 --clear-groups --bounding-set=-all --inh-caps=-all \\
+            supervisor run 1 -- sh -c 'trap "" TERM; sleep 600 >&- 2>&- & echo $!'"""
+    left = project.finish(project.start("unshare", "--mount", "sh", "-ec", script))[0].strip()
+    assert not os.path.exists(f"/proc/{left}")
+
+
+def test_ctrl_z_does_not_stop_a_job_without_a_shell(project):
+    keyboard, terminal = pty.openpty()
+    command = "env --default-signal setsid --ctty supervisor run 1 -- sh -c".split() + ["echo begun; read -r _"]
+    run = project.start(*command, stdin=terminal)
+    try:
+        assert run.stdout.readline() == "begun\n"
+        os.write(keyboard, b"\x1a\n")
+        assert run.wait(60) == 0
+    finally:
+        run.kill()
+        os.close(keyboard)
+        os.close(terminal)
 
 
 def test_a_failure_shows_and_keeps_the_logs_and_the_page(project):

@@ -212,7 +212,7 @@ package struct CopyContents: Sendable {
     }
 
     /// Whether a name in the cluster's directory is that of a node's folder, the daemon's, or that of failed runs.
-    static func isClustersOwn(_ name: String) -> Bool {
+    package static func isClustersOwn(_ name: String) -> Bool {
         name == ".supervisor" || name == Layout.failedRunsName || NodeName.number(ofName: name) != nil
     }
 }

@@ -1,4 +1,5 @@
 import ControlAPI
+import Hashing
 import JSON
 import Posix
 
@@ -17,6 +18,7 @@ import Posix
 package struct Enclosure: Sendable {
     private static let fileName = "enclosure.json"
     private static let limitInBytes = 16 << 20
+    private static let coverageVariable = "COVERAGE_PROCESS_CONFIG"
 
     /// The temporary folder.
     package let root: String
@@ -97,6 +99,11 @@ package struct Enclosure: Sendable {
         request.command = redirected(request.command)
         request.arguments = request.arguments.map(redirected)
         request.environment = request.environment.mapValues(redirected)
+        // coverage.py passes its settings on as JSON in base64, with absolute paths.
+        if let settings = request.environment[Self.coverageVariable].flatMap({ Base64.decode($0) }) {
+            let text = redirected(String(decoding: settings, as: UTF8.self))
+            request.environment[Self.coverageVariable] = Base64.encode(Array(text.utf8))
+        }
         guard let barrier else { return }
         if barrier.refusesNewFiles(in: Directory.resolved(request.environment["TMPDIR"] ?? "/tmp")) {
             request.environment["TMPDIR"] = temporaryFolder

@@ -13,6 +13,9 @@ package struct RefusedWrite: Equatable, Sendable {
         .landlock: ["eacces", "os error 13", "os { code: 13", "errno 13", "readonly database"] + vaguePhrases,
     ]
 
+    /// What gcov and coverage.py say instead, whatever the barrier.
+    private static let coveragePhrases = [".gcda:cannot open", "couldn't use data file"]
+
     /// Phrases that may not be about a file: programs also use them when they refuse a client.
     private static let vaguePhrases = ["permission denied", "accessdenied"]
 
@@ -28,8 +31,8 @@ package struct RefusedWrite: Equatable, Sendable {
     ///
     /// - Parameter folder: where relative paths begin.
     package init?(in lines: [String], of writer: String, workingIn folder: String, behind barrier: WriteBarrier) {
-        let phrases = Self.phrases[barrier.kind] ?? []
-        let suspects = lines.filter { line in phrases.contains { line.lowercased().contains($0) } }
+        let phrases = Self.phrases[barrier.kind, default: []] + Self.coveragePhrases
+        let suspects = lines.filter { phrases.contains(where: $0.lowercased()[...].has) }
             .map { line in (line: line, paths: Self.paths(in: line, from: folder)) }
         let named = suspects.lazy.compactMap { line, paths in
             paths.first { Self.isRefused($0, by: barrier) }.map { (line, Optional($0)) }

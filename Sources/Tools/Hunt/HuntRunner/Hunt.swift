@@ -71,7 +71,7 @@ final class Hunt {
     static let junit = CommandOption("junit", value: "FILE", "also write the result as JUnit XML")
     fileprivate static let searchOptions = [seconds, seed, faults, nodes]
     fileprivate static let againOptions = [times, slow]
-    fileprivate static let runOptions = [from, clusters, TemporaryMesh.copy]
+    fileprivate static let runOptions = [from, clusters, TemporaryMesh.copy, TemporaryMesh.freePorts]
 
     var setup: HuntSetup
     var invocation: Invocation { setup.invocation }

@@ -60,6 +60,7 @@ final class HuntedCluster {
             in: setup.layout,
             copyingWhole: wholes,
             asOneOf: setup.clusterCount,
+            onFreePorts: setup.invocation.arguments.has(TemporaryMesh.freePorts),
             like: first?.mesh
         )
         self.init(mesh, setup.plan, setup.invocation, loop)
@@ -129,8 +130,16 @@ final class HuntedCluster {
                 return try ControlClient.read(ResetResult(parsing: bytes))
             }
             if case .success(let reset) = result { eventCursor = reset.eventCursor }
-            done(result)
+            done(result.mapError(explained))
         }
+    }
+
+    /// Adds what the copy may have to do with nodes that have never got ready in it.
+    private func explained(_ failure: Failure) -> Failure {
+        guard eventCursor == 0, failure.message.contains("not ready"), let note = mesh.noteOnPorts else {
+            return failure
+        }
+        return Failure(failure.exitCode, failure.message, advice: failure.advice.map { "\($0)\n\(note)" } ?? note)
     }
 
     /// Kills the nodes of a cluster that no life uses, so that their heartbeats do not slow the others down.

@@ -1,0 +1,126 @@
+import Basics
+import ClusterFiles
+import ControlAPI
+import Posix
+import Supervision
+
+/// Finds the crashes of a cluster's nodes: exits that nobody has asked for, and the reports of sanitizers, which may not end
+/// the program.
+///
+/// It reads the daemon's files, because a test may have killed the daemon or taken the cluster down.
+final class CrashSearch {
+    struct Crash: Hashable {
+        /// How many different crashes of a node are quoted.
+        private static let maxQuoted = 3
+
+        let node: String
+        let reason: String
+        let isReport: Bool
+
+        /// Returns a sentence for each kind of crash, in the order of their first appearance.
+        static func sentences(_ crashes: [Crash]) -> [String] {
+            var counts: [Crash: Int] = [:]
+            var kinds: [Crash] = []
+            for crash in crashes {
+                counts[crash, default: 0] += 1
+                if counts[crash] == 1, kinds.count(where: { $0.node == crash.node }) < maxQuoted { kinds.append(crash) }
+            }
+            let unquoted = crashes.count - kinds.reduce(0) { $0 + counts[$1, default: 0] }
+            return kinds.map { crash in
+                let times = counts[crash].flatMap { $0 > 1 ? " \($0) times" : nil } ?? ""
+                let deed = crash.isReport ? "a sanitizer in \(crash.node) has reported" : "\(crash.node) has crashed"
+                return "\(deed)\(times): \(crash.reason)"
+            } + (unquoted > 0 ? ["the logs have \(unquoted) more"] : [])
+        }
+    }
+
+    private static let maxQuoteLength = 300
+
+    private let layout: Layout
+    private let readsLogs: Bool
+    /// The daemon's file of events, which stays readable if it is deleted or replaced.
+    private var events: FileDescriptor?
+    private var position: Int64 = 0
+    private var lastCursor = 0
+    /// The lines of the crashes so far. A shortened file of events repeats the newest ones.
+    private var known: Set<[UInt8]> = []
+    private var logs: [String: LogFile] = [:]
+    private var doubts: [String] = []
+
+    /// - Parameter readsLogs: false if no node can have a sanitizer.
+    init(_ layout: Layout, readsLogs: Bool) {
+        self.layout = layout
+        self.readsLogs = readsLogs
+    }
+
+    func holdEvents() {
+        // There is no file while the cluster is down.
+        events = try? File.open(layout.eventsPath, .reading)
+        position = 0
+    }
+
+    /// Returns the crashes since the last call.
+    func news() -> [Crash] {
+        var crashes = readEvents()
+        if let current = try? FileInfo(at: layout.eventsPath), current.identity != heldEvents?.identity {
+            holdEvents()
+            crashes += readEvents()
+        }
+        guard readsLogs else { return crashes }
+        // ``FailedRun`` reports a folder that cannot be listed.
+        return crashes + ((try? FailedRun.nodes(of: layout)) ?? []).flatMap(reports)
+    }
+
+    /// Returns why crashes may have been missed since the last call.
+    func takeDoubts() -> [String] { exchange(&doubts, with: []) }
+
+    private var heldEvents: FileInfo? {
+        switch events {
+        case .some(let file): try? FileInfo(of: file, path: layout.eventsPath)
+        case nil: nil
+        }
+    }
+
+    private func readEvents() -> [Crash] {
+        guard let size = heldEvents?.sizeInBytes, size > position else { return [] }
+        guard let bytes = try? events?.read(position..<size) else {
+            doubts.append("cannot read \(layout.eventsPath), so a crash may have gone unnoticed")
+            return []
+        }
+        // The last piece is empty, or a line that is still being written.
+        let lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).dropLast()
+        position += Int64(lines.reduce(0) { $0 + $1.count + 1 })
+        if let first = lines.first.flatMap({ try? ClusterEvent(parsing: $0) }), first.cursor > lastCursor + 1 {
+            doubts.append("the cluster had more events than it keeps, so a crash may have gone unnoticed")
+        }
+        lastCursor = lines.last.flatMap { try? ClusterEvent(parsing: $0) }?.cursor ?? lastCursor
+        return lines.compactMap { line in
+            guard String(decoding: line, as: UTF8.self)[...].has("\"crash\":"), !known.contains(Array(line)),
+                let event = try? ClusterEvent(parsing: line), let node = event.node, let reason = event.crash
+            else { return nil }
+            known.insert(Array(line))
+            return Crash(node: node, reason: quote(reason), isReport: false)
+        }
+    }
+
+    private func reports(of node: String) -> [Crash] {
+        let log = logs[node] ?? LogFile(of: node, at: layout.logPath(of: node))
+        if logs.updateValue(log, forKey: node) == nil {
+            log.missedBytes = { [unowned self] in
+                doubts.append(
+                    "the log of \(node) was longer than is kept, so a sanitizer's report may have gone unnoticed"
+                )
+            }
+            log.begin(last: .max)
+        }
+        var reports: [String] = []
+        repeat {
+            reports += log.readNew().compactMap { SanitizerReport.summary(in: $0.text) }
+        } while log.hasMore
+        return reports.map { Crash(node: node, reason: quote($0), isReport: true) }
+    }
+
+    private func quote(_ text: String) -> String {
+        ReadableText.onOneLine(String(text.replacing(layout.directory, with: ".").prefix(Self.maxQuoteLength)))
+    }
+}

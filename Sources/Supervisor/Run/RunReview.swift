@@ -1,0 +1,99 @@
+import Basics
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import Copies
+import Posix
+
+/// Collects what a test leaves in its copy, before the copy is deleted.
+final class RunReview {
+    struct Findings {
+        /// The end of each log, if the test has failed.
+        var logs: [String] = []
+        var notes: [String] = []
+        var crashes: [String] = []
+        /// Where the logs and the page are, or why they are missing; nil if there was no reason to keep them.
+        var evidence: String?
+        /// Whether a crash fails the test.
+        var fails = false
+    }
+
+    static let failOnCrash = CommandOption(
+        "fail-on-crash",
+        "exit with 1 if a node crashes, although the command succeeds"
+    )
+    /// The daemon takes 256 connections from one process.
+    private static let maxStopsAtOnce = 200
+
+    private let mesh: TemporaryMesh
+    private let failedRun: FailedRun
+    private let invocation: Invocation
+    private let crashes: CrashSearch
+    private let coverage: CoverageFiles
+
+    init(of mesh: TemporaryMesh, _ coverage: CoverageFiles, _ failedRun: FailedRun, _ invocation: Invocation) {
+        self.mesh = mesh
+        self.failedRun = failedRun
+        self.invocation = invocation
+        crashes = CrashSearch(mesh.layout, readsLogs: mesh.plan.runsOwnPrograms)
+        self.coverage = coverage
+    }
+
+    /// Call this before the test begins, which may delete the cluster's events.
+    func begin() { crashes.holdEvents() }
+
+    /// Reviews a test whose cluster goes on.
+    ///
+    /// - Parameter name: the test's, for the folder of its evidence.
+    func look(hasFailed: Bool, name: String? = nil) -> Findings { review(hasFailed, name, isLast: false) }
+
+    /// Reviews the last test, and stops the nodes for that. Leaks and coverage are written only at an exit.
+    func finish(hasFailed: Bool, name: String? = nil) -> Findings { review(hasFailed, name, isLast: true) }
+
+    private func review(_ hasFailed: Bool, _ name: String?, isLast: Bool) -> Findings {
+        var findings = Findings(logs: hasFailed ? failedRun.lastLines(of: mesh) : [])
+        var found = crashes.news()
+        // The page has to show the mesh as the test has left it, and the logs have to include the stop.
+        var page = hasFailed || !found.isEmpty ? failedRun.page(of: mesh) : nil
+        let stops = isLast && mesh.plan.runsOwnPrograms
+        if hasFailed || stops { findings.notes += caveats() }
+        if stops {
+            // Without a daemon, the copy's end stops the nodes, and reports what goes wrong.
+            try? stopNodes()
+            found += crashes.news()
+            findings.notes += coverage.deliver()
+        }
+        if hasFailed || stops, let refusal = mesh.refusedWrite(besidesLogs: ""), hasFailed || refusal.path != nil {
+            findings.notes.append(mesh.note(on: refusal))
+        }
+        findings.notes += crashes.takeDoubts()
+        findings.crashes = CrashSearch.Crash.sentences(found)
+        findings.fails = !found.isEmpty && invocation.arguments.has(Self.failOnCrash)
+        if page == nil, !found.isEmpty { page = failedRun.page(of: mesh) }
+        findings.evidence = page.map { failedRun.keep(mesh, $0, named: name, &findings.notes) }
+        return findings
+    }
+
+    /// Returns what limits the worth of the test, such as a database that the nodes share with the user's cluster.
+    private func caveats() -> [String] {
+        let waiter = DaemonWaiter(mesh.layout, invocation.console, until: MonotonicClock.now() + FailedRun.timeout)
+        // The test may have taken the cluster down.
+        guard let status = try? ControlClient(mesh.layout, waiter).status() else { return [] }
+        return status.caveats + [status.lateness?.complaint].compactMap(\.self)
+    }
+
+    private func stopNodes() throws(Failure) {
+        let waiter = DaemonWaiter(mesh.layout, invocation.console, until: nil)
+        var names = try reporting(FailedRun.nodes(of: mesh.layout))[...]
+        while !names.isEmpty {
+            let clients = try names.prefix(Self.maxStopsAtOnce).map { name throws(Failure) in
+                let client = try ControlClient(mesh.layout, waiter)
+                try client.send(APICall(.stop, on: name))
+                return client
+            }
+            // The daemon refuses to stop a node that has been removed, and has left its folder.
+            for client in clients { _ = try? client.answer(lacking: "some nodes have not exited") }
+            names = names.dropFirst(clients.count)
+        }
+    }
+}

@@ -1,0 +1,147 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import Copies
+import Posix
+import WireCalls
+
+/// Keeps a test from the user's own cluster: has ``TestCalls`` translate its addresses, or else refuses to start it.
+final class TestNetwork {
+    static let direct = CommandOption("direct", "translate no address for the command, even beside your own cluster")
+    /// Larger files are data, and no place for a hard-coded port.
+    private static let maxSearchedBytes = 256 << 10
+
+    private let mesh: TemporaryMesh
+    private let original: Layout
+    private let plan: ClusterPlan
+    private let arguments: ParsedArguments
+    /// The copy counts as long as this connection is open.
+    private var offer: LocalService?
+
+    /// - Parameter plan: that of the user's own cluster.
+    init(of mesh: TemporaryMesh, beside original: Layout, _ plan: ClusterPlan, _ arguments: ParsedArguments) {
+        self.mesh = mesh
+        self.original = original
+        self.plan = plan
+        self.arguments = arguments
+    }
+
+    /// Returns nil if the test's calls need not, may not or cannot be intercepted. Built-in nodes on free ports announce
+    /// only actual addresses.
+    func testedCopy(_ status: ClusterStatus) -> TestedCopy? {
+        guard !arguments.has(Self.direct), mesh.obstacle == nil, plan.runsOwnPrograms || mesh.translatesPorts else {
+            return nil
+        }
+        var loopback = mesh.loopback
+        // The daemon has chosen the addresses of separate hosts.
+        if plan.hosts == .separate, let host = status.nodes.first?.host,
+            case .ipv4(let address, _) = SocketAddress(literal: host, port: 0)
+        {
+            loopback = Loopback(hosts: HostBlock(base: address))
+        }
+        return TestedCopy(loopback, of: original.directory, translatesPorts: mesh.translatesPorts)
+    }
+
+    /// Prepares this process to answer the calls of a command; nil if they are not to be intercepted.
+    func intercept(_ request: inout SpawnRequest, _ status: ClusterStatus) throws(SystemCallError)
+        -> GuardedCommand.Interception?
+    {
+        guard let copy = testedCopy(status) else { return nil }
+        let name = Self.newName()
+        let calls = try TestCalls(at: name)
+        offer = try TestCalls.offer(copy, at: name)
+        request.environment[OutsideStarter.variable] = name
+        if plan.hosts == .separate { request.environment.merge(NameService.environment) { own, _ in own } }
+        return GuardedCommand.Interception(
+            begin: { () throws(SystemCallError) in try TestCalls.interceptThisProcess(at: name) },
+            serve: calls.serve,
+            starter: try OutsideStarter(at: name)
+        )
+    }
+
+    /// Has the calls of a program that outlives this one translated for the copy, and returns the name of the process that
+    /// answers them.
+    ///
+    /// - Parameter known: that name; nil to start such a process.
+    func offer(_ copy: TestedCopy, at known: String?) throws(SystemCallError) -> String {
+        let name = if let known { known } else { try Self.startAnswering() }
+        let connection = try TestCalls.offer(copy, at: name)
+        guard try connection.receive() != nil else { throw .damaged("the answer of \(name)") }
+        offer = consume connection
+        return name
+    }
+
+    private static func startAnswering() throws(SystemCallError) -> String {
+        let name = newName()
+        let calls = try TestCalls(at: name)
+        try CurrentProcess.detach(keeping: calls.rawValue) {
+            // This process has no output. After an error its socket closes, and the test's calls fail.
+            try? CurrentProcess.rename("test-calls")
+            guard (try? OutsideStarter(at: name).fork()) != nil else { return }
+            try? calls.serve()
+        }
+        return name
+    }
+
+    private static func newName() -> String { "supervisor-test-" + String(UInt64.random(in: .min ... .max), radix: 36) }
+
+    /// Returns what the user has to know about the test's calls since the last time.
+    func takeRemarks() -> [String] {
+        var remarks: [String] = []
+        while let number = offer?.socket.rawValue, (try? Readable.wait(for: [number], until: .origin)) == true,
+            let packet = try? offer?.receive()?.packet
+        {
+            if packet != [0] { remarks.append(String(decoding: packet, as: UTF8.self)) }
+        }
+        return remarks
+    }
+
+    // MARK: Without interception
+
+    /// Returns nil if a test whose addresses are not translated may run all the same.
+    func refusal(because obstacle: String) -> Failure? {
+        guard !arguments.has(Self.direct), plan.hosts == .shared, isOwnClusterRunning, let danger else { return nil }
+        return Failure(
+            .failed,
+            "a test could change your running cluster in \(original.directory), because \(danger)\n"
+                + "Addresses cannot be translated here: \(obstacle)",
+            advice: "Stop your cluster first: supervisor down --keep\n"
+                + "If your program takes all ports from cluster.yaml, add --free-ports; to take the risk, add --direct"
+        )
+    }
+
+    private var ports: Set<Int> { Set((1...plan.nodes).flatMap { plan.node($0).listeningPorts }) }
+
+    /// Nodes outlive a daemon that was killed.
+    private var isOwnClusterRunning: Bool {
+        original.runningDaemon != nil
+            || original.hasRecord && !ports.allSatisfy { PortBlock.isFree(UInt16(clamping: $0)) }
+    }
+
+    /// How a test may learn of a port of the user's cluster; nil if nothing points to that.
+    private var danger: String? {
+        if mesh.translatesPorts { return "the copy's nodes announce the same ports" }
+        guard plan.runsOwnPrograms, !arguments.has(TemporaryMesh.freePorts) else { return nil }
+        // A program may add its number to the base port.
+        let wanted = ports.union([plan.basePort]).subtracting([mesh.plan.basePort])
+        for folder in [mesh.layout.directory, mesh.plan.template] {
+            for (path, _) in mesh.files(in: folder) where !path.hasSuffix(".md") {
+                // The daemon and the nodes may have started, and their files are full of numbers.
+                let name = String(path.dropFirst(folder.count + 1))
+                guard !CopyContents.isClustersOwn(String(name.prefix { $0 != "/" })),
+                    let text = try? File.read(path, limitInBytes: Self.maxSearchedBytes), !text.contains(0),
+                    let port = Self.numbers(in: text).first(where: wanted.contains)
+                else { continue }
+                return "\(name) contains its port \(port)"
+            }
+        }
+        return nil
+    }
+
+    private static func numbers(in text: [UInt8]) -> [Int] {
+        let digits = UInt8(ascii: "0")...UInt8(ascii: "9")
+        return text.split { !digits.contains($0) }.compactMap { Int(String(decoding: $0, as: UTF8.self)) }
+    }
+}

@@ -1,0 +1,127 @@
+"""What a test leaves in its copy reaches the user: crashes, the reports of sanitizers, and coverage."""
+
+import json
+import subprocess
+import sys
+
+import pytest
+
+#: Does what a client tells it, and exits in order at SIGTERM.
+NODE = """
+import os, signal, socket, sys
+signal.signal(signal.SIGTERM, lambda *_: sys.exit(exec(os.environ.get("AT_STOP", ""))))
+listener = socket.create_server(("127.0.0.1", int(os.environ["PORT"])))
+while True:
+    with listener.accept()[0] as link:
+        exec(link.recv(999))
+"""
+CRASH = """echo 1/0 > /dev/tcp/${SUPERVISOR_NODES/://}
+    until supervisor status --json | jq -e '.nodes[0].restarts > 0' >/dev/null; do :; done"""
+
+
+def use(project, *command):
+    project.write("node.py", NODE)
+    words = json.dumps(command or [sys.executable, "../node.py"])
+    project.write("cluster.yaml", f"nodes: 1\ntemplate: none\nmesh: {{links: none}}\nworker: {{command: {words}}}\n")
+
+
+@pytest.mark.parametrize(("options", "end", "code"), [([], "", 0), ([], "exit 9", 9), (["--fail-on-crash", "-q"], "", 1)])
+def test_a_crash_is_named_and_its_log_kept(project, options, end, code):
+    use(project)
+    errors = project.run(f"{CRASH}; {end}", *options, code=code)[1]
+    assert "node-1 has crashed: ZeroDivisionError" in errors
+    assert "Traceback" in (project.directory / "failed-runs/1/node-1.log").read_text()
+
+
+def test_a_crash_outlasts_a_down_of_the_command(project):
+    use(project)
+    assert "node-1 has crashed" in project.run(f"{CRASH}; supervisor down")[1]
+
+
+def test_what_the_command_has_asked_for_is_no_crash(project):
+    use(project)
+    assert project.run("exec 2>&1; supervisor kill 1; supervisor wait; supervisor restart 1", "--fail-on-crash")[1] == ""
+    assert not (project.directory / "failed-runs").exists()
+
+
+def test_a_crash_in_the_last_stop_counts(project):
+    use(project)
+    project.environment["AT_STOP"] = "os.abort()"
+    assert "SIGABRT while stopping" in project.run("true", "--fail-on-crash", code=1)[1]
+
+
+@pytest.mark.parametrize(("sanitizer", "quote"), [("undefined", "signed integer overflow"), ("address", "leaked in 1 allocation")])
+def test_the_report_of_a_sanitizer_counts(project, sanitizer, quote):
+    project.write(
+        "node.c",
+        """#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+static void leak(void) { memset(malloc(99), 1, 99); }
+int main(int count, char **words) {
+    sigset_t stop;
+    sigemptyset(&stop), sigaddset(&stop, SIGTERM), sigprocmask(SIG_BLOCK, &stop, 0);
+    leak();
+    count += 2147483647;
+    fclose(fopen("ready", "w"));
+    return sigwait(&stop, &count);
+}""",
+    )
+    subprocess.run(["gcc", f"-fsanitize={sanitizer}", "-o", "node", "node.c"], cwd=project.directory, check=True)
+    use(project, "../node")
+    project.write("cluster.yaml", "health: {ready: [test, -e, ready]}\n")
+    errors = project.run("true")[1]
+    assert "a sanitizer in node-1 has reported" in errors and quote in errors
+    assert quote in (project.directory / "failed-runs/1/node-1.log").read_text()
+
+
+@pytest.mark.parametrize("is_outside", [False, True], ids=["in the node's command", "around run"])
+def test_pythons_coverage_arrives(project, is_outside):
+    if is_outside:
+        use(project)
+        project.write(".coveragerc", "[run]\npatch = subprocess\ninclude = */node.py\n")
+        project.write("outer.py", "import subprocess\nsubprocess.run(['supervisor', 'run', '--', 'true'], check=True)\n")
+        assert project.finish(project.start("coverage", "run", "outer.py"))[1].count("node") == 0
+    else:
+        use(project, sys.executable, "-m", "coverage", "run", "../node.py")
+        assert project.run("true")[1] == ""
+    report = project.finish(project.start("sh", "-c", "coverage combine -q && coverage report"))[0]
+    assert [line.split()[0] for line in report.splitlines() if ".py" in line] == ["node.py"]
+
+
+def test_files_named_as_those_of_go_arrive_again_and_again(project):
+    use(project)
+    (project.directory / "cover").mkdir()
+    at_stop = "[open(os.environ['GOCOVERDIR'] + name, 'w') for name in ('/covmeta.1f', f'/covcounters.1f.{os.getpid()}')]"
+    project.environment |= {"GOCOVERDIR": str(project.directory / "cover"), "AT_STOP": at_stop}
+    assert project.run("true")[1] == project.run("true")[1] == ""
+    assert len(list(project.directory.glob("cover/*"))) == 3
+
+
+def test_nodes_coverage_names_the_users_sources(project):
+    project.write("node.js", "process.on('SIGTERM', () => process.exit()); require('net').createServer().listen(process.env.PORT)")
+    use(project, "node", "../node.js")
+    project.environment["NODE_V8_COVERAGE"] = str(project.directory / "coverage/tmp")
+    assert project.run("true")[1] == ""
+    (data,) = project.directory.glob("coverage/tmp/coverage-*.json")
+    assert f"file://{project.directory}/node.js" in [script["url"] for script in json.loads(data.read_text())["result"]]
+
+
+def test_a_file_that_a_variable_names_is_not_lost_in_silence(project):
+    use(project)
+    project.environment |= {"PROFILE": str(project.directory / "cpu.out"), "AT_STOP": "open(os.environ['PROFILE'], 'w')"}
+    errors = project.run("true")[1]
+    assert f"{project.directory}/cpu.out is lost" in errors and "PROFILE=/tmp/cpu.out" in errors
+
+
+def test_a_refused_write_of_gcov_is_named_with_a_cure_that_works(project, tmp_path):
+    project.write("node.c", "#include <stdlib.h>\nint main(void) { return system(\"touch ready\"); }")
+    subprocess.run(["gcc", "--coverage", "-o", "node", "node.c"], cwd=project.directory, check=True)
+    use(project, "sh", "-c", "../node; touch ended; exec sleep 600")
+    project.write("cluster.yaml", "health: {ready: [test, -e, ended]}\n")
+    errors = project.run("true")[1]
+    assert f"tried to write {project.directory}/node.gcda" in errors and "GCOV_PREFIX=" in errors
+    project.environment["GCOV_PREFIX"] = str(tmp_path / "counts")
+    assert project.run("true")[1] == ""
+    assert list(tmp_path.glob("counts/**/node.gcda"))

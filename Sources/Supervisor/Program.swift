@@ -23,6 +23,7 @@ import Posix
 enum Program {
     /// Runs a command line, given without the program's name, and returns the exit code.
     static func run(_ words: [String]) -> Int32 {
+        OutsideStarter.standInIfIntercepted()
         let start = MonotonicClock.now()
         let environment = CurrentProcess.environment()
         var console = Console(environment: environment, arguments: ParsedArguments())

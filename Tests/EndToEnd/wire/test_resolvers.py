@@ -96,3 +96,22 @@ def test_a_resolver_that_repeats_its_question_is_named(cluster):
     assert hosts.synced_status()["caveats"] == []
     hosts.nodes[0](f"s.send({question})")
     assert "node-1 cannot look up nodes by name" in hosts.synced_status()["caveats"][0]
+
+
+@pytest.mark.parametrize(
+    ("setup", "name"),
+    [("hostname box.example.test", "node-2.example.test"), ("export LOCALDOMAIN='a.test b.test'", "node-2.b.test")],
+)
+def test_a_domain_that_resolv_conf_lacks_is_searched_too(cluster, tmp_path, setup, name):
+    """A resolver asks for this name first, and the real name server must not get that question."""
+    (tmp_path / "resolv.conf").write_text("nameserver 127.0.0.53\noptions timeout:2 attempts:1\n")
+    script = f'mount --bind {tmp_path}/resolv.conf /etc/resolv.conf && {setup} && exec "$@"'
+    one, two = Hosts(cluster, 2, f"hosts: separate\n{LINKLESS}", {"port": 7000}, ["unshare", "--mount", "--uts", "sh", "-c", script, "sh"])
+    assert one(f"socket.gethostbyname('{name}.')") == two.host
+
+
+def test_a_name_that_the_machine_has_taken_is_named(cluster, tmp_path):
+    (tmp_path / "hosts").write_text("127.0.0.1 localhost\n127.0.1.1 node-2.example.test node-2 # not node-1\n")
+    launcher = ["unshare", "--mount", "sh", "-c", f'mount --bind {tmp_path}/hosts /etc/hosts && exec "$@"', "sh"]
+    [note] = Hosts(cluster, 2, f"hosts: separate\n{LINKLESS}", {"port": 7000}, launcher).synced_status()["caveats"]
+    assert "/etc/hosts has the name node-2" in note and "{{host}}" in note

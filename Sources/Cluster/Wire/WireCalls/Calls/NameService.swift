@@ -19,17 +19,30 @@ package struct NameService {
 
     private static let maxRemembered = 16
 
-    /// The lines of resolv.conf(5), each split into its words.
-    private static let configuration: [[Substring]] = {
-        let text = String(decoding: (try? File.read("/etc/resolv.conf", limitInBytes: 64 << 10)) ?? [], as: UTF8.self)
-        return text.lowercased().split(separator: "\n").map { $0.split(whereSeparator: \.isWhitespace) }
-    }()
+    private static let configuration = words(ofLinesIn: "/etc/resolv.conf")
 
-    /// The domains that a resolver appends to a name before it tries the name alone.
+    /// The domains that a resolver may append to a name before it tries the name alone (resolv.conf(5)).
     private static let searchDomains: Set<String> = {
-        let domains = configuration.filter { $0.first == "search" || $0.first == "domain" }.flatMap { $0.dropFirst() }
+        var domains = configuration.filter { $0.first == "search" || $0.first == "domain" }.flatMap { $0.dropFirst() }
+        if domains.isEmpty, let host = words(ofLinesIn: "/proc/sys/kernel/hostname").first?.first {
+            domains = [host.drop { $0 != "." }]
+        }
+        domains += CurrentProcess.environment()["LOCALDOMAIN"]?.lowercased().split(whereSeparator: \.isWhitespace) ?? []
         return Set(domains.map { $0.split(separator: ".").joined(separator: ".") })
     }()
+
+    /// The numbers of the nodes whose names resolvers find before they ask a name server, as on a machine called node-1.
+    private static let shadowedNodes = Set(
+        words(ofLinesIn: "/etc/hosts").flatMap { $0.dropFirst() }.compactMap { NodeName.number(ofName: String($0)) }
+    )
+
+    /// Returns the lines of a file in lower case and without comments; none if it cannot be read, as resolvers assume.
+    private static func words(ofLinesIn path: String) -> [[Substring]] {
+        let text = String(decoding: (try? File.read(path, limitInBytes: 64 << 10)) ?? [], as: UTF8.self)
+        return text.lowercased().split(separator: "\n").map { line in
+            line.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace)
+        }
+    }
 
     /// The environment variables that make names work in gRPC. Its resolver, c-ares, accepts answers only from
     /// the name server's address. If the supervisor cannot send from there, gRPC has to use the C library instead.
@@ -113,6 +126,14 @@ package struct NameService {
             "if its resolver checks who answers, as musl, c-ares and an older glibc do: "
                 + "the supervisor may not answer as the name server here"
         )
+    }
+
+    /// Tells the user if the name of the asking node leads elsewhere.
+    func remarkIfShadowed() {
+        guard book.loopback.hosts != nil, let asker, Self.shadowedNodes.contains(asker) else { return }
+        let text =
+            "/etc/hosts has the name \(NodeName.name(of: asker)), so it does not lead to the node; use {{host}} instead"
+        book.remark(text, on: [asker], limitsFaults: false)
     }
 
     private func remark(_ reason: String) {

@@ -152,7 +152,10 @@ extension SocketCalls {
             binding.isExclusive = actual.isAny && !socket.reusesAddress
             if binding.isExclusive { try socket.allowSharingPort() }
         }
-        if origin == .program { remarkIfShared(binding) }
+        if origin == .program {
+            remarkIfShared(binding)
+            names.remarkIfShadowed()
+        }
         book.record(.bound(binding))
         return binding
     }

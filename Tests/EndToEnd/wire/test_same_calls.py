@@ -1,8 +1,9 @@
-"""A program's socket calls return the same without the wire, observed, delayed and in a copy."""
+"""A program's socket calls return the same without the wire, observed, delayed, in a copy and on separate hosts."""
 
 import functools
 import json
 import socket
+import subprocess
 import sys
 from itertools import zip_longest
 
@@ -23,6 +24,16 @@ write: {line: "put {value}", yes: ok, timeout: 200s}
 read: {command: [echo, v0]}
 keep: ["true"]
 settle: 100ms
+"""
+#: A network that leads nowhere. It gives the machine an address of its own, from which the kernel sends to groups.
+MACHINE = "198.51.100.1"
+NETWORK = f"""
+link add one type veth peer name two
+address add {MACHINE}/24 broadcast + dev one
+link set one up
+link set two up
+route add 255.255.255.255 dev one
+route replace 224.0.0.0/4 dev one
 """
 
 
@@ -52,6 +63,7 @@ def transcript(tmp_path_factory):
         command = [sys.executable, "-S", str(SUPPORT / "programs/sockets.py"), "{{number}}", str(file), "{{list.hosts}}"]
         config = f"{CONFIG}hosts: {hosts}\nworker: {{command: {json.dumps(command)}}}\n" + "wire: off\n" * (setting == "off")
         with only_loopback():
+            subprocess.run(["ip", "-batch", "-"], input=NETWORK.lstrip(), text=True, check=True)
             cluster = Cluster(folder / "mesh", config)
             try:
                 run_in_copy(cluster) if setting == "copy" else run_in_cluster(cluster, setting)
@@ -72,6 +84,26 @@ def transcript(tmp_path_factory):
 def test_every_call_returns_the_same(transcript, hosts, model, setting):
     expected, found = transcript(hosts, model), transcript(hosts, setting)
     assert len(found) == len(expected) > 500
+    if setting == "copy" and hosts == "shared":
+        # The broadcasts of a copy stay on the loopback, and most come from there.
+        expected, found = (replaced(one, {MACHINE: "127.0.0.1"}) for one in (expected, found))
+    assert_same(expected, found, model, setting)
+
+
+def test_separate_hosts_differ_only_in_their_addresses(transcript):
+    expected = {name: lines for name, lines in transcript("shared", "off").items() if name.startswith("anywhere_")}
+    assert len(expected) > 40
+    # Without the wire all addresses are a node's. On separate hosts the machine's are not, and so stay as differences.
+    expected = replaced(expected, {MACHINE: "a node", "127.0.0.1": "a node"})
+    found = replaced(transcript("separate", "observed"), {"host-1": "a node", "host-2": "a node"})
+    assert_same(expected, found, "off", "separate")
+
+
+def replaced(transcript, words):
+    return json.loads(functools.reduce(lambda text, pair: text.replace(*pair), words.items(), json.dumps(transcript)))
+
+
+def assert_same(expected, found, model, setting):
     differences = [
         next(f"{name}\n{model:>10}: {one}\n{setting:>10}: {other}" for one, other in zip_longest(lines, found[name]) if one != other)
         for name, lines in expected.items()

@@ -26,6 +26,8 @@ IP_PKTINFO, IP_RECVTTL, IP_BIND_ADDRESS_NO_PORT, IP_LOCAL_PORT_RANGE = 8, 12, 24
 SO_ZEROCOPY, MSG_ZEROCOPY, UDP_SEGMENT = 60, 0x4000000, 103
 TIMEOUT = 10
 FIRST_EPHEMERAL = 32768
+#: The broadcast address of the network that the test makes.
+SUBNET = "198.51.100.255"
 HOST_1, HOST_2 = HOSTS if SEPARATE else ["127.0.0.1"] * 2
 
 # One call, in the node that has the socket
@@ -171,6 +173,72 @@ SEQUENCES = []
 
 def for_each(*choices):
     return lambda sequence: SEQUENCES.extend((sequence, arguments) for arguments in itertools.product(*choices))
+
+
+# A sequence called `anywhere_…` also has to give the same results on separate hosts as without the wire. These come
+# first, so that they have the same ports in all settings.
+
+
+def sharing(option, host, port):
+    end = End(2, family(host), UDP)
+    end.setsockopt(SOCKET, option, 1)
+    end.bind((host, port))
+    return end
+
+
+def greet(clients, servers, port):
+    for index, client in enumerate(clients):
+        client.sendto(b"from client %d" % index, (HOST_2, port))
+    for server in servers:
+        server.take()
+
+
+@for_each(["0.0.0.0", "::"], [S.SO_REUSEADDR, S.SO_REUSEPORT], ["old", "new", "old, later"])
+def anywhere_a_socket_for_each_client(host, option, connected):
+    """A server connects a socket to each client, and keeps one for the next: as iperf3 does, or as with DTLS."""
+    port = next(ports)
+    listener = sharing(option, host, port)
+    clients, servers = [bound(1, UDP, "0.0.0.0") for _ in range(3)], [listener]
+    for client, client_port in clients[:2]:
+        peer = ("::ffff:" * (host == "::") + HOST_1, client_port)
+        if connected == "old":
+            listener.connect(peer)
+        servers.append(sharing(option, host, port))
+        serving, listener = (servers[-1], listener) if connected == "new" else (listener, servers[-1])
+        if connected != "old":
+            serving.connect(peer)
+        greet([client for client, _ in clients], servers, port)
+        serving.send(b"welcome")
+        client.take()
+        serving.show_addresses()
+    serving.close()
+    servers.remove(serving)
+    greet([client for client, _ in clients], servers, port)
+
+
+@for_each([0, 1, 2])
+def anywhere_a_shared_port_loses_a_socket(closed):
+    port = next(ports)
+    servers = [sharing(S.SO_REUSEADDR, "0.0.0.0", port) for _ in range(3)]
+    client, _ = bound(1, UDP, "0.0.0.0")
+    greet([client], servers, port)
+    servers.pop(closed).close()
+    greet([client], servers, port)
+
+
+@for_each(["255.255.255.255", SUBNET, "239.1.2.3"], [None, ("any", False), ("any", True)], [True, False], [1, 0])
+def anywhere_a_datagram_to_a_group(group, source, connects, may_broadcast):
+    server, port = bound(2, UDP, "0.0.0.0")
+    server.setsockopt(IP, S.IP_ADD_MEMBERSHIP, S.inet_aton("239.1.2.3") + bytes(4))
+    client = client_for(UDP, group, source)
+    client.setsockopt(SOCKET, S.SO_BROADCAST, may_broadcast)
+    if connects:
+        client.connect((group, port))
+        client.getpeername()
+        client.write(b"to all")
+    else:
+        client.sendto(b"to all", (group, port))
+    server.take()
 
 
 @for_each(WAYS, SOURCES, [True, False])

@@ -6,6 +6,11 @@ package enum IPProtocol: String, Sendable {
     case tcp, udp
 }
 
+extension SystemCallError {
+    /// How the kernel refuses a broadcast from a socket without SO_BROADCAST.
+    package static var noBroadcast: Self { Self("sendmsg", "broadcast", code: EACCES) }
+}
+
 /// Binds and inspects sockets, also those that another process has made.
 extension FileDescriptor {
     /// Multipath TCP, with which Go listens from version 1.24 on. Older headers lack the number.
@@ -103,6 +108,23 @@ extension FileDescriptor {
         // The socket was connected there a moment ago, so this fails only if the route has just gone.
         defer { _ = try? connect(to: peer) }
         try body()
+    }
+
+    /// Gives a UDP socket another address. Only one that has bound port 0 can leave its port, by disconnecting.
+    ///
+    /// - Throws: as `bind` does. The socket then has no port.
+    package func move(to address: SocketAddress) throws(SystemCallError) {
+        var nobody = sockaddr()
+        nobody.sa_family = sa_family_t(AF_UNSPEC)
+        _ = try systemCall("connect", "descriptor \(rawValue)") {
+            Glibc.connect(rawValue, &nobody, socklen_t(MemoryLayout<sockaddr>.size))
+        }
+        try bind(to: address)
+    }
+
+    /// Undoes IP_MULTICAST_IF.
+    package func forgetMulticastDevice() throws(SystemCallError) {
+        try set(SOL_IP, IP_MULTICAST_IF, 0, "IP_MULTICAST_IF")
     }
 
     /// Lets the socket send from the address of another machine.

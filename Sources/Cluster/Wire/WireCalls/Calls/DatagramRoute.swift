@@ -29,10 +29,17 @@ package struct DatagramRoute: Equatable, Sendable {
         destination = receiver.address
         hasReceiver = receiver.binding != nil
         // A socket that is connected to the sender's actual port receives from no other.
-        if let peer = receiver.binding?.peer, peer == actualSource || peer == source.with(port: actualSource.port ?? 0)
-        {
-            source = peer
-        }
+        if let peer = receiver.binding?.peer, isSender(peer) { source = peer }
+    }
+
+    private func isSender(_ peer: SocketAddress) -> Bool {
+        peer == source || peer == actualSource || peer == source.with(port: actualSource.port ?? 0)
+    }
+
+    /// Leads the datagram to another socket of the receiver's ``SharedPort``, if a kernel would choose that.
+    mutating func chooseAmongSharers(of receiver: AddressBook.Destination, _ book: AddressBook) {
+        guard let binding = receiver.binding, let port = SharedPort(of: binding, book) else { return }
+        destination = port.receiver(from: source, isSender: isSender)
     }
 
     /// Sends a datagram without the sender's socket, which may be closed by now. Keeping a duplicate of that socket

@@ -86,11 +86,16 @@ extension SocketCalls {
         {
             return first.with(port: 0)
         }
-        guard loopback.node(at: first) != nil, let other = book.socket(transport, at: first), other.actual == first
+        // By its published address, the book finds only the latest of the UDP sockets that share a port.
+        let own = transport == .udp ? node.flatMap { book.socket(of: $0, .udp, actuallyAt: first) } : nil
+        guard loopback.node(at: first) != nil, let other = own ?? book.socket(transport, at: first),
+            other.actual == first
         else { return first }
         // Two sockets that could live side by side on a host of their own must not meet at the translated address.
         let sharesDatagrams = transport == .udp && socket.sharesPort
         guard other.node == node else { return sharesDatagrams ? first.with(port: 0) : first }
+        // A connected socket hears no broadcasts, so the kernel can choose between the two; see `SharedPort`.
+        if sharesDatagrams, other.peer != nil { return first }
         let open = TCPSocket.inodes(heldBy: call.thread)
         let isRepeated = book.sockets(of: other.node).contains {
             $0.asked == asked && $0.transport == transport && open.contains($0.inode)

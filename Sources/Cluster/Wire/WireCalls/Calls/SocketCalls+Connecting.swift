@@ -94,10 +94,12 @@ extension SocketCalls {
         to dialled: SocketAddress,
         _ call: InterceptedCall
     ) throws(SystemCallError) -> InterceptedCall.Result? {
-        if dialled.isLinkLocal || dialled.isGroup { return nil }
+        if dialled.isLinkLocal { return nil }
+        if dialled.isGroup { return try connect(socket, toGroup: dialled, call) }
         let destination = book.destination(dialled, .udp, from: host)
         if destination.node != nil { remarkIfUnwatched(call.descriptor) }
         if loopback.isPlain { return nil }
+        try moveToSharedPort(socket, connectingTo: dialled)
         try bindToOwnHost(socket, at: try socket.localAddress(), towards: destination)
         // If a server's port cannot be borrowed, a NAT needs a raw socket to forward its answers. Without the right to
         // one, a sink stands in as the peer, and the answers come from there.
@@ -121,6 +123,49 @@ extension SocketCalls {
         // A machine without a network has no route to its name server, and the resolver would not even ask.
         guard case .failure = result, loopback.hosts != nil, dialled.port == NameService.port else { return result }
         return try setPeer(of: socket, to: dialled.ipFamily.loopback.with(port: NameService.port), insteadOf: dialled)
+    }
+
+    /// Sets a broadcast or multicast address as the peer. The kernel would give the socket the machine's address.
+    private func connect(
+        _ socket: borrowing FileDescriptor,
+        toGroup group: SocketAddress,
+        _ call: InterceptedCall
+    ) throws(SystemCallError) -> InterceptedCall.Result? {
+        guard let node, loopback.hosts != nil, group.ipFamily == .ipv4 else { return nil }
+        guard group.isMulticast || socket.mayBroadcast else { return .failure(code: SystemCallError.noBroadcast.code) }
+        var local = try socket.localAddress()
+        if local.isAny, local.port == 0 {
+            socket.allowMappedAddresses()
+            try socket.bind(to: loopback.address(of: node, port: 0).mapped(like: local))
+            local = try socket.localAddress()
+        }
+        guard local.isLoopback else { return nil }
+        // The kernel has no route from a loopback address to another device. The wire delivers these datagrams anyway.
+        try socket.forgetMulticastDevice()
+        let peer = group.isMulticast ? group.unmapped : .ipv4(0x7FFF_FFFF, port: group.port ?? 0)
+        return try setPeer(of: socket, to: peer, insteadOf: group)
+    }
+
+    /// Moves a socket that is about to connect to the first socket of its ``SharedPort``, unless it is there.
+    private func moveToSharedPort(_ socket: borrowing FileDescriptor, connectingTo peer: SocketAddress)
+        throws(SystemCallError)
+    {
+        let local = try socket.localAddress()
+        guard let node, socket.sharesPort, var own = book.socket(of: node, .udp, actuallyAt: local.unmapped),
+            own.inode == (try TCPSocket.inode(of: socket)), let port = SharedPort(of: own, book),
+            port.home != own.actual,
+            let first = book.socket(of: node, .udp, actuallyAt: port.home)
+        else { return }
+        do {
+            try socket.move(to: port.home.mapped(like: local))
+        } catch let error where error.isAddressInUse {
+            // The first socket does not share its port. It has another family, or the program could not have bound both.
+            return try socket.bind(to: local)
+        }
+        own.peer = peer.asPeer
+        book.record(.bound(own))
+        // The book has one socket for each actual address, and the first may still wait for broadcasts.
+        book.record(.bound(first))
     }
 
     /// Translates the peer of a UDP socket that gets a descriptor whose writes are not seen. In a copy, these would
@@ -152,6 +197,10 @@ extension SocketCalls {
         guard result == .success else { return result }
         try book.note(socket, dialled: dialled, actual: peer)
         guard let known = node.flatMap({ book.socket(of: $0, .udp, actuallyAt: before) }) else { return result }
+        // The entry of a shared port stays with the socket that still takes datagrams from anybody.
+        if known.origin == .program, known.peer == nil, known.inode != (try TCPSocket.inode(of: socket)) {
+            return result
+        }
         // Connecting gives a socket on the wildcard a definite address.
         let asked =
             loopback.hosts == nil ? try socket.localAddress().unmapped.with(port: known.asked.port ?? 0) : known.asked

@@ -57,8 +57,7 @@ extension SocketCalls {
             }
             return false
         }
-        // Without SO_BROADCAST, the kernel returns EACCES.
-        if !group.isMulticast, !socket.mayBroadcast { return false }
+        if !group.isMulticast, !socket.mayBroadcast { throw .noBroadcast }
         let local = try boundAddress(of: socket)
         let sender = try sender(socket, at: local.unmapped, of: call)
         let localhost = loopback.hosts == nil ? group.ipFamily.loopback : .loopbackIPv4(port: 0)
@@ -82,7 +81,9 @@ extension SocketCalls {
                 continue
             }
             let destination = AddressBook.Destination(node: receiver.node, address: address, binding: receiver)
-            var route = DatagramRoute(from: sender, as: nil, to: destination, loopback)
+            // Connecting has given an unbound socket the machine's address, where no node is.
+            let isUnbound = loopback.hosts != nil && sender.origin == .sending
+            var route = DatagramRoute(from: sender, as: isUnbound ? localhost : nil, to: destination, loopback)
             route.header = header
             try pass(segments, route)
         }

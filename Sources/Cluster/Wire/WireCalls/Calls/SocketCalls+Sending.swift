@@ -64,7 +64,10 @@ extension SocketCalls {
             !book.crosses(from: sender.node, to: destination)
         else { return false }
         var route = DatagramRoute(from: sender, as: datagram.chosenSource, to: destination, loopback)
-        guard route.source == route.actualSource, traffic.isClear(route) else { return false }
+        route.chooseAmongSharers(of: destination, book)
+        guard route.source == route.actualSource, route.destination == dialled, traffic.isClear(route) else {
+            return false
+        }
         route.isSent = true
         _ = traffic.carry(datagram.payload, route)
         calls.proceed(call.id)
@@ -113,6 +116,8 @@ extension SocketCalls {
         if destination.address != dialled.asPeer { datagram.send(to: destination.address.mapped(like: local)) }
         if isCarried, let sender = try sender(socket, at: local.unmapped, of: call) {
             var route = DatagramRoute(from: sender, as: datagram.chosenSource, to: destination, loopback)
+            route.chooseAmongSharers(of: destination, book)
+            if route.destination != destination.address { datagram.send(to: route.destination.mapped(like: local)) }
             if crosses {
                 let asked = datagram.chosenSource?.with(port: sender.asked.port ?? 0) ?? sender.asked
                 route.crossing = book.crossing(from: sender.node, at: asked, to: destination, dialled: dialled)

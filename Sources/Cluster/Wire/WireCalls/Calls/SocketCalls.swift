@@ -5,7 +5,8 @@ import Posix
 // program sees the same network whoever answers.
 //
 //     Addresses/   Loopback translates addresses for separate hosts and for copies, whose ports are in a PortMap; the
-//                  AddressBook knows which node is at an address; MachineServices decides what else a copy may reach
+//                  AddressBook knows which node is at an address; MachineServices decides what else a copy may reach; a
+//                  SharedPort chooses among the UDP sockets that a node has on one port
 //     NAT/         what private nodes and NATs let pass; NATTable has the map
 //     Calls/       SocketCalls carries out one call on a duplicate of the program's socket, and leaves traffic between
 //                  nodes to a NodeTraffic; NameService answers questions for the names of nodes; CommandCalls serves a

@@ -194,6 +194,45 @@ keep: [sh, -c, 'test "$(xargs <runs)" = "node-1 node-2 node-3"']
     assert not (cluster.directory / "runs").exists()
 
 
+def odd_id(new_cluster: MakeCluster, config: str) -> Cluster:
+    """Makes a cluster whose id, if a shell evaluates it, leaves a file."""
+    cluster = new_cluster("template: none\nmesh: {links: none}\n" + config)
+    (cluster.directory / "id").write_text("$(pwd>../evaluated)\n")
+    return cluster
+
+
+@pytest.mark.parametrize(
+    "config",
+    [
+        "worker: {command: [bash, -lc, 'echo {{id}}; sleep 600']}\nhooks: {init: [cat, ../id]}",
+        "worker: {command: [sleep, '600']}\nhooks: {init: [cat, ../id], ready: [sh, -c, 'echo {{id}}']}",
+    ],
+)
+def test_an_id_that_would_be_code_is_refused(new_cluster: MakeCluster, config: str) -> None:
+    cluster = odd_id(new_cluster, "health: {check: none}\n" + config)
+    result = cluster.run("up", 1)
+    assert result.returncode != 0 and "whose $ a script would take for code" in result.stderr
+    assert not (cluster.directory / "evaluated").exists()
+
+
+def test_such_an_id_passes_as_a_variable_but_not_in_the_script_of_a_client(new_cluster: MakeCluster) -> None:
+    cluster = odd_id(new_cluster, """
+worker: {command: [sh, -c, 'echo "$ID" "$1" >got; exec sleep 600', sh, "{{id}}"], env: {ID: "{{id}}"}}
+hooks: {init: [cat, ../id]}
+health: {ready: [test, -s, got]}
+""")
+    (cluster.directory / "hunt.yaml").write_text("write: {command: [sh, -c, 'echo {id} {value}']}\nread: {command: [echo]}\n")
+    cluster.do("up", 1)
+    assert (cluster.folder(1) / "got").read_text().split() == ["$(pwd>../evaluated)"] * 2
+    assert "a script would take for code" in cluster.run("send", "v1").stderr
+    assert not (cluster.directory / "evaluated").exists()
+
+
+def test_a_failed_hook_is_told_which_files_it_lacks(make: MakeCluster) -> None:
+    said = make(init="cat peers.json").run("up", 2).stderr
+    assert "the hook runs without peers.json, since the template's files with ids are written after it" in said
+
+
 def test_check_runs_the_hook_and_lets_its_files_differ(new_cluster: MakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", ENVIRONMENT["PATH"])
     cluster = copy_example("python", new_cluster)

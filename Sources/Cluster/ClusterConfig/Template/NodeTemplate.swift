@@ -62,6 +62,11 @@ package struct NodeTemplate: Equatable, Sendable {
         files.filter { Self.usesIDs($0, values) }.map(\.outputPath)
     }
 
+    /// Returns the paths of the files that a node lacks while it awaits its id.
+    package func pathsHeldBack(_ values: TemplateValues) -> [String] {
+        pathsWithIDs(values).filter { $0 != Self.settingsFile }
+    }
+
     private static func usesIDs(_ file: TemplateFile, _ values: TemplateValues) -> Bool {
         file.isRendered && values.usesIDs(String(decoding: TextDecoder.decode(file.contents), as: UTF8.self))
     }
@@ -78,6 +83,8 @@ package struct NodeTemplate: Equatable, Sendable {
                 message: "is not valid UTF-8; save it as UTF-8, since only text can have placeholders"
             )
         }
+        var values = values
+        values.isInScript = text.hasPrefix("#!") || file.outputPath.hasSuffix(".sh")
         return Array(try TemplateRenderer.render(text, values: values, file: file.path).utf8)
     }
 

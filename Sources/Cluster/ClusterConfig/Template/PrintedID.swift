@@ -28,6 +28,29 @@ package enum PrintedID: Equatable, Sendable {
         }
     }
 
+    /// The options after which interpreters, `su` and `flock` take code.
+    private static let codeOptions = ["-c", "-e", "--command", "--eval"]
+
+    /// Returns the indices of those words of a command that a shell or another interpreter runs.
+    package static func scripts(in command: [String]) -> [Int] {
+        let shell = ShellScript.index(in: command)
+        return command.indices.dropFirst().filter { $0 == shell || codeOptions.contains(command[$0 - 1]) }
+    }
+
+    /// Returns why an id must not stand in a script; nil if it is text there, with or without quotes.
+    ///
+    /// Quoting it instead would take a parser for each language, and for each script that starts another.
+    package static func objection(toScriptWith id: String) -> String? {
+        // A URL has these signs for its query and for IPv6, and as a pattern it matches no file.
+        let signs = #"$`'"\;&|<>(){}*"# + (id.contains("://") ? "" : "?[")
+        let first = id.unicodeScalars.prefix(1).filter("#~".unicodeScalars.contains)
+        guard let sign = first.first ?? id.unicodeScalars.first(where: signs.unicodeScalars.contains) else {
+            return nil
+        }
+        return "hooks.init has printed the id \(id.abridged), whose \(sign) a script would take for code; "
+            + #"give the script a variable, as in worker: {env: {ID: "{{id}}"}}, and write "$ID" in it"#
+    }
+
     private static func isUnprintable(_ scalar: Unicode.Scalar) -> Bool {
         scalar == "\u{FFFD}" || [.control, .format].contains(scalar.properties.generalCategory)
     }

@@ -30,6 +30,8 @@ package struct TemplateValues: Equatable, Sendable {
     fileprivate let known: [Int]
     fileprivate let lists: [String: NodeList]
     fileprivate var place = Place.anywhere
+    /// Whether the text is run as code, so that an id in it must be harmless.
+    var isInScript = false
 
     /// Returns a text of cluster.yaml with its placeholders replaced. Other programs use braces, too, as in
     /// `docker ps --format {{.Names}}`; these stay in commands and variables.
@@ -95,11 +97,14 @@ package struct TemplateValues: Equatable, Sendable {
     /// An argument that consists of a list without `join` becomes one argument for each node.
     package func fill(_ command: [String]) throws(TemplateError) -> [String] {
         var filled: [String] = []
-        for text in command {
+        let scripts = PrintedID.scripts(in: command)
+        var values = self
+        for (index, text) in command.enumerated() {
+            values.isInScript = scripts.contains(index)
             if let list = wholeList(text) {
-                filled += try parts(of: list)
+                filled += try values.parts(of: list)
             } else {
-                filled.append(try fill(text, in: .anywhere))
+                filled.append(try values.fill(text, in: .anywhere))
             }
         }
         return filled
@@ -119,7 +124,10 @@ package struct TemplateValues: Equatable, Sendable {
         switch placeholder {
         case "name": return node.name
         case "host": return node.host
-        case "id": if let id = node.id.placeholderValue { return id }
+        case "id":
+            guard let id = node.id.placeholderValue else { break }
+            if isInScript, let objection = PrintedID.objection(toScriptWith: id) { throw TemplateError(objection) }
+            return id
         case "address": return node.address
         case "known_peers" where place != .list: return NodeList().joined(knownNodes.map(\.address))
         default: break
@@ -186,7 +194,7 @@ package struct TemplateValues: Equatable, Sendable {
         var parts: [String] = []
         // A node may restart while an added one still runs its hook `init`, and must not get a part with an empty id.
         for member in members where !(member.awaitsID && usesIDs(list.each, in: .list)) {
-            let values = TemplateValues(node: member, nodes: [], known: [], lists: [:])
+            let values = TemplateValues(node: member, nodes: [], known: [], lists: [:], isInScript: isInScript)
             parts.append(try values.fill(list.each, in: .list))
         }
         return parts

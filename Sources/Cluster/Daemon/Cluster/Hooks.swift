@@ -204,7 +204,11 @@ final class Hooks {
         if omitted > 0 { record("(\(omitted) earlier lines omitted)", of: job) }
         for line in result.lines.suffix(Self.maxLines) { record(line, of: job) }
         var complaint = result.complaint
-        if complaint == nil, job.hook == .initialise { complaint = initHook.accept(result.output, of: job.node) }
+        if job.hook == .initialise {
+            complaint =
+                complaint.map { $0 + initHook.noteOnMissingFiles(in: job.node) }
+                ?? initHook.accept(result.output, of: job.node)
+        }
         let problem = complaint.map { "the hook `\(job.hook.rawValue)` failed in \(job.node.name): \($0)" }
         if let problem { cluster.events.record(.hookFailed, node: job.node.name, message: problem) }
         job.done(problem)

@@ -66,6 +66,18 @@ struct InitHook {
         }
     }
 
+    /// Returns what to add to the complaint about a failed hook, which may have needed a file that comes only later.
+    ///
+    /// The hook gets no such file with empty ids, because a key generator that finds one reads it, and may reject it.
+    func noteOnMissingFiles(in node: Node) -> String {
+        let values = cluster.setup.plan.values(of: node.settings, among: cluster.nodes.map(\.settings))
+        let paths = cluster.setup.template.template.pathsHeldBack(values)
+        if paths.isEmpty { return "" }
+        return
+            "; the hook runs without \(ReadableText.few(paths)), since the template's files with ids are written after it. "
+            + "If it needs such a file, give it a version without ids under another name"
+    }
+
     /// Completes the folders, and gives the nodes their ids. All hooks must have run.
     func complete() throws(APIError) {
         let nodes = pending

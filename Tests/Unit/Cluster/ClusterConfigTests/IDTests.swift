@@ -38,6 +38,37 @@ import Testing
         #expect(read.warnings.first?.contains("add hooks.init") == true)
     }
 
+    private func values(id: String) throws -> TemplateValues {
+        let read = try plan(Self.peers + "hooks: {init: [keygen]}")
+        var node = read.node(1)
+        node.id = .known(id)
+        return read.values(of: node, among: [node])
+    }
+
+    @Test(arguments: [
+        ["sh", "-c", "echo '{{id}}'"], ["env", "A=1", "/bin/bash", "-o", "pipefail", "-lc", "echo {{env.PEERS}}"],
+        ["sh", "-c", "{{list.peers}}"], ["python3", "-c", "print('{{id}}')"], ["node", "-e", "f(`{{id}}`)"],
+    ])
+    func aScriptGetsOnlyIDsThatAreTextInIt(command: [String]) throws {
+        for id in ["$2b$x", "a;b", "`a`", "a'b", "a\"b", "a\\", "a>b", "*", "[a-z]", "~", "#a", "{a,b}", "$\u{301}"] {
+            #expect(throws: TemplateError.self) { try values(id: id).fill(command) }
+        }
+        for id in ["a/b+c=", "AB-12_x.y", "enode://ab@[::1]:30303?discport=0"] {
+            #expect(try values(id: id).fill(command).last?.contains(id) == true)
+        }
+    }
+
+    @Test func argumentsAndDataGetAnyID() throws {
+        let values = try values(id: "$a;")
+        #expect(try values.fill(["sh", "-c", "db $1", "sh", "--id={{id}}"]).last == "--id=$a;")
+        func render(_ path: String, _ text: String) throws -> [TemplateFile] {
+            try NodeTemplate(files: [TemplateFile(path: path, contents: Array(text.utf8))]).render(values)
+        }
+        #expect(try render("db.conf.template", "{{id}}").contains { $0.contents == Array("$a;".utf8) })
+        #expect(throws: TemplateError.self) { try render("start.sh.template", "db {{id}}") }
+        #expect(throws: TemplateError.self) { try render("start.template", "#!/bin/sh\ndb {{id}}") }
+    }
+
     @Test func clonesWouldShareTheirKeys() throws {
         #expect(try errors("template: node-1\nhooks: {init: [keygen]}")[0].contains("its clones would get its keys"))
     }

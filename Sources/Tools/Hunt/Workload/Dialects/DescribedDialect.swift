@@ -38,7 +38,13 @@ struct DescribedDialect: Dialect {
         exchange.limit(to: request.timeout + client.extraTime)
         switch request.form {
         case .command(let words):
-            client.run(words.map { $0.filled(with: values) }, as: request, at: node, exchange)
+            let command = words.map { $0.filled(with: values) }
+            if let objection = values["id"].flatMap(PrintedID.objection),
+                PrintedID.scripts(in: command).contains(where: { words[$0].uses("id") })
+            {
+                return exchange.fail(objection)
+            }
+            client.run(command, as: request, at: node, exchange)
         case _ where !node.listeningPorts.contains(port.number):
             exchange.fail("\(node.name) is private and takes no connections")
         case .http(let method, let target, let body):

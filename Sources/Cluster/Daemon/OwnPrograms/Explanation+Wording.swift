@@ -53,12 +53,43 @@ extension LastExit.Explanation {
     /// Adds the supervisor's interference to an explanation, as a possible cause. Quotes the log's last line if `found`
     /// is nil.
     static func blaming(_ interference: Interference, besides found: Self?, log: [String]) -> Self {
-        let last = log.last { !$0.allSatisfy(\.isWhitespace) }.map { ColouredText($0).plain.prefix(maxQuoteLength) }
-        let own = found?.summary ?? last.map { "logged last: \($0)" }
+        let own = found?.summary ?? lastLine(of: log).map { "logged last: \($0)" }
         return Self(
             [own, interference.text].compactMap(\.self).joined(separator: "; "),
             advice: [interference.advice, found?.advice].compactMap(\.self).joined(separator: ". Or else: ")
         )
+    }
+
+    /// Adds the cure for an empty standard input, if a program that had one may have ended at its end.
+    ///
+    /// Nothing shows whether a program has read /dev/null, so the advice is conditional.
+    static func allowingForEmptyInput(_ found: Self?, log: [String], status: ExitStatus) -> Self? {
+        let cure =
+            "If it reads from its terminal, set `worker: {stdin: true}` in cluster.yaml, and type with: supervisor attach"
+        guard let summary = found?.summary ?? lastLine(of: log).map({ "logged last: \($0)" }) else { return nil }
+        // A loop over the lines of the input ends without an error.
+        if status.isSuccess {
+            return Self(summary, advice: [found?.advice, cure].compactMap(\.self).joined(separator: ". "))
+        }
+        // Java's Scanner has no message for a missing number, and shows only in the trace.
+        let isScanner = summary.contains("NoSuchElementException") && log.contains { $0.contains("java.util.Scanner") }
+        // Python has its EOFError for pickles and pipes, too, but then without the word EOF.
+        let saysEOF = summary.split { !$0.isLetter }.contains("EOF")
+        guard isScanner || saysEOF || endOfInputSigns.contains(where: summary.lowercased()[...].has) else {
+            return found
+        }
+        return Self(summary, advice: [cure, found?.advice].compactMap(\.self).joined(separator: ". Or else: "))
+    }
+
+    /// How programs word the end of their input, in lower case. Rust's error for parsing an empty line is one of these.
+    private static let endOfInputSigns = [
+        "end of input", "end of file", "end-of-file", "stdin", "standard input", "unexpectedeof", "kind: empty",
+    ]
+
+    private static func lastLine(of log: [String]) -> String? {
+        // `go run` adds the exit code to its program's last words.
+        log.last { !$0.allSatisfy(\.isWhitespace) && !$0.hasPrefix("exit status ") }
+            .map { String(ColouredText($0).plain.prefix(maxQuoteLength)) }
     }
 
     private static let maxQuoteLength = 200

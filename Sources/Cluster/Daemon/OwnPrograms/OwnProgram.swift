@@ -99,6 +99,9 @@ final class OwnProgram {
             node.explanation =
                 state == .starting && hasOwnPort ? .finished(beforeServing: node.settings.port) : .finished
         }
+        if hasOwnPort, !cluster.setup.plan.worker.takesInput {
+            node.explanation = .allowingForEmptyInput(node.explanation, log: log, status: status)
+        }
         guard isEarly, let refusal else { return blame(suspect, log: log, isEarly: isEarly) }
         let logged = status.isSuccess ? nil : node.explanation?.summary
         node.explanation = .init(

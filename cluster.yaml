@@ -28,7 +28,7 @@ restart:
 
 stop: {signal: TERM, timeout: 5s}   # then KILL, to the whole process group
 
-health: {check: auto, interval: 1s, timeout: 5s, startup: 30s}  # hung for `timeout`: restarted
+health: {check: auto, interval: 1s, timeout: 5s, startup: 30s}  # a changed limit kills, hung or not
 
 hooks: {timeout: 30s}       # commands: `init`, `ready`, `adding`, `added`, `removed`
 

@@ -1,15 +1,18 @@
-"""By default, a user's program is killed only on evidence that it hangs. The cases share a cluster, because each takes seconds."""
+"""By default, a user's program is killed only if none of its threads can go on. The cases share a cluster, because each takes seconds."""
 
 import json
+import os
+import signal
 import socket
 import sys
 
 import pytest
 
 from eventually import eventually
+from examples import require
 
 PRELUDE = """
-import os, signal, socket, threading, time
+import mmap, os, signal, socket, threading, time
 port = int(os.environ["PORT"])
 here = ("127.0.0.1", port)
 def beside(work): threading.Thread(target=work).start()
@@ -28,69 +31,90 @@ def await_client():
 
 def cluster_of(new_cluster, programs, config=""):
     command = json.dumps([sys.executable, "-uS", "../{{name}}.py"])
-    cluster = new_cluster(f"template: none\nmesh: {{links: none, start: independent}}\nworker: {{command: {command}}}\n{config}")
+    cluster = new_cluster(f"template: none\nmesh: {{links: none, start: independent}}\nworker: {{command: {command}, stdin: true}}\n{config}")
     for number, program in enumerate(programs, 1):
         (cluster.directory / f"node-{number}.py").write_text(PRELUDE + program)
     return cluster
 
 
-#: What a node does instead of accepting connections, and why it is spared.
-WORKING = {
-    "repeat(lambda: client.send(b'.'))": "it exchanges messages",
-    "repeat(lambda: client.recv(1))": "it exchanges messages",
-    "u = udp(); repeat(lambda: u.sendto(b'.', ('127.0.0.1', port + 1)))": "keeps running",
-    "u = udp(); u.settimeout(600); beside(lambda: list(iter(lambda: u.recv(9), None))); time.sleep(600)": "keeps running",
-    "repeat(lambda: print('at work'))": "it writes to its log",
-    "file = open('snapshot', 'wb', 0); repeat(lambda: file.write(bytes(99)))": "it writes data",
-    "u = udp(); repeat(lambda: u.sendto(b'.', ('127.0.0.1', port + 80)))": "keeps running",
-    "beside(lambda: repeat(int))\nwhile True: client.recv(9999)": "it waits for the network",
-    "while True: client.recv(9999)": "it waits for the network",
-    "u = socket.socket(socket.AF_UNIX); u.connect('../service'); repeat(lambda: u.send(b'.'))": "keeps running",
-    "other = socket.create_server(('127.0.0.1', 0)); repeat(lambda: socket.create_connection(other.getsockname()).close() or other.accept())": "keeps running",
-    "listener.close(); time.sleep(600)": "cannot tell whether it hangs",
-}
-#: The same for nodes that hang while messages pile up, and what is said of them.
+#: What a node does while a client waits for it. Some of these hang, but from outside nobody can be sure.
+DOUBTFUL = [
+    "repeat(lambda: client.recv(1))",
+    "file = open('snapshot', 'w+b'); file.truncate(99); data = mmap.mmap(file.fileno(), 0); repeat(lambda: data.write_byte(1) or data.seek(0))",
+    "breakpoint()",
+    "time.sleep(600)",
+    "os.nice(19)\nwhile True: pass",
+    "listener.close(); time.sleep(600)",
+    "beside(lambda: repeat(int)); deadlock()",
+    "import multiprocessing; multiprocessing.Semaphore(0).acquire()",
+    "signal.signal(signal.SIGALRM, lambda *_: 0); signal.setitimer(signal.ITIMER_REAL, 0.5, 0.5); deadlock()",
+]
+#: The same for nodes that cannot go on, and what is said of them.
 HANGING = {
     "deadlock()": "it was waiting for another of its threads",
-    "socket.create_connection(here).recv(1)": "it was",
-    "time.sleep(600)": "it was asleep",
-    "beside(lambda: exec('while True: pass')); time.sleep(600)": "it was computing",
-    "listener.close(); os.kill(os.getpid(), signal.SIGSTOP)": "it was stopped by a signal",
+    "os.kill(os.getpid(), signal.SIGSTOP)": "it was stopped by a signal",
     "listener.close(); u = udp(); u.sendto(b'.', here); deadlock()": "it was waiting for another of its threads",
 }
-#: The same for nodes in which a thread still wakes up. Without the wire, the connections of other tests may be theirs.
-TICKING = {
-    "beside(lambda: repeat(int)); deadlock()": "in its main thread it was waiting for another",
-    "wake = os.eventfd(0); repeat(lambda: os.eventfd_write(wake, 1))": "it was",
-    "a, b = socket.socketpair(); repeat(lambda: a.send(b'.') and b.recv(1))": "it was",
-    "import socketserver; beside(socketserver.TCPServer(('127.0.0.1', port + 50), None).serve_forever); deadlock()": "in its main thread",
-}
+INSPECTED = """
+require('net').createServer((client) => client.once('data', () => { console.log('at the breakpoint'); debugger; }))
+  .listen(process.env.PORT, '127.0.0.1');
+const { Worker } = require('worker_threads');
+new Worker(`const session = new (require('inspector').Session)(); session.connectToMainThread();
+  session.post('Debugger.enable', () => require('fs').writeFileSync('attached', '')); setInterval(() => {}, 1e9);`, { eval: true });
+"""
+
+
+def call(cluster, number, request):
+    """Sends enough to keep a node busy, and leaves a second client waiting."""
+    for data in b"." * 2000, b"":
+        client = socket.create_connection(("127.0.0.1", cluster.port(number)))
+        request.addfinalizer(client.close)
+        client.sendall(data)
 
 
 @pytest.mark.parametrize("wire", ["on", "off"])
-def test_only_nodes_that_hang_are_killed(new_cluster, request, wire):
-    hanging = HANGING | TICKING if wire == "on" else HANGING
-    cases = [*WORKING, *hanging]
-    cluster = cluster_of(new_cluster, [f"await_client()\n{case}" for case in cases], f"wire: {wire}\nrestart: {{policy: never}}")
-    service = socket.create_server(str(cluster.directory / "service"), family=socket.AF_UNIX)
-    request.addfinalizer(service.close)
+def test_only_nodes_that_cannot_go_on_are_killed(new_cluster, request, wire):
+    cases = [*DOUBTFUL, *HANGING]
+    programs = [f"await_client()\nwhile not os.path.exists('../go'): time.sleep(0.05)\n{case}" for case in cases]
+    cluster = cluster_of(new_cluster, programs, f"wire: {wire}\nrestart: {{policy: never}}")
     cluster.do("up", len(cases))
     for number in range(1, len(cases) + 1):
-        client = socket.create_connection(("127.0.0.1", cluster.port(number)))
-        request.addfinalizer(client.close)
-        client.sendall(b"." * 2000)
-    nodes = {}
+        call(cluster, number, request)
+    (cluster.directory / "go").touch()
 
     def are_judged():
-        nodes.update(zip(cases, cluster.status()["nodes"]))
-        assert not [case for case in hanging if not nodes[case]["last_exit"]]
-        for case, why in WORKING.items():
-            assert why in (nodes[case]["reason"] or ""), case
-        return True
+        nodes = dict(zip(cases, cluster.status()["nodes"]))
+        assert not [case for case in HANGING if not nodes[case]["last_exit"]]
+        events = cluster.do("events")
+        for case in DOUBTFUL:
+            assert not nodes[case]["last_exit"] and "keeps running" in (nodes[case]["reason"] or ""), case
+            assert events.count(f"{nodes[case]['name']}: fails the health check after 5 s") == 1, case
+        return nodes
 
-    eventually(are_judged, "the hanging nodes are killed, and the others have a remark", within=90)
-    for case, said in hanging.items():
+    nodes = eventually(are_judged, "the hanging nodes are killed, and the others are reported once", within=90)
+    for case, said in HANGING.items():
         assert said in nodes[case]["last_exit"]["hung"], case
+
+
+def test_javascript_at_a_breakpoint_is_reported_and_lives(own_program, request):
+    require("node")
+    cluster = own_program("worker: {command: [node, main.js]}\nmesh: {links: none}\n", {"main.js": INSPECTED})
+    cluster.do("up", 1)
+    eventually((cluster.folder(1) / "attached").exists, "the debugger is attached")
+    call(cluster, 1, request)
+    eventually(lambda: "at the breakpoint" in cluster.do("logs"), "the node stands")
+    call(cluster, 1, request)
+    eventually(lambda: "supervisor restart node-1" in cluster.do("events"), "it is reported", within=60)
+    reported = cluster.node(1)["uptime_seconds"]
+    eventually(lambda: cluster.node(1)["uptime_seconds"] > reported + 4, "it outlives the time in which a hang is killed")
+    assert cluster.restarts() == 0
+
+
+def test_a_stopped_program_is_killed_also_without_a_client(new_cluster):
+    cluster = cluster_of(new_cluster, ["serve(socket.create_server(here))"])
+    cluster.do("up", 1)
+    os.kill(cluster.node(1)["pid"], signal.SIGSTOP)
+    assert "stopped by a signal" in eventually(lambda: cluster.node(1)["last_exit"], "it is killed", within=60)["hung"]
 
 
 def test_a_slow_start_is_no_hang_and_a_helper_gets_no_advice(new_cluster):
@@ -120,7 +144,7 @@ def test_a_timeout_that_the_user_has_set_needs_no_evidence(new_cluster):
     cluster.do("add", "--private")
     with socket.create_connection(("127.0.0.1", cluster.port(1))) as client:
         client.send(b".")
-    assert "still wrote to its log" in eventually(lambda: cluster.node(1)["last_exit"], "it is killed")["hung"]
+    assert "its last log line: at work" in eventually(lambda: cluster.node(1)["last_exit"], "it is killed")["hung"]
     eventually(lambda: cluster.node(2)["uptime_seconds"] > 4, "the private node, which has no check, outlives the timeout")
 
 

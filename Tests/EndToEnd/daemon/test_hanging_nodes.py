@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ctypes
 import json
 import os
 import signal
@@ -26,6 +27,24 @@ def test_a_worker_whose_heartbeats_end_is_restarted_with_a_word_about_where(new_
     cluster.wait_until_converged()
     assert cluster.node(2)["last_exit"]["hung"].startswith("it was stopped by a signal; its last log line: ")
     assert cluster.node(1)["restarts"] == 0
+
+
+def test_a_worker_that_a_debugger_holds_is_left_alone(cluster: Cluster) -> None:
+    cluster.do("up", 2)
+    held, stopped = (node["pid"] for node in cluster.status()["nodes"])
+    ptrace, attach, detach = ctypes.CDLL(None).ptrace, 16, 17
+    if ptrace(attach, held, None, None) != 0:
+        pytest.skip("no process may be traced here")
+    try:
+        # The other node measures the time, twice over.
+        for restarts in 1, 2:
+            os.kill(stopped, signal.SIGSTOP)
+            eventually(lambda: cluster.node(2)["restarts"] == restarts and cluster.node(2)["state"] == "ready", "it is restarted")
+            stopped = cluster.node(2)["pid"]
+        assert "node-1: killed" not in cluster.do("events")
+    finally:
+        if ptrace(detach, held, None, None) != 0:
+            os.waitpid(held, os.WNOHANG)
 
 
 def test_a_worker_that_hangs_is_named_by_those_who_wait_for_its_pool(new_cluster: Callable[..., Cluster]) -> None:

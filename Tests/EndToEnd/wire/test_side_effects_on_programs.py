@@ -61,12 +61,21 @@ QUICK = "health: {interval: 100ms, timeout: 2s}\n"
         f"threading.Thread(target=lambda: {GREETED}).start()\nthreading.Event().wait()",
         f"select.select([listener], [], [])\n{GREETED}",
         f"listener.settimeout(600)\n{GREETED}",
+        f"listener.settimeout(600)\nthreading.Thread(target=lambda: {GREETED}).start()",
     ],
 )
 def test_a_program_that_waits_for_connections_gets_none_from_the_probe(own_program, program):
     cluster = python(own_program, LISTEN + program, QUICK)
     cluster.do("up", 1)
     eventually(lambda: cluster.node(1)["uptime_seconds"] > 2, "it was looked at many times")
+    assert cluster.do("logs") == "" and cluster.restarts() == 0
+
+
+def test_without_a_deadline_not_even_a_busy_program_gets_one(own_program):
+    program = f"while not select.select([listener], [], [], 0)[0]: time.sleep(0.05)\n{GREETED}"
+    cluster = python(own_program, LISTEN + program, "health: {interval: 100ms}\n")
+    cluster.do("up", 1)
+    eventually(lambda: cluster.node(1)["uptime_seconds"] > 4, "it was looked at many times")
     assert cluster.do("logs") == "" and cluster.restarts() == 0
 
 
@@ -98,13 +107,13 @@ require('net').createServer((client) => client.on('end', () => JSON.parse('')).r
 
 def test_the_same_in_javascript(own_program):
     require("node")
-    cluster = own_program("worker: {command: [node, main.js]}\n", {"main.js": BUSY_JAVASCRIPT})
+    cluster = own_program("worker: {command: [node, main.js]}\nhealth: {timeout: 1m}\n", {"main.js": BUSY_JAVASCRIPT})
     assert_probe_is_named_and_then_stays_away(cluster, "SyntaxError")
 
 
 def test_the_probe_is_not_blamed_for_a_crash_before_the_first_accept(own_program):
     program = LISTEN + "while not select.select([listener], [], [], 0)[0]: time.sleep(0.05)\n1 / 0"
-    said = python(own_program, program, "restart: {policy: never}\n").run("up", 1).stderr
+    said = python(own_program, program, QUICK + "restart: {policy: never}\n").run("up", 1).stderr
     assert "ZeroDivisionError" in said and "health probe" not in said
 
 

@@ -273,29 +273,6 @@ struct linux_tcp_socket {
 /// -1 and errno; ENOENT if there is none, or if the kernel cannot look for it.
 int linux_find_tcp_socket(const struct sockaddr *local, const struct sockaddr *remote, struct linux_tcp_socket *found);
 
-/// What a process has done with one of its sockets.
-struct linux_socket_use {
-    uint64_t inode;
-    /// IPPROTO_TCP, IPPROTO_UDP or AF_UNIX; 0 until the socket is found.
-    int protocol;
-    int is_listener;
-    uint16_t port;
-    /// The port of the other end, if both ends have the same address; otherwise 0.
-    uint16_t local_peer_port;
-    /// The other end of a Unix socket; 0 if it has none.
-    uint64_t peer_inode;
-    /// As in `struct linux_tcp_socket`.
-    uint32_t waiting;
-    /// The bytes that the process has written to a TCP connection or read from it.
-    uint64_t moved_bytes;
-};
-
-/// Fills in those of the sockets, given by their inodes, that are of this family and protocol. 0, or -1 and errno.
-int linux_survey_sockets(int family, int protocol, struct linux_socket_use *sockets, size_t count);
-
-/// Stores the two ports of each TCP connection in TIME_WAIT, as far as there is room. Their number, or -1 and errno.
-int linux_closed_connections(int family, uint16_t *ports, size_t max_connections);
-
 /// Looks for the socket that would receive a datagram: 0, or -1 and errno, as from linux_find_tcp_socket.
 int linux_find_udp_socket(const struct sockaddr *source, const struct sockaddr *destination);
 

@@ -11,6 +11,15 @@ extension ProcessTree {
         }
     }
 
+    /// Returns whether a program waits for clients, in whichever thread.
+    package static func awaitsClients(under pid: Int32) -> Bool {
+        if isIdle(under: pid) { return true }
+        let all = threads(under: pid)
+        // Runtimes have helper threads that always wait for events, so these count only if no other computes.
+        return all.contains(where: \.isAccepting)
+            || all.contains(where: \.isWaitingForEvents) && all.allSatisfy { $0.state == "S" }
+    }
+
     /// Returns true if a process and its descendants are only waiting for input on these pipes. Returns false when in doubt.
     ///
     /// Only a debugger may ask which pipe a thread reads, so the processes must hold no other. Shells, such as the shims of
@@ -36,7 +45,7 @@ extension ProcessTree {
 
 extension ProcessActivity {
     /// Whether the thread waits in accept(2), or for a datagram.
-    package var isAccepting: Bool {
+    fileprivate var isAccepting: Bool {
         state == "S" && ["inet_csk_accept", "__skb_wait_for_more_packets"].contains { waitsIn?.hasPrefix($0) == true }
     }
 

@@ -225,7 +225,7 @@ package enum AcceptQueue {
     }
 
     /// Whether the kernel can look up TCP sockets. Without its module for that, it reports every socket as missing.
-    static let isSupported: Bool = {
+    package static let isSupported: Bool = {
         guard let own = try? StreamSocket.listen(on: SocketAddress.loopbacks(port: 0)[0]),
             let address = try? own.localAddress()
         else { return false }

@@ -91,7 +91,7 @@ extension HealthPolicy {
     static let keys: ConfigKeys = [
         ("check", "With none, only an exit counts as a failure."),
         ("interval", "The time between two checks."),
-        ("timeout", "A node that hangs this long is killed."),
+        ("timeout", "If set, a node that fails the check this long is killed."),
         ("startup", "How long a process may take to become ready."),
         ("ready", "A command that succeeds once the node is ready."),
     ]

@@ -69,8 +69,6 @@ final class NodeCalls: EventSource {
     func answer(_ call: InterceptedCall) {
         if call.kind == .sync, let disk = cluster.node(node)?.disk, disk.isSlow { return hold(call, on: disk) }
         if call.kind == .sync || call.kind == .file { return proceed(call) }
-        // A short connection is over before anybody can look at its socket.
-        if call.kind == .connect || call.kind == .send { cluster.node(node)?.hangWatch?.traffic.sentMessages += 1 }
         if call.kind == .ringSetup { noteRingSetup(call) }
         do {
             try sockets.answer(call)

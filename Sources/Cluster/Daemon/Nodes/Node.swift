@@ -240,11 +240,13 @@ final class Node {
         if !driver.isHealthChecked { heartbeat() }
         hangWatch?.sampleIfDue()
         if let deadline = lifecycle.deadline, loop.now < deadline.at { return arm(deadline) }
+        var hungTime = hangWatch?.hungTime
         if let silence = lifecycle.silence, loop.now >= silence.overdueFrom, let process {
-            place = hangWatch?.lastActivity ?? ProcessTree.activity(under: process.pid)
-            wasStopped = ThreadUse(of: ProcessTree.mainProcess(under: process.pid))?.state == .stopped
+            place = ProcessTree.activity(under: process.pid)
+            wasStopped = ThreadState(of: ProcessTree.mainProcess(under: process.pid)) == .stopped
+            // The silence of the built-in node is evidence enough, unless a debugger holds it.
+            if ProcessActivity.of(pid: process.pid)?.state == "t" { hungTime = .zero }
         }
-        let hungTime = hangWatch?.hungTime
         handle { $0.deadlineReached(at: loop.now, hungTime: hungTime) }
     }
 }

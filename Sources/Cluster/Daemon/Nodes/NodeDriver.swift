@@ -39,8 +39,6 @@ protocol NodeDriver: AnyObject {
     var cannotGetReady: Bool { get }
     /// False if nothing could tell whether the process serves, so that it is healthy as long as it runs.
     var isHealthChecked: Bool { get }
-    /// Whether the process keeps the health check waiting, as opposed to being out of its reach.
-    var owesAnswer: Bool { get }
     /// Fills in peers, pool and problems.
     func describe(in status: inout NodeStatus)
     /// The bytes that the program has counted itself; nil if it cannot tell.
@@ -66,7 +64,6 @@ protocol NodeDriver: AnyObject {
 extension NodeDriver {
     var cannotGetReady: Bool { false }
     var isHealthChecked: Bool { true }
-    var owesAnswer: Bool { false }
     var traffic: TrafficPoll<PeerTraffic>? { nil }
     func requestTraffic() {}
 

@@ -78,24 +78,9 @@ final class MeshObserver {
 
     // MARK: Messages
 
-    private func countForSilentNodes(_ batch: UnsafeRawBufferPointer) throws(DamagedMessageBatch) {
-        for node in cluster.nodes {
-            guard let watch = node.hangWatch, watch.isExamining else { continue }
-            var reader = MessageBatchReader(batch)
-            while let entry = try reader.next() {
-                if entry.from.elementsEqual(node.name.utf8) { watch.traffic.sentMessages += 1 }
-                if entry.to.elementsEqual(node.name.utf8), entry.header.marks.contains(.datagram), !entry.header.isLost
-                {
-                    watch.traffic.deliveredDatagrams += 1
-                }
-            }
-        }
-    }
-
     /// Records messages from the wire, and tells pools whose files are still empty that transactions have arrived.
     func record(messages batch: UnsafeRawBufferPointer) throws(DamagedMessageBatch) {
         try cluster.messages.append(batch)
-        try countForSilentNodes(batch)
         let unproven = cluster.nodes.filter { ($0.driver as? ObservedNode)?.pool?.isUnproven == true }.map(\.name)
         if unproven.isEmpty { return }
         var reader = MessageBatchReader(batch)

@@ -23,7 +23,7 @@ import WireCalls
 /// Drives a program that knows nothing of the supervisor. Readiness comes from its port, its pool from its folder, and
 /// links and messages from the ``MeshObserver``.
 final class ObservedNode: NodeDriver {
-    /// How long a program may go on loading after it has begun to listen, before the probe connects.
+    /// How long a program may go on loading after it has begun to listen.
     private static let loadingTime: Duration = .seconds(2)
 
     private unowned let node: Node
@@ -109,10 +109,6 @@ final class ObservedNode: NodeDriver {
 
     var complaint: String? { probe?.complaint }
     var isHealthChecked: Bool { probe != nil && !mayOnlyDial }
-    /// A thread that the probe has crashed may have closed the listener, so that no connection can wait.
-    var owesAnswer: Bool {
-        probe?.isKeptWaiting == true || harm.explainsHang && harm.error != nil && node.lifecycle.state == .unready
-    }
 
     func describe(in status: inout NodeStatus) {
         status.peers = observer.peers(of: node)
@@ -163,8 +159,7 @@ final class ObservedNode: NodeDriver {
         }
         guard let health = plan.lifecycle.health else { return nil }
         let isIdle = { [waitsForIdle = node.cluster.options.probeWaitsForIdle] in
-            !waitsForIdle || ProcessTree.isIdle(under: pid)
-                || ProcessTree.threads(under: pid).contains(where: \.isAccepting)
+            !waitsForIdle || ProcessTree.awaitsClients(under: pid)
         }
         let addresses = node.addresses(of: node.settings.port)
         let probe = PortProbe(
@@ -178,7 +173,7 @@ final class ObservedNode: NodeDriver {
             servesOnlyDatagrams = takesDatagrams(at: addresses)
             return servesOnlyDatagrams
         }
-        probe.mayConnect = !isHarmedByProbe
+        probe.mayConnect = health.isTimeoutStrict && !isHarmedByProbe
         probe.isLoading = { [unowned node] time in
             node.lifecycle.state == .starting && time < min(Self.loadingTime, health.startup / 4)
                 && ProcessTree.threads(under: pid).allSatisfy(\.isOccupied)
@@ -226,7 +221,7 @@ final class ObservedNode: NodeDriver {
             return
         }
         switch (isServing, node.lifecycle.state == .ready) {
-        case (true, true): if !isStuckBehindDatagramPort { node.heartbeat() }
+        case (true, true): if !isStuckBehindOpenPort { node.heartbeat() }
         case (false, false): lookForWrongListener()
         case (true, false), (false, true): node.readinessChanged(isServing)
         }
@@ -239,15 +234,13 @@ final class ObservedNode: NodeDriver {
             || ProcessTree.isIdle(under: pid)
     }
 
-    /// A UDP port stays open while its program is stopped, or while datagrams pile up behind a deadlock.
-    private var isStuckBehindDatagramPort: Bool {
-        guard servesOnlyDatagrams, let pid = node.process?.pid else { return false }
+    /// A port stays open while its program is stopped, or while datagrams pile up behind a deadlock.
+    private var isStuckBehindOpenPort: Bool {
+        guard probe is PortProbe, let pid = node.process?.pid else { return false }
         let processes = ProcessTree.members(under: pid)
-        var vitals = Vitals()
-        vitals.threads = ProcessTree.threadUse(of: processes)
-        guard vitals.isStuck else { return false }
-        vitals.sockets = try? ProcessTree.socketUse(of: processes)
-        return vitals.hasUnreadDatagrams || vitals.threads.values.contains { $0.state == .stopped }
+        return ProcessTree.isStuck(processes)
+            && (ProcessTree.threadStates(of: processes).contains(.stopped)
+                || servesOnlyDatagrams && ProcessTree.hasUnreadDatagrams(processes))
     }
 
     /// Warns if a program that does not get ready listens in the wrong place, or has not got its port.
@@ -281,10 +274,9 @@ final class ObservedNode: NodeDriver {
     /// Returns whether a program is a single process that only waits for clients. Any other may still be starting.
     private func hasSettled(_ pid: Int32) -> Bool {
         let main = ProcessTree.mainProcess(under: pid)
-        let threads = ProcessTree.threadUse(of: [main])
         return ProcessTree.members(under: main) == [main]
-            && [.awaitsNetwork, .awaitsLock].contains(threads[main]?.state)
-            && !threads.values.contains { $0.state == .runnable || $0.state == .held }
+            && [.awaitsNetwork, .awaitsLock].contains(ThreadState(of: main))
+            && !ProcessTree.threadStates(of: [main]).contains { $0 == .runnable || $0 == .held }
     }
 
     /// Returns the addresses that the program has asked for and still has; nil if the kernel cannot tell.

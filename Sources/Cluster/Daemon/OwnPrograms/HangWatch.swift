@@ -2,7 +2,7 @@ import Basics
 import Posix
 import Supervision
 
-/// Examines a user's program while it is silent, and has a ``HangDetector`` weigh what it finds.
+/// Examines a user's program while it is silent, and reports it if the ``HangDetector`` finds no reason to kill it.
 ///
 /// A program that answers its health check is never examined.
 final class HangWatch {
@@ -11,22 +11,20 @@ final class HangWatch {
         let since: Instant
         var detector = HangDetector()
         var nextSample: Instant
+        var isReported = false
     }
+
+    private static let doubt = "cannot tell whether it hangs, so it keeps running"
 
     private unowned let node: Node
     private var latest: Examination?
     private var current: Examination? { latest?.since == node.lifecycle.silence?.since ? latest : nil }
-    /// The ``MeshObserver`` and ``NodeCalls`` count here while the watch ``isExamining``.
-    var traffic = Vitals.Traffic()
 
     init(_ node: Node) {
         self.node = node
     }
 
-    var isExamining: Bool { current != nil }
     var hungTime: Duration { current?.detector.hungTime ?? .zero }
-    /// What the program was doing at the deadline that has just been reached, if it showed a sign of life.
-    var lastActivity: String? { latest?.detector.finding.lastActivity }
 
     /// When to call ``sampleIfDue()``; nil while no deadline of `health` applies.
     var nextSample: Instant? { current?.nextSample ?? node.lifecycle.silence?.suspectFrom }
@@ -37,8 +35,20 @@ final class HangWatch {
             let pid = node.process?.pid
         else { return }
         var examination = latest ?? Examination(since: silence.since, nextSample: due)
-        // The loop's time stands still during a turn, in which the daemon may have lost the processor.
-        examination.detector.sampled(vitals(under: pid), at: MonotonicClock.now())
+        DaemonLog.noting { try node.cluster.census.update(for: node.cluster.nodes) }
+        let processes = Array(node.cluster.census.processes(of: node.name, pid))
+        examination.detector.sampled(
+            isStuck: ProcessTree.isStuck(processes),
+            processorTime: node.cluster.census.processorTime(of: node.name, pid) ?? .zero,
+            // The loop's time stands still during a turn, in which the daemon may have lost the processor.
+            at: MonotonicClock.now()
+        )
+        // A late sample means that the daemon was suspended, and the answer to the check may be waiting.
+        let isOverdue = node.loop.now >= silence.overdueFrom && node.loop.now - due < HangDetector.interval
+        if isOverdue, !silence.isStrict, examination.detector.hungTime == .zero, !examination.isReported {
+            examination.isReported = true
+            report(silence, of: pid)
+        }
         examination.nextSample = node.loop.now + HangDetector.interval
         latest = examination
     }
@@ -48,26 +58,21 @@ final class HangWatch {
         guard let current, let silence = node.lifecycle.silence, node.loop.now >= silence.overdueFrom else {
             return reason
         }
-        let lack = node.lifecycle.state == .starting ? "not ready yet" : "fails the health check"
-        return "\(reason ?? lack); \(current.detector.finding.remark)"
+        return "\(reason ?? lack); \(current.detector.hungTime > .zero ? "it seems to hang" : Self.doubt)"
     }
 
-    private func vitals(under pid: Int32) -> Vitals {
-        DaemonLog.noting { try node.cluster.census.update(for: node.cluster.nodes) }
-        let processes = Array(node.cluster.census.processes(of: node.name, pid))
-        var vitals = Vitals()
-        vitals.threads = ProcessTree.threadUse(of: processes)
-        vitals.processorTime = processes.compactMap(ProcessorTime.usedWithReapedChildren).reduce(.zero, +)
-        vitals.logEnd = OwnProgram(node).logEnd
-        vitals.writtenBytes = ProcessTree.writtenBytes(of: processes)
-        // A program may listen long before it has loaded.
-        vitals.isAwaited = node.lifecycle.silence?.isLoading == false && node.driver.owesAnswer
-        // The sockets are costly to read, and matter only then. If they are unknown, the detector spares the program.
-        if vitals.isAwaited {
-            vitals.sockets = try? ProcessTree.socketUse(of: processes)
-            vitals.closedConnections = ProcessTree.closedConnections()
-        }
-        if node.cluster.observer != nil, node.cluster.wire.isActive { vitals.traffic = traffic }
-        return vitals
+    private var lack: String { node.lifecycle.state == .starting ? "not ready yet" : "fails the health check" }
+
+    private func report(_ silence: NodeLifecycle.Silence, of pid: Int32) {
+        let key = node.lifecycle.state == .starting ? "health.startup" : "health.timeout"
+        let facts = [
+            "\(lack) after \((silence.overdueFrom - silence.since).brief)",
+            node.driver.complaint ?? ProcessTree.activity(under: pid), Self.doubt,
+        ]
+        node.warn(
+            facts.compactMap(\.self).joined(separator: "; "),
+            advice:
+                "If it hangs, type: supervisor restart \(node.name). To have such a node killed, set \(key) in cluster.yaml"
+        )
     }
 }

@@ -56,8 +56,6 @@ final class ReportingNode: NodeDriver {
 
     // MARK: Questions
 
-    var owesAnswer: Bool { link != nil }
-
     func describe(in status: inout NodeStatus) {
         if link != nil { (status.peers, status.transactions) = (peers.elements.map(\.text), pool?.transactions) }
         if let observer = cluster.observer { status.peers = observer.peers(of: node) }

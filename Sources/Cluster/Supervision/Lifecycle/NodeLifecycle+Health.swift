@@ -67,8 +67,8 @@ extension NodeLifecycle {
         /// When the shell should begin to look for evidence of a hang, so that it has enough soon after ``overdueFrom``.
         package let suspectFrom: Instant
         package let overdueFrom: Instant
-        /// Whether the process is new and has never been ready. An adopted one is `starting` until it passes a check, too.
-        package let isLoading: Bool
+        /// Whether the user has set the deadline, so that it kills without evidence.
+        package let isStrict: Bool
     }
 
     /// Nil unless a process runs, and its health is checked.
@@ -82,7 +82,7 @@ extension NodeLifecycle {
             since: since,
             suspectFrom: since + calm,
             overdueFrom: since + allowed,
-            isLoading: isStarting && !incarnation.isAdopted
+            isStrict: isStarting ? health.isStartupStrict : health.isTimeoutStrict
         )
     }
 

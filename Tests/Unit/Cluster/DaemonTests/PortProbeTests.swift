@@ -17,14 +17,16 @@ import Testing
         var all: [Bool] = []
     }
 
-    private func probe(_ port: UInt16, isIdle: Bool = false) -> PortProbe {
-        PortProbe(
+    private func probe(_ port: UInt16, isIdle: Bool = false, mayConnect: Bool = true) -> PortProbe {
+        let probe = PortProbe(
             addresses: SocketAddress.loopbacks(port: port),
             interval: .milliseconds(20),
             loop: loop,
             isIdle: { isIdle },
             report: { [reports] in reports.all.append($0) }
         )
+        probe.mayConnect = mayConnect
+        return probe
     }
 
     @Test(arguments: [true, false])
@@ -64,6 +66,17 @@ import Testing
         for _ in 0..<5 { try loop.turn() }
         #expect(reports.all.count == count, "it has to accept again")
         _ = consume client
+    }
+
+    @Test func withoutADeadlineEvenABusyProgramGetsNoConnection() throws {
+        let listener = try StreamSocket.listen(on: .loopbackIPv4(port: 0))
+        let port = try #require(try listener.localAddress().port)
+        let probe = probe(port, mayConnect: false)
+        defer { probe.cancel() }
+        while reports.all.count < 3 { try loop.turn() }
+        #expect(reports.all == [true, true, true])
+        #expect(try AcceptQueue.count(at: .loopbackIPv4(port: port)) == 0)
+        _ = consume listener
     }
 
     @Test func aListenerThatIsClosedWithTheConnectionServesNothing() throws {

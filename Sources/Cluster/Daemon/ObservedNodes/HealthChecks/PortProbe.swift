@@ -7,9 +7,6 @@ protocol Probe: AnyObject {
     /// The reason why the program is not ready; nil if there is none, or if it is unknown.
     var complaint: String? { get }
 
-    /// Whether a connection waits for the program to accept it.
-    var isKeptWaiting: Bool { get }
-
     /// Tries again soon, because the program has called `listen`.
     func retrySoon()
 
@@ -21,11 +18,14 @@ protocol Probe: AnyObject {
 /// The kernel completes connections for every program that listens, even if the program is still loading or hangs. So the
 /// probe first looks from outside: a program that listens, waits for events and has accepted all connections is serving.
 ///
-/// If a program keeps doing something else, the probe connects, and waits until the program has accepted. It sends nothing and
-/// shuts down its writing half at once. Most programs then close the connection, which the probe sees as an event; for the
-/// others it asks the kernel. Connecting is the last resort, because many servers log an error when a client connects and
-/// sends nothing, and some end. So a program that is still loading gets more time, and one that a connection has harmed
-/// gets no further ones.
+/// A program that keeps doing something else gets some time to load. After that it is serving whenever no connection waits
+/// for it. The probe makes none of its own, because many servers log an error when a client connects and sends nothing,
+/// and some end or spin.
+///
+/// Only a deadline that the user has set needs more: it also applies to a program that hangs without a client. There, and
+/// on a kernel that does not show its listeners, the probe connects, and waits until the program has accepted. It sends
+/// nothing and shuts down its writing half at once. Most programs then close the connection, which the probe sees as an
+/// event; for the others it asks the kernel.
 ///
 /// A program without a TCP listener is serving if it has the port for UDP. Nothing is sent to it there.
 ///
@@ -36,7 +36,7 @@ final class PortProbe: EventSource, Probe {
     private static let firstPause: Duration = .milliseconds(10)
     /// The first pause once the program is known to listen.
     private static let firstPauseWhileListening: Duration = .milliseconds(1)
-    /// How long a program that listens may be busy before the probe connects.
+    /// How long a program that listens may be busy before the probe connects, or takes it for ready.
     private static let timeout: Duration = .milliseconds(500)
 
     /// What becomes of a connection of the probe.
@@ -46,8 +46,8 @@ final class PortProbe: EventSource, Probe {
         case accepted
     }
 
-    /// Whether the probe may connect. Otherwise a program that listens and has accepted all connections is serving.
-    var mayConnect = true
+    /// Whether the probe may connect to a program that stays busy.
+    var mayConnect = false
     /// Returns whether the program is known to be still loading, so that a connection would only wait for it.
     var isLoading: (_ busyFor: Duration) -> Bool = { _ in false }
     var reportContact: (Contact) -> Void = { _ in }
@@ -69,9 +69,9 @@ final class PortProbe: EventSource, Probe {
     private lazy var timer = DeadlineTimer(loop) { [unowned self] in timeIsUp() }
     /// When the probe first saw that the program listens but is busy; nil if it is not.
     private var busySince: Instant?
+    private var hasServed = false
 
     var complaint: String? { nil }
-    var isKeptWaiting: Bool { isConnected || addresses.contains { (try? AcceptQueue.count(at: $0)) ?? 0 > 0 } }
 
     /// - Parameters:
     ///   - addresses: where the port may be; not empty.
@@ -124,12 +124,16 @@ final class PortProbe: EventSource, Probe {
 
     private func timeIsUp() {
         pause = min(pause * 5 / 4, interval)
-        let isWaiting = socket == nil ? inspectListener() : nil
+        let hasHadItsTime = !mayConnect && (hasServed || busySince.map { !mayStayBusy(loop.now - $0) } == true)
+        let isWaiting = socket == nil ? inspectListener(mayBeBusy: hasHadItsTime) : nil
         busySince = isWaiting == false ? busySince ?? loop.now : nil
         if isWaiting == true {
             finish(isServing: true)
         } else if let busySince, !mayConnect || mayStayBusy(loop.now - busySince) {
             schedule()
+        } else if isWaiting == nil, socket == nil, AcceptQueue.isSupported {
+            // A connection would be refused, or reach a program that has just begun to listen.
+            finish(isServing: false)
         } else if !isConnected {
             // The attempt has timed out, because the program's queue is full.
             closeSocket()
@@ -178,13 +182,11 @@ final class PortProbe: EventSource, Probe {
 
     /// Returns whether the program has accepted all connections and waits for events. Returns nil if nothing listens on the
     /// port, or if the kernel cannot tell.
-    private func inspectListener() -> Bool? {
+    private func inspectListener(mayBeBusy: Bool) -> Bool? {
         for address in addresses {
-            if let waiting = try? AcceptQueue.count(at: address) {
-                return waiting == 0 && (!mayConnect || isIdle())
-            }
+            if let waiting = try? AcceptQueue.count(at: address) { return waiting == 0 && (mayBeBusy || isIdle()) }
         }
-        return takesDatagrams() ? isIdle() : nil
+        return takesDatagrams() ? mayBeBusy || isIdle() : nil
     }
 
     /// Whether the program still listens where the probe has connected; true if the kernel cannot tell.
@@ -231,7 +233,10 @@ final class PortProbe: EventSource, Probe {
 
     private func finish(isServing: Bool) {
         closeSocket()
-        if isServing { pause = interval }
+        if isServing {
+            pause = interval
+            hasServed = true
+        }
         schedule()
         report(isServing)
     }

@@ -14,7 +14,6 @@ final class ReadinessCheck: Probe {
     private var hasSucceeded = false
     private lazy var timer = DeadlineTimer(loop) { [unowned self] in hasSucceeded ? reportHealthy() : runCommand() }
     private(set) var complaint: String?
-    var isKeptWaiting: Bool { false }
 
     /// - Parameters:
     ///   - interval: the longest pause between two attempts, and that between two reports of health.

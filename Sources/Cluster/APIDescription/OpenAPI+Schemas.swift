@@ -74,9 +74,9 @@ extension OpenAPI {
                 "unapplied_configuration": ["anyOf": [text, ["type": "null"]]], "sample": ["type": "object"],
                 "maelstrom": object(["messages": count, "stale_answers": count, "changes": count]),
                 "lateness": object(["messages": count, "late": count, "late_seconds": ["type": "number"]]),
-                "has_pools": flag, "takes_submissions": flag,
+                "has_pools": flag, "takes_submissions": flag, "wire_pid": count,
             ],
-            optional: ["sample", "maelstrom", "lateness"]
+            optional: ["sample", "maelstrom", "lateness", "wire_pid"]
         )
     }
 

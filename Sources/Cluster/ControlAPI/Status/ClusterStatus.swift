@@ -38,6 +38,8 @@ package struct ClusterStatus: Equatable, Sendable {
     package var pipeTraffic: PipeTraffic?
     /// Nil unless the network has regions, uplinks or jitter.
     package var lateness: Lateness?
+    /// The wire process, if one runs. It counts the bytes of all nodes, and its successor begins at 0.
+    package var wirePID: Int?
     /// Whether the nodes keep pools of transactions. If not, text for people leaves out pools and convergence.
     package var hasPools = true
     /// Whether anything suggests that the nodes understand `supervisor send`.
@@ -71,6 +73,7 @@ package struct ClusterStatus: Equatable, Sendable {
         sample = fields.json("sample")
         pipeTraffic = try fields.optional("maelstrom", fields.object).map(PipeTraffic.init)
         lateness = try fields.optional("lateness", fields.object).map(Lateness.init)
+        wirePID = try fields.optionalInteger("wire_pid")
         hasPools = try fields.optional("has_pools", fields.bool) ?? takesTransactions
         takesSubmissions = try fields.optional("takes_submissions", fields.bool) ?? true
     }
@@ -86,6 +89,7 @@ package struct ClusterStatus: Equatable, Sendable {
         ]
         (members["sample"], members["maelstrom"]) = (sample, pipeTraffic?.json)
         members["lateness"] = lateness?.json
+        members["wire_pid"] = wirePID.map(JSONValue.integer)
         return .object(members)
     }
 }

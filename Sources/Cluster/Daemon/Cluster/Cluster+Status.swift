@@ -32,6 +32,7 @@ extension Cluster {
         if isMeasured {
             for (index, node) in nodes.enumerated() { status.nodes[index].traffic = traffic(of: node) }
         }
+        if wire.isActive { status.wirePID = wire.process.pid.map(Int.init) }
         (status.unreached, status.caveats) = (interception.unreached, interception.caveats)
         if nodes.contains(where: \.settings.place.delaysMessages) { status.lateness = interception.lateness.total }
         if interception.isActive {

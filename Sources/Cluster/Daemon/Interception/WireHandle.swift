@@ -28,6 +28,8 @@ final class WireHandle {
     var knowsSentDatagrams: Bool { revision >= 7 }
     var countsBytes: Bool { revision >= 7 }
     var knowsPlaces: Bool { revision >= 8 }
+    /// Nil without a process, and until that of an earlier daemon has reported.
+    var pid: Int32? { exit?.process.pid }
 
     /// - Parameter exited: called when the process has exited, except through ``end()``.
     init(

@@ -209,7 +209,10 @@ final class WireSupervisor {
         cluster.interception.wireExited()
         cluster.observer?.drivers.wireExited()
         guard cluster.shutdown == nil, isActive else { return }
-        cluster.events.record(.warning, message: "the wire process has exited; connections between nodes were closed")
+        cluster.events.record(
+            .warning,
+            message: "the wire process has exited; connections between nodes were closed, and bytes count from 0 again"
+        )
         let now = cluster.loop.now
         recentExits = recentExits.filter { now - $0 < Self.exitWindow } + [now]
         if recentExits.count <= Self.maxExits { return startProcess() }

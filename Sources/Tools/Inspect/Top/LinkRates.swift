@@ -8,7 +8,7 @@ struct LinkRates {
         let sent: Int
         /// Nil if the receiver has no counts.
         let received: Int?
-        /// Nil after the first status.
+        /// Nil after the first status, and if the count has begun anew.
         let bytesPerSecond: Int?
     }
 
@@ -30,10 +30,9 @@ struct LinkRates {
             guard let own = node.traffic else { continue }
             for peer in own.peers where own[peer].sent > 0 {
                 let sent = own[peer].sent
-                let rate = before.flatMap { before in
-                    before.traffic[node.name].map {
-                        Int(Double(max(0, sent - $0[peer].sent)) / (uptime - before.uptime))
-                    }
+                let rate = before.flatMap { before -> Int? in
+                    guard let earlier = before.traffic[node.name]?[peer].sent, earlier <= sent else { return nil }
+                    return Int(Double(sent - earlier) / (uptime - before.uptime))
                 }
                 let received = traffic[peer]?[node.name].received
                 links.append(Link(from: node.name, to: peer, sent: sent, received: received, bytesPerSecond: rate))

@@ -49,6 +49,7 @@ import Testing
         var status = ClusterStatus(name: "mesh", directory: "/x", supervisor: daemon, mesh: mesh, nodes: [node])
         (node.protocolID, status.sample, status.pipeTraffic) = ("n0", ["type": "read"], PipeTraffic())
         status.lateness = Lateness()
+        status.wirePID = 2
         let progress = MeshProgress(ready: 1, nodes: 1, mesh: mesh)
         let event = ClusterEvent(
             cursor: 1,

@@ -71,6 +71,8 @@ import Testing
         #expect(lines[1].contains("RECEIVED SENT") && lines[2].contains("700 B 5 B"))
         #expect(lines[6].hasPrefix("node-2 node-1 400 B 900 B 700 B ■"))
         #expect(lines[7] == "node-1 node-2 0 B 5 B 5 B")
+        state.take(status(at: 5, sent: 800))
+        #expect(state.links.links.map(\.bytesPerSecond) == [nil, 0], "a count has begun anew")
     }
 
     @Test func digestsTakeOnlyTheRowsThatAreLeft() {

@@ -14,6 +14,7 @@ import pytest
 
 from browser import CHROMIUM
 from cluster import SUPERVISOR, Cluster
+from eventually import eventually
 from examples import ENVIRONMENT, copy_example
 from tab import tab
 from transactions import transaction
@@ -205,6 +206,20 @@ class TestTrace:
             mesh.do("link", other, 3, "--loss", "100%")
         result = mesh.run("send", "--trace", "--node", 1, "--timeout", "3s")
         assert (result.returncode, "node-3 lacks" in result.stderr) == (TIMED_OUT, True), result.stderr
+
+    def test_a_delayed_message_counts_once_it_has_arrived(self, mesh: Cluster) -> None:
+        for other in (1, 2):
+            mesh.do("link", other, 3, "--delay", "9s")
+        result = mesh.run("send", "--trace", "--node", 1, "--timeout", "1s")
+        assert (result.returncode, "node-3 lacks" in result.stderr) == (TIMED_OUT, True), result.stderr
+
+    def test_a_message_to_a_killed_node_gives_no_time(self, mesh: Cluster) -> None:
+        mesh.do("link", 1, 2, "--delay", "4s")
+        mesh.do("link", 3, 2, "--delay", "4s")
+        with subprocess.Popen(mesh.command("send", "--trace", "--node", 1), stdout=subprocess.PIPE, text=True) as trace:
+            eventually(lambda: mesh.pool(3), "the transaction is on its way")
+            mesh.do("kill", 2)
+            assert "have it after 4.0" not in trace.stdout.read()
 
     def test_an_old_transaction_does_not_spread_again(self, mesh: Cluster) -> None:
         text = json.dumps(transaction())

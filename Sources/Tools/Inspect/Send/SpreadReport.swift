@@ -32,8 +32,12 @@ struct SpreadReport {
     private let reach: Reach
     /// The ways to all nodes, ordered by arrival.
     private let steps: [TransactionSpread.Step]
+    /// Whether the nodes had the transaction before. A lack of messages does not prove that: they may be unseen.
+    private let isOld: Bool
 
-    init(_ spread: TransactionSpread, _ reach: Reach) {
+    /// - Parameter isDuplicate: whether the first node has said that it had the transaction already.
+    init(_ spread: TransactionSpread, _ reach: Reach, isDuplicate: Bool = false) {
+        isOld = isDuplicate && spread.steps.isEmpty
         self.spread = spread
         self.reach = reach
         steps = spread.steps.values.sorted { left, right in
@@ -88,7 +92,7 @@ struct SpreadReport {
             appendRows(below: first.from, indent: "", &children, to: &rows)
         }
         let shown = Set(rows.map(\.node))
-        let remark = spread.steps.isEmpty ? "had it before" : "has it; no message was seen"
+        let remark = isOld ? "had it before" : "has it; no message was seen"
         var others = unseen.map { Row(node: $0, remark: remark) }
         others += lacking.map { Row(node: $0, remark: "lacks it") }
         others += reach.others.map { Row(node: $0.name, remark: $0.reason) }
@@ -106,16 +110,17 @@ struct SpreadReport {
         for (index, step) in steps.enumerated() {
             let isLast = index == steps.count - 1
             let branches = indent + (isLast ? "└─ " : "├─ ")
-            rows.append(Row(branches: branches, node: step.node, step: step, remark: Self.remark(on: step)))
+            rows.append(Row(branches: branches, node: step.node, step: step, remark: remark(on: step)))
             appendRows(below: step.node, indent: indent + (isLast ? "   " : "│  "), &children, to: &rows)
         }
     }
 
-    private static func remark(on step: TransactionSpread.Step) -> String {
+    private func remark(on step: TransactionSpread.Step) -> String {
         let delay = step.arrived - step.sent
         return [
             delay > 0 ? "delayed \(ReadableText.span(.microseconds(delay)))" : nil,
             step.isCatchingUp ? "after comparing pools" : nil,
+            spread.doubted.contains(step.node) ? "or earlier" : nil,
         ].compactMap(\.self).joined(separator: ", ")
     }
 
@@ -142,7 +147,9 @@ struct SpreadReport {
         let all = ReadableText.count(reach.nodes.count, "node")
         if !lacking.isEmpty { return "\(count) of \(all) have it" }
         let others = reach.others.isEmpty ? "" : ", \(reach.others.count) cannot get it now"
-        if !unseen.isEmpty, steps.isEmpty { return "all \(all) had it before" + others }
+        if !unseen.isEmpty || !spread.doubted.isDisjoint(with: reach.nodes) {
+            return "all \(all) \(isOld ? "had it before" : "have it, after an unknown time")" + others
+        }
         guard let last = steps.last else { return "\(spread.origin) has it" + others }
         return "all \(all) have it after \(Self.text(.microseconds(last.arrived - spread.start)))" + others
     }

@@ -33,7 +33,7 @@ enum Trace {
             let messages = ReadableText.count(spread.missed, "message")
             invocation.console.note("\(messages) could not be read one by one; some ways may be missing")
         }
-        let report = SpreadReport(spread, reach)
+        let report = SpreadReport(spread, reach, isDuplicate: receipt.isDuplicate)
         if invocation.wantsJSON {
             try invocation.console.print(report.json)
         } else {
@@ -50,18 +50,31 @@ enum Trace {
         _ client: ControlClient,
         until deadline: Instant
     ) throws(Failure) -> Reach {
-        var reach = Reach(try client.status(), from: spread.origin)
+        var checkedAt = microsecondsNow
+        var status = try client.status()
+        var reach = Reach(status, from: spread.origin)
         var pause = firstPollInterval
         var nextPoll = MonotonicClock.now() + pause
-        while !reach.nodes.allSatisfy(spread.has) {
+        while true {
             let now = MonotonicClock.now()
-            if now >= deadline { break }
+            if reach.nodes.allSatisfy(spread.has) {
+                // A delayed message is reported when it is sent. It counts once a status shows that its way has held.
+                guard let last = spread.steps(underWayAt: checkedAt).map(\.arrived).max() else { break }
+                nextPoll = min(nextPoll, now + .microseconds(last - microsecondsNow))
+            }
+            if now >= deadline {
+                for step in spread.steps(underWayAt: microsecondsNow) { spread.doubt(step) }
+                return reach
+            }
             if now >= nextPoll {
-                let status = try client.status(syncingFor: pollTimeout)
+                let underWay = spread.steps(underWayAt: exchange(&checkedAt, with: microsecondsNow))
+                let earlier = exchange(&status, with: try client.status(syncingFor: pollTimeout))
+                for step in underWay where !status.keepsWay(of: step, since: earlier) { spread.doubt(step) }
                 reach = Reach(status, from: spread.origin)
                 if reach.areAllEqual { break }
                 pause = pause * 2
                 nextPoll = MonotonicClock.now() + pause
+                continue
             }
             switch try stream.next(until: min(deadline, nextPoll)) {
             case .event(let event): spread.add(event)
@@ -71,6 +84,16 @@ enum Trace {
         }
         for event in try stream.drain(until: MonotonicClock.now() + reorderWindow) ?? [] { spread.add(event) }
         return reach
+    }
+
+    private static var microsecondsNow: Int64 { Timestamp.now().milliseconds * 1_000 }
+}
+
+extension ClusterStatus {
+    /// Returns whether the processes that a message passes through are those of an earlier status.
+    fileprivate func keepsWay(of step: TransactionSpread.Step, since earlier: ClusterStatus) -> Bool {
+        let pids = [self, earlier].map { $0.nodes.filter { [step.from, step.node].contains($0.name) }.map(\.pid) }
+        return wirePID == earlier.wirePID && pids[0] == pids[1]
     }
 }
 

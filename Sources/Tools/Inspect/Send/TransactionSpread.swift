@@ -26,10 +26,12 @@ struct TransactionSpread {
     private(set) var steps: [String: Step] = [:]
     /// When the transaction was first sent, in microseconds since 1970.
     private(set) var start = Int64.max
+    /// The nodes whose first way was in doubt. A way that is seen later may not be the one by which they got it.
+    private(set) var doubted: Set<String> = []
     /// Messages that nobody could read in time. The transaction may have been in one of them.
     private(set) var missed = 0
 
-    /// The transaction's text as it was submitted, and in canonical form.
+    /// The transaction's text as it was submitted, and in canonical form; both without white space.
     private let texts: [[UInt8]]
     private var tape = JSONTape()
     private var identities = TransactionIdentities()
@@ -38,7 +40,7 @@ struct TransactionSpread {
     init(of transaction: [UInt8], id: String, from origin: String) {
         self.id = id
         self.origin = origin
-        texts = Self.texts(of: transaction)
+        texts = Self.texts(of: transaction).map(Self.withoutSpace)
     }
 
     private static func texts(of transaction: [UInt8]) -> [[UInt8]] {
@@ -57,8 +59,20 @@ struct TransactionSpread {
         return [verbatim, canonical]
     }
 
+    /// A program that encodes a transaction again may space it differently, as Python's `json.dumps` does.
+    private static func withoutSpace(_ text: [UInt8]) -> [UInt8] { text.filter { $0 > UInt8(ascii: " ") } }
+
     /// Whether a node has the transaction, as far as messages show.
     func has(_ node: String) -> Bool { node == origin || steps[node] != nil }
+
+    /// The ways on which a delayed message has not arrived by a time, in microseconds since 1970.
+    func steps(underWayAt time: Int64) -> [Step] { steps.values.filter { $0.arrived > max($0.sent, time) } }
+
+    /// Forgets a way whose message may never have arrived.
+    mutating func doubt(_ step: Step) {
+        steps[step.node] = nil
+        doubted.insert(step.node)
+    }
 
     /// Takes note of a message if it carries the transaction.
     mutating func add(_ event: MessageEvent) {
@@ -83,7 +97,7 @@ struct TransactionSpread {
     /// Returns whether a message that carries the transaction answers a comparison of pools; nil for any other message.
     private mutating func carries(_ message: NodeMessage) -> Bool? {
         guard message.type == "TRANSACTION", let text = message.text else { return nil }
-        guard text.utf8.count == message.bytes else { return carriesBeginning(Array(text.utf8)) }
+        guard text.utf8.count == message.bytes else { return carriesBeginning(Self.withoutSpace(Array(text.utf8))) }
         guard let root = try? tape.parse(text), let data = tape.member("data", of: root),
             let identity = try? identities.identity(of: data, on: tape), "\(identity)" == id
         else { return nil }
@@ -94,7 +108,7 @@ struct TransactionSpread {
     private func carriesBeginning(_ text: [UInt8]) -> Bool? {
         let member = Array(#""data":"#.utf8)
         guard let start = text.indices.first(where: { text[$0...].starts(with: member) }) else { return nil }
-        let data = text[(start + member.count)...].drop { $0 == UInt8(ascii: " ") }
+        let data = text[(start + member.count)...]
         guard !data.isEmpty, texts.contains(where: { $0.starts(with: data) }) else { return nil }
         return String(decoding: text[..<start], as: UTF8.self).contains(#""missed":true"#)
     }

@@ -85,7 +85,8 @@ import Testing
     @Test func theBeginningOfALongTransactionIsEnough() {
         let data = #"{"z":1,"a":"\#(String(repeating: "x", count: 5_000))"}"#
         let canonical = #"{"a":"\#(String(repeating: "x", count: 5_000))","z":1}"#
-        for (text, isKnown) in [(data, true), (canonical, true), (#"{"b":"# + canonical, false)] {
+        let spaced = #"{"z": 1, "a": "\#(String(repeating: "x", count: 5_000))"}"#
+        for (text, isKnown) in [(data, true), (canonical, true), (spaced, true), (#"{"b":"# + canonical, false)] {
             var spread = TransactionSpread(of: Array(data.utf8), id: "", from: "node-1")
             let whole = #"{"type":"TRANSACTION","missed":true,"data":\#(text)}"#
             spread.add(message(1, 2, after: 0, String(whole.prefix(4_096)), bytes: whole.utf8.count))
@@ -127,8 +128,20 @@ import Testing
 
     @Test func anOldTransactionDoesNotSpread() {
         let status = status([[2], [1]], isConverged: true)
-        #expect(lines(spread(), status).suffix(3) == ["node-2     –  had it before", "", "all 2 nodes had it before"])
+        let report = SpreadReport(spread(), Reach(status, from: "node-1"), isDuplicate: true)
+        #expect(
+            report.lines(Style(hasColours: false), width: nil).suffix(3) == [
+                "node-2     –  had it before", "", "all 2 nodes had it before",
+            ]
+        )
         #expect(SpreadReport(spread(), Reach(status, from: "node-1")).failure == nil)
+    }
+
+    @Test func anArrivalThatNobodySawHasNoTime() {
+        for spread in [spread(), spread(message(1, 2, after: 0))] {
+            let lines = lines(spread, status([[2, 3], [1], [1]], isConverged: true))
+            #expect(lines.last == "all 3 nodes have it, after an unknown time")
+        }
     }
 
     /// Messages may be missing, so that two nodes seem to have the transaction from each other.

@@ -18,7 +18,8 @@ extension Verb {
             fail at once if no wait can help: because a node has failed, or because your own program keeps its transactions
             elsewhere than in transactions.json. Programs that make no links count as formed once they are ready.
 
-            If hunt.yaml says how to read, --converged waits until the reads of all ready nodes show the same values.
+            If hunt.yaml says how to read, --converged waits until the reads of all ready nodes show the same values, also
+            for the keys that `bench broadcast` has written.
             """,
         examples: [
             ("wait --formed --converged", "until all nodes are linked and hold the same transactions"),
@@ -42,6 +43,8 @@ enum Wait {
     /// The pause between two rounds of reads doubles within this range.
     private static let readPauses = Duration.milliseconds(20)...Duration.milliseconds(500)
     private static let maxLines = 10
+    /// How many keys of the bench a round of reads compares. Those that agree are not read again.
+    private static let keysPerRound = 25
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let condition = try WaitCondition(invocation)
@@ -85,13 +88,24 @@ enum Wait {
         var pause = readPauses.lowerBound
         var missing = ["some nodes have not answered a read"]
         var status = try cluster.control.status()
+        let benchKeys = try cluster.keysOfBench()
+        var uncompared = benchKeys[...]
+        var hasValues = false
         while true {
             try condition.requireChance(in: status)
-            guard let agreement = try cluster.agreement(in: status, until: progress.deadline) else { break }
+            let keys = Array(uncompared.prefix(keysPerRound))
+            guard let agreement = try cluster.agreement(in: status, alsoOn: keys, until: progress.deadline) else {
+                break
+            }
             missing = agreement.differences + (condition.holds(in: status) ? [] : condition.missing(in: status))
             if let hint = agreement.advice { advice = hint }
-            if missing.isEmpty {
-                if !agreement.hasValues { invocation.console.note("the nodes agree, but no read shows a value") }
+            if agreement.hasValues { hasValues = true }
+            if missing.isEmpty, uncompared.count > keys.count {
+                uncompared.removeFirst(keys.count)
+                missing = ["\(uncompared.count) of the \(benchKeys.count) keys of the bench are not compared yet"]
+                pause = .zero
+            } else if missing.isEmpty {
+                if !hasValues { invocation.console.note("the nodes agree, but no read shows a value") }
                 status.mesh.isConverged = true
                 if invocation.wantsJSON { try invocation.console.print(status.json) }
                 return
@@ -99,8 +113,11 @@ enum Wait {
             if let note = progress.note(on: missing, now: MonotonicClock.now()) { invocation.console.note(note) }
             try cluster.pause(for: min(pause, max(.zero, progress.deadline - MonotonicClock.now())))
             if MonotonicClock.now() >= progress.deadline { break }
-            pause = min(pause * 2, readPauses.upperBound)
-            status = try cluster.control.status()
+            pause = min(max(pause * 2, readPauses.lowerBound), readPauses.upperBound)
+            let earlier = exchange(&status, with: try cluster.control.status())
+            // A node that has restarted or joined may lack the keys that were compared without it.
+            let isSame = earlier.nodes.elementsEqual(status.nodes) { $0.pid == $1.pid && $0.state == $1.state }
+            if !isSame { uncompared = benchKeys[...] }
         }
         if missing.count > maxLines { missing[maxLines...] = ["and \(missing.count - maxLines) more"] }
         throw Failure(

@@ -50,8 +50,10 @@ extension BroadcastBench: ConnectionDelegate {
         case .client(let index):
             ledger.sourceEnded(index)
             redial(.client(index))
-        case .watching(let index?): if watched[index] === connection { watched[index] = nil }
-        case .watching(nil), nil: break
+        case .watching(let index?) where watched[index] === connection:
+            watched[index] = nil
+            if phase == .sending || phase == .draining { disconnected.insert(index) }
+        case .watching, nil: break
         }
     }
 
@@ -85,25 +87,15 @@ extension BroadcastBench: ConnectionDelegate {
         ledger.seen(number, by: place, at: now)
     }
 
-    /// `{"type":"SUCCESS",…}` and `{"type":"ERROR",…}`, in the order of what was submitted.
+    /// Takes a SUCCESS or an ERROR. They come in the order of the submissions.
     private func answered(_ payload: UnsafeRawBufferPointer, by index: Int) {
-        let head = payload.prefix(24)
-        let isSuccess = head.contains("SUCCESS")
-        guard isSuccess || head.contains("ERROR") else { return }
+        guard let type = JSONPeek.string("type", in: payload) else { return }
+        let isSuccess = type.elementsEqual("SUCCESS".utf8)
+        guard isSuccess || type.elementsEqual("ERROR".utf8) else { return }
         let now = MonotonicClock.now()
         lastProgress = now
         ledger.answered(by: index, isSuccess: isSuccess, at: now)
         if !isSuccess, firstError == nil { firstError = String(decoding: payload.prefix(500), as: UTF8.self) }
-    }
-}
-
-extension Slice<UnsafeRawBufferPointer> {
-    fileprivate func contains(_ word: StaticString) -> Bool {
-        let wanted = UnsafeBufferPointer(start: word.utf8Start, count: word.utf8CodeUnitCount)
-        guard count >= wanted.count else { return false }
-        return (startIndex...endIndex - wanted.count).contains { start in
-            self[start..<start + wanted.count].elementsEqual(wanted)
-        }
     }
 }
 
@@ -128,6 +120,7 @@ extension BroadcastBench {
         let missing = ledger.missing
         for (index, place) in places where missing[place] > 0 {
             guard let pool = Self.get("/transactions", from: targets[index], timeout: Self.poolTimeout) else {
+                if disconnected.contains(index) { unchecked.insert(index) }
                 continue
             }
             for number in transactions.numbers(in: pool) { ledger.found(number, on: place) }

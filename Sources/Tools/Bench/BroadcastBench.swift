@@ -58,6 +58,10 @@ package final class BroadcastBench {
     /// Connections from the targets, by index. Those open when the load begins are measured.
     package var watched: [Int: Connection] = [:]
     package var places: [Int: Int] = [:]
+    /// The targets whose connection to the bench has ended during the load.
+    package var disconnected: Set<Int> = []
+    /// Those of them that seem to lack transactions, and whose pool could not be read.
+    package var unchecked: Set<Int> = []
     package var ledger: BroadcastLedger
     package var start = Instant.origin
     package var lastProgress = Instant.origin
@@ -67,12 +71,11 @@ package final class BroadcastBench {
     /// The error for the first rejected transaction.
     package var firstError: String?
     private var wakeUp: (id: TimerID, at: Instant)?
-    private let report: (String) -> Void
+    private var report: (String) -> Void = { _ in }
     private let isFullMesh: Bool
     private var isInterrupted = false
 
-    /// - Parameter report: called regularly with the progress.
-    package init(_ load: BroadcastLoad, _ status: ClusterStatus, report: @escaping (String) -> Void) throws(Failure) {
+    package init(_ load: BroadcastLoad, _ status: ClusterStatus) throws(Failure) {
         self.load = load
         targets = status.nodes.filter { $0.state == .ready }.map { node in
             // The firewall of a private program lets clients in.
@@ -94,7 +97,6 @@ package final class BroadcastBench {
         window = max(16, (512 << 10) / (load.size + 64))
         var random = SystemRandomNumberGenerator()
         transactions = BenchTransactions(run: random.next(), size: load.size, at: .now())
-        self.report = report
         loop = try reporting(EventLoop())
         transport = Transport(loop: loop)
         transport.delegate = self
@@ -124,8 +126,12 @@ package final class BroadcastBench {
 
     // MARK: The whole run
 
-    /// - Returns: how many TRANSACTION messages each target has sent during the run; nil if it does not say.
-    package func run() throws(Failure) -> [Int?] {
+    /// - Parameter report: called regularly with the progress.
+    /// - Returns: how many TRANSACTION messages each target has sent during the run; nil if that is not known.
+    package func run(report: @escaping (String) -> Void) throws(Failure) -> [Int?] {
+        self.report = report
+        // The closure may hold the bench.
+        defer { self.report = { _ in } }
         let signals = try reporting(
             SignalSource([.interrupt, .terminate], loop: loop) { [unowned self] _ in interrupted() }
         )
@@ -141,9 +147,10 @@ package final class BroadcastBench {
         try join()
         let before = copiesSent()
         try send()
-        let copies = zip(before, copiesSent()).map { before, after in
+        let copies = zip(before, copiesSent()).map { before, after -> Int? in
             // A restarted node counts from 0 again.
-            after.map { $0 - ($0 < before ?? 0 ? 0 : before ?? 0) }
+            guard let before, let after, before <= after else { return nil }
+            return after - before
         }
         findUnseen()
         return copies
@@ -237,14 +244,20 @@ package final class BroadcastBench {
         if phase == .draining, ledger.isComplete { phase = .done }
         guard now - lastProgress >= load.timeout else { return }
         // Missing transactions must not block the rest of the load.
-        givenUp = ledger.sentCount - ledger.completeCount - ledger.rejectedCount
+        givenUp = inFlight
         lastProgress = now
         if phase == .draining { phase = .done }
     }
 
+    /// At a fixed rate, a transaction stops counting once a node has taken it. Otherwise a slow or cut link would lower
+    /// the load.
+    private var inFlight: Int {
+        ledger.sentCount - (load.rate == nil ? ledger.completeCount + ledger.rejectedCount : ledger.takenCount)
+    }
+
     private func submitDue() {
         let end = start + .seconds(load.seconds)
-        while ledger.sentCount - ledger.completeCount - ledger.rejectedCount - givenUp < window {
+        while inFlight - givenUp < window {
             let now = MonotonicClock.now()
             let due = load.rate.map { start + .nanoseconds(Int64(ledger.sentCount) * 1_000_000_000 / Int64($0)) } ?? now
             if due >= end || ledger.sentCount == BroadcastLoad.maxTransactions {

@@ -14,6 +14,8 @@ package struct BroadcastLedger {
         /// The number of nodes that have the transaction.
         var seenCount: UInt16 = 0
         var isSampled = false
+
+        var isTaken: Bool { answer != .none || seenCount > 0 }
     }
 
     /// For how many transactions every arrival is kept. The default run has no more.
@@ -31,6 +33,10 @@ package struct BroadcastLedger {
     package private(set) var completeCount = 0
     package private(set) var duplicateCount = 0
     package private(set) var rejectedCount = 0
+    /// The number of transactions that some node has answered or forwarded.
+    package private(set) var takenCount = 0
+    /// How often a node had a transaction in its pool without having forwarded it.
+    package private(set) var foundCount = 0
     /// The number of received copies.
     package private(set) var copiesSeen = 0
     /// Latencies from the due time to SUCCESS, and to arrival from the last node.
@@ -51,6 +57,9 @@ package struct BroadcastLedger {
     }
 
     package var sentCount: Int { entries.count }
+
+    /// The number of pairs of a transaction and a node that has it.
+    package var arrivalCount: Int { copiesSeen - duplicateCount + foundCount }
 
     /// Whether every node has every transaction that was not rejected.
     package var isComplete: Bool { completeCount + rejectedCount >= sentCount }
@@ -90,6 +99,7 @@ package struct BroadcastLedger {
     package mutating func answered(by source: Int, isSuccess: Bool, at now: Instant) {
         guard let number = unanswered[source].popFirst() else { return }
         answers[source] = true
+        if !entries[number].isTaken { takenCount += 1 }
         entries[number].answer = isSuccess ? .success : .error
         if isSuccess {
             successLatencies.append(now - entries[number].due)
@@ -120,7 +130,7 @@ package struct BroadcastLedger {
 
     /// A node has the transaction in its pool, although it did not forward it.
     package mutating func found(_ number: Int, on node: Int) {
-        if entries.indices.contains(number) { _ = note(number, node) }
+        if entries.indices.contains(number), note(number, node) { foundCount += 1 }
     }
 
     /// - Returns: false if that was already known.
@@ -128,6 +138,7 @@ package struct BroadcastLedger {
         let bit = number * nodeCount + node
         guard seen[bit >> 6] & (1 << (bit & 63)) == 0 else { return false }
         seen[bit >> 6] |= 1 << (bit & 63)
+        if !entries[number].isTaken { takenCount += 1 }
         entries[number].seenCount += 1
         if entries[number].seenCount == nodeCount, entries[number].answer != .error { completeCount += 1 }
         return true

@@ -233,7 +233,7 @@ struct SendValue {
         let lacking = value.awaited.keys.sorted()
         try show(value, id: id, lacking: lacking.map(NodeName.name))
         guard let first = lacking.first else { return }
-        let evidence = poller.lastReads[first].map { "\n" + cluster.evidence($0) } ?? ""
+        let evidence = value.awaited[first]?.lastRead.map { "\n" + cluster.evidence($0) } ?? ""
         throw Failure(
             .timedOut,
             "timed out: no read has shown the value on \(ReadableText.few(lacking.map(NodeName.name)))\(evidence)",

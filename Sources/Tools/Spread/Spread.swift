@@ -8,4 +8,6 @@
 //     ValuePoller        writes values, and makes the reads that the ledger asks for
 //     SendValue          is `send`; it reports the value's wave to the page
 //     Agreement          compares the nodes' reads for `wait --converged`
-//     Bench/             PolledBench writes values while Churn replaces nodes; a SpreadResult goes onto a SpreadPage
+//     BenchKeys          tells that comparison which keys the bench has written
+//     Bench/             PolledBench writes values while Churn replaces nodes; the ByteMeter finds the bytes of idle
+//                        waits; a SpreadResult goes onto a SpreadPage

@@ -17,8 +17,16 @@ struct BenchConditions {
         before = try client.status(measuring: true)
     }
 
-    /// - Parameter bytesOfRemoved: what nodes had sent when they were removed; nil if none was.
-    func describe(in result: inout SpreadResult, bytesOfRemoved: Int? = nil) throws(Failure) {
+    /// Returns the nodes that no longer have the process with which they began; nil without a daemon.
+    func restartedNodes() -> [String]? {
+        // `describe` reports a daemon that does not answer.
+        guard let pids = (try? client.status())?.nodes.map(\.pid) else { return nil }
+        return before.nodes.filter { $0.state == .ready && !pids.contains($0.pid) }.map(\.name)
+    }
+
+    /// - Parameter churn: nil unless the run was that of a copy with `--churn`.
+    func describe(in result: inout SpreadResult, _ meter: ByteMeter, churn: Churn? = nil) throws(Failure) {
+        try meter.giveUp()
         result.label = before.name
         result.network = network
         let unready = before.nodes.filter { $0.state != .ready }.map { "\($0.name) (\($0.state.rawValue))" }
@@ -42,17 +50,24 @@ struct BenchConditions {
             result.warnings.append(complaint.prefix(1).uppercased() + complaint.dropFirst() + ".")
         }
         result.warnings += after.unreached.map { "Some traffic was neither counted nor delayed: \($0)." }
-        guard let first = Self.bytesSent(in: before), let last = Self.bytesSent(in: after) else { return }
-        // A node that counts its own bytes begins anew when it restarts.
-        if bytesOfRemoved == nil, before.nodes.map(\.pid) != after.nodes.map(\.pid) {
-            return result.warnings.append("Nodes have started or stopped during the run, so the bytes are not known.")
+        if let cause = causeOfNewCounts(in: after, churn) {
+            return result.warnings.append("\(cause) during the run, so the bytes are not known.")
         }
-        result.bytesSent = max(0, last + (bytesOfRemoved ?? 0) - first)
+        guard let first = before.bytesBetweenNodes, let last = after.bytesBetweenNodes, let waits = meter.bytesOfWaits
+        else { return }
+        result.bytesSent = max(0, last + (churn?.bytesOfRemoved ?? 0) - first - waits)
+        if waits > 0 { result.notes.append("The bytes leave out the time in which the bench waited in vain.") }
     }
 
-    private static func bytesSent(in status: ClusterStatus) -> Int? {
-        if status.nodes.contains(where: { $0.state == .ready && $0.traffic == nil }) { return nil }
-        return status.nodes.compactMap(\.traffic?.sentToNodes).reduce(0, +)
+    /// Returns why some count of bytes may have begun anew. The wire process counts if there is one, or else each node.
+    private func causeOfNewCounts(in after: ClusterStatus, _ churn: Churn?) -> String? {
+        if before.supervisor?.pid != after.supervisor?.pid { return "The daemon was replaced" }
+        if before.wirePID != after.wirePID { return "The wire process exited and closed the nodes' connections" }
+        guard let churn else {
+            return before.nodes.map(\.pid) == after.nodes.map(\.pid) ? nil : "Nodes have started or stopped"
+        }
+        let hasCrashed = churn.hasRemovedRestartedNode || after.nodes.contains { $0.restarts > 0 || $0.pid == nil }
+        return hasCrashed && after.wirePID == nil ? "Nodes have crashed" : nil
     }
 
     private var network: String? {
@@ -67,9 +82,4 @@ struct BenchConditions {
         if !before.mesh.faults.isEmpty { parts.append("with faults") }
         return parts.isEmpty ? nil : parts.joined(separator: ", ")
     }
-}
-
-extension PeerTraffic {
-    /// Leaves out the peers outside the cluster, such as the bench itself.
-    var sentToNodes: Int { peers.filter { NodeName.number(ofName: $0) != nil }.map { self[$0].sent }.reduce(0, +) }
 }

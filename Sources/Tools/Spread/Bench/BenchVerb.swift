@@ -18,7 +18,7 @@ extension Verb {
         operandCount: 1...1,
         options: [
             BenchOptions.rate, BenchOptions.seconds, BenchOptions.size, BenchOptions.from, BenchOptions.poll,
-            BenchOptions.churn,
+            BenchOptions.churn, TemporaryMesh.copy,
             SpreadPage.output, SpreadPage.label, SpreadPage.beside,
         ],
         details: """
@@ -47,6 +47,9 @@ enum BenchVerb {
         let layout = try invocation.layout()
         let page = try SpreadPage(invocation, layout)
         if options.churn != nil { return try page.show(measureCopy(of: layout, options, invocation)) }
+        if invocation.arguments[TemporaryMesh.copy] != nil {
+            throw .usage("--copy needs --churn; without that, the bench measures your own nodes", of: invocation.verb)
+        }
         // Without a daemon, too, a wrong size is a mistake of usage. Its range depends on what the nodes take.
         if layout.runningDaemon == nil, try !HuntPlan.exists(in: layout) {
             _ = try options.transactionLoad(of: invocation.verb)
@@ -84,9 +87,16 @@ enum BenchVerb {
         var line = LiveLine(invocation.console)
         defer { line.clear() }
         let report: BroadcastReport
+        let meter: ByteMeter
         do {
-            let bench = try BroadcastBench(load, conditions.before) { line.draw($0) }
-            report = BroadcastReport(bench, copies: try bench.run())
+            let bench = try BroadcastBench(load, conditions.before)
+            meter = ByteMeter(client, bench.loop)
+            let copies = try bench.run { [meter] in
+                line.draw($0)
+                meter.observe(progress: bench.ledger.arrivalCount, isWaiting: bench.phase == .draining)
+            }
+            meter.observe(progress: bench.ledger.arrivalCount, isWaiting: true)
+            report = BroadcastReport(bench, copies: copies, restarted: conditions.restartedNodes())
         } catch let error where error.exitCode == .failed && error.advice == nil {
             if canRead { return nil }
             guard conditions.before.hasPools else { throw error.advisingToDescribe }
@@ -94,7 +104,7 @@ enum BenchVerb {
         }
         line.clear()
         var result = report.result(invocation.console.style)
-        try conditions.describe(in: &result)
+        try conditions.describe(in: &result, meter)
         for note in report.notes { invocation.console.note(note) }
         return result
     }
@@ -128,7 +138,8 @@ enum BenchVerb {
         try plan.requireReads(toTell: "how values spread")
         try Churn.requirePossible(in: plan.cluster, options)
         let signals = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
-        let mesh = try TemporaryMesh(forCommand: plan.cluster, in: layout, copyingWhole: [], onFreePorts: false)
+        let wholes = try TemporaryMesh.wholePaths(invocation)
+        let mesh = try TemporaryMesh(forCommand: plan.cluster, in: layout, copyingWhole: wholes, onFreePorts: false)
         for warning in mesh.warnings { invocation.console.note(warning) }
         plan.cluster = mesh.plan
         let result = Result { () throws(Failure) in

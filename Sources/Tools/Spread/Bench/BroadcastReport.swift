@@ -18,11 +18,19 @@ struct BroadcastReport {
     private let copies: Int?
     /// The nodes that have not told their count. A private node has no port at which to ask.
     private let uncounted: [String]
+    /// The nodes whose count may have begun anew.
+    private let restarted: [String]
+    /// The nodes that have lost their connection to the bench, and whose pool could not be read.
+    private let unchecked: [String]
     /// The reason why the first refused transaction was refused.
     private let firstError: String?
 
-    /// - Parameter copies: the TRANSACTION messages that each node has sent, including those to the bench.
-    init(_ bench: BroadcastBench, copies: [Int?]) {
+    /// - Parameters:
+    ///   - copies: the TRANSACTION messages that each node has sent, including those to the bench.
+    ///   - restarted: the nodes that have lost their process during the run; nil if the daemon cannot tell.
+    init(_ bench: BroadcastBench, copies: [Int?], restarted: [String]?) {
+        self.restarted = restarted ?? bench.disconnected.sorted().map { bench.targets[$0].name }
+        unchecked = bench.unchecked.sorted().map { bench.targets[$0].name }
         load = bench.load
         nodes = bench.targets.map(\.name)
         sources = bench.sources.map { bench.targets[$0].name }
@@ -30,7 +38,8 @@ struct BroadcastReport {
         ledger = bench.ledger
         duration = (ledger.lastComplete ?? bench.start) - (ledger.firstDue ?? bench.start)
         uncounted = zip(nodes, copies).filter { $1 == nil }.map(\.0)
-        self.copies = uncounted.isEmpty ? copies.compactMap(\.self).reduce(0, +) - ledger.copiesSeen : nil
+        let isCounted = uncounted.isEmpty && self.restarted.isEmpty
+        self.copies = isCounted ? copies.compactMap(\.self).reduce(0, +) - ledger.copiesSeen : nil
         firstError = bench.firstError
     }
 
@@ -59,17 +68,40 @@ struct BroadcastReport {
         result.head = lines(style)
         result.document = json
         result.failure = failure
-        if !unwatched.isEmpty {
-            result.warnings.append(
-                "The figures leave out \(ReadableText.list(unwatched)), which did not connect to the bench."
-            )
-        }
+        result.warnings = warnings
         if result.curve.valueCount < values {
             result.notes.append(
                 "The times to reach the nodes are those of a sample of \(Self.grouped(result.curve.valueCount)) values."
             )
         }
         return result
+    }
+
+    private var warnings: [String] {
+        var warnings: [String] = []
+        if !unwatched.isEmpty {
+            warnings.append(
+                "The figures leave out \(ReadableText.list(unwatched)), which did not connect to the bench."
+            )
+        }
+        if let rate = load.rate, ledger.sentCount * 10 < rate * load.seconds * 9 {
+            warnings.append(
+                "Only \(Self.grouped(ledger.sentCount)) of \(Self.grouped(rate * load.seconds)) transactions were sent in time."
+            )
+        }
+        if ledger.foundCount > 0 {
+            warnings.append(
+                "The times of \(ReadableText.count(ledger.foundCount, "arrival")) are not known, because the bench found them "
+                    + "only in the pools at the end. Latency and throughput leave those transactions out."
+            )
+        }
+        if !unchecked.isEmpty {
+            warnings.append(
+                "The bench lost its connection to \(ReadableText.list(unchecked)) and could not read the pool, "
+                    + "so what counts as lost may be there."
+            )
+        }
+        return warnings
     }
 
     var notes: [String] {
@@ -119,6 +151,9 @@ struct BroadcastReport {
 
     private var messages: String {
         guard let messages = messagesPerTransaction else {
+            if !restarted.isEmpty {
+                return "messages per transaction: unknown, because \(ReadableText.few(restarted)) dropped out"
+            }
             if uncounted == nodes { return "messages per transaction: these nodes do not count them" }
             return "messages per transaction: unknown without the count of \(ReadableText.few(uncounted))"
         }

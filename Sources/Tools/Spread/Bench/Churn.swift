@@ -18,6 +18,8 @@ final class Churn {
     private(set) var underWay = 0
     /// What the removed nodes had sent. The daemon forgets that with them.
     private(set) var bytesOfRemoved = 0
+    /// Whether a removed node had crashed before, so that its own count of bytes was incomplete.
+    private(set) var hasRemovedRestartedNode = false
     /// Why no more nodes are replaced.
     private(set) var failure: Failure?
     let spared: [Int]
@@ -80,6 +82,7 @@ final class Churn {
         let name = NodeName.name(of: node)
         request(APICall(.node, on: name)) { churn, fields throws(Failure) in
             let sent = fields.has("traffic") ? try ControlClient.read(PeerTraffic(in: fields)).sentToNodes : 0
+            if try ControlClient.read(fields.integer("restarts")) > 0 { churn.hasRemovedRestartedNode = true }
             churn.request(APICall(.removeNode, on: name)) { churn, _ in
                 churn.bytesOfRemoved += sent
                 churn.add()

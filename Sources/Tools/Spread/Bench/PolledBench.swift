@@ -9,13 +9,20 @@ import JSON
 import Posix
 import Workload
 
-/// Writes one value after the other, and reads the nodes to see each arrive.
+/// Writes values at a rate, and reads the nodes to see each arrive.
 final class PolledBench {
     /// A `v` and one of ``SendValue/numbers``.
     static let minValueBytes = 8
-    /// How many values may be on their way. If each has its key, each needs reads of its own.
+    /// How many values may be on their way with `--rate max`. If each has its key, each needs reads of its own.
     private static let maxOpenKeys = 8
     private static let maxOpenValues = 64
+    /// How many writes may await their answers at a fixed rate.
+    private static let maxWriteRequests = 64
+    private static let maxWriteCommands = 8
+    /// How long the first value may spread before the second one shows whether values stay.
+    private static let headStart: Duration = .milliseconds(500)
+    /// Writes that are later than this are left out, so that a delay causes no burst.
+    private static let maxLag: Duration = .milliseconds(250)
     /// The writing ends early after so many writes, or pairs of a value and a node, because each takes memory.
     private static let maxWrites = 10_000
     private static let maxPairs = 1_000_000
@@ -33,10 +40,14 @@ final class PolledBench {
     private let sources: [Int]
     private let valueBytes: Int
     private let firstNumber = Int.random(in: SendValue.numbers)
+    private let keys: BenchKeys
+    private let meter: ByteMeter
+    /// The writes that have begun.
+    private var writeCount = 0
     private var failedWrites: [Call] = []
     private var plan: HuntPlan { cluster.plan }
     private var ledger: ValueLedger { poller.ledger }
-    private var writeCount: Int { ledger.values.count + failedWrites.count }
+    private var writesUnderWay: Int { writeCount - ledger.values.count - failedWrites.count }
     private var writeLimit: Int { min(Self.maxWrites, Self.maxPairs / conditions.before.nodes.count) }
     private var rate: Int? { options.isUnlimited ? nil : options.rate ?? 1 }
 
@@ -53,6 +64,8 @@ final class PolledBench {
         let minPause = options.minPause ?? ValuePoller.usualPause
         poller = ValuePoller(cluster, timeout: cluster.waits.settle, minPause: minPause)
         churn = Churn(of: conditions.before.readyNumbers, options, poller)
+        keys = BenchKeys(ofRun: firstNumber, in: cluster.control.layout)
+        meter = ByteMeter(cluster.control, cluster.loop.transport.loop)
     }
 
     static func valueBytes(for plan: HuntPlan, _ options: BenchOptions, of verb: Verb) throws(Failure) -> Int {
@@ -71,26 +84,34 @@ final class PolledBench {
         let end = start + .seconds(options.seconds)
         var due = start
         churn.run(during: start..<end)
-        while cluster.now < end || !ledger.open.isEmpty || churn.underWay > 0 {
+        while cluster.now < end || !ledger.open.isEmpty || writesUnderWay + churn.underWay > 0 {
             if let deadline = invocation.deadline, MonotonicClock.now() >= deadline {
                 throw Failure(.timedOut, "timed out before the bench had ended")
             }
-            if due <= cluster.now, cluster.now < end, hasRoom {
-                // Even intervals would meet a program's timers at the same phase each time. A late write causes no burst.
+            while due <= cluster.now, cluster.now < end, hasRoom, let nodes = nextWriters {
+                // Even intervals would meet a program's timers at the same phase each time.
                 let interval = rate.map { Duration.seconds(.random(in: 0.5...1.5) / Double($0)) } ?? .zero
-                due = max(due, cluster.now - Self.tick) + interval
-                try write()
+                due = max(due, cluster.now - Self.maxLag) + interval
+                try meter.giveUp()
+                try write(trying: nodes)
             }
+            let isHeldUp = cluster.now >= end || due <= cluster.now
             try poller.poll(for: Self.tick)
+            meter.observe(progress: ledger.arrivalCount, isWaiting: isHeldUp && writesUnderWay + churn.underWay == 0)
+            if ledger.values.isEmpty, let call = failedWrites.last, call.outcome == .refused, call.answer.blamesRequest
+            {
+                throw poller.failure(ofWrite: call)
+            }
             let seconds = min(options.seconds, Int((cluster.now - start).seconds))
             line.draw(
                 "\(seconds) of \(options.seconds) s: \(ledger.values.count) written, \(ledger.open.count) on their way"
             )
         }
         try requireFigures()
-        var result = figures()
-        try conditions.describe(in: &result, bytesOfRemoved: options.churn == nil ? nil : churn.bytesOfRemoved)
-        if options.churn != nil { try describeChurn(in: &result) }
+        let tally = ledger.tally
+        var result = figures(tally)
+        try conditions.describe(in: &result, meter, churn: options.churn == nil ? nil : churn)
+        if options.churn != nil { try describeChurn(in: &result, tally) }
         return result
     }
 
@@ -98,45 +119,60 @@ final class PolledBench {
 
     /// Whether the next value may be written. One that might replace the previous has to wait for it.
     private var hasRoom: Bool {
-        let limit = ledger.keepsValues != true ? 1 : plan.traits.readsKeys ? Self.maxOpenKeys : Self.maxOpenValues
-        return ledger.open.count < limit
-            && writeCount < writeLimit
+        guard writeCount < writeLimit else { return false }
+        guard ledger.keepsValues == true else { return writesUnderWay == 0 && (ledger.open.isEmpty || mayOvertake) }
+        guard rate == nil else {
+            return writesUnderWay
+                < (plan.dialect.valueTraits.readsByCommand ? Self.maxWriteCommands : Self.maxWriteRequests)
+        }
+        return writesUnderWay == 0
+            && ledger.open.count < (plan.traits.readsKeys ? Self.maxOpenKeys : Self.maxOpenValues)
     }
 
-    private func write() throws(Failure) {
-        var turn = writeCount % sources.count
+    /// The first value, while it is the only one and nobody knows whether it will stay.
+    private var probe: ValueLedger.Value? {
+        ledger.keepsValues == nil && ledger.values.count == 1 ? ledger.values[0] : nil
+    }
+
+    /// Whether the second value need not wait any longer for a first one that is slow or lost.
+    private var mayOvertake: Bool {
+        guard let probe, churn.members[probe.origin] != nil else { return false }
+        return probe.awaited[probe.origin] == nil && cluster.now - probe.write.upperBound >= Self.headStart
+    }
+
+    /// The nodes to try for the next write; nil if none is a member.
+    private var nextWriters: [Int]? {
         // The first two values go to the same node, whose reads then show whether it keeps both.
-        if ledger.keepsValues == nil, ledger.values.count == 1 {
-            turn = sources.firstIndex(of: ledger.values[0].origin) ?? turn
-        }
+        if let probe, !ledger.open.isEmpty { return [probe.origin] }
+        let turn = probe.flatMap { sources.firstIndex(of: $0.origin) } ?? writeCount % sources.count
         let order = (sources[turn...] + sources[..<turn]).filter { churn.members[$0] != nil }
-        if order.isEmpty { return }
+        return order.isEmpty ? nil : Array(order)
+    }
+
+    /// Begins a write. The next one need not wait for its answer, so a slow acknowledgement does not lower the rate.
+    private func write(trying nodes: [Int]) throws(Failure) {
         let number = firstNumber + writeCount
         // Random digits fill the value, because a program may compress its messages.
         let padding = (Self.minValueBytes + plan.dialect.valueTraits.envelopeBytes..<valueBytes).map { _ in
             String(Int.random(in: 0...9))
         }
-        let key = ClientRequest.key(plan.traits.writesKeys && plan.keep.needs.writes.storesValues ? number : 1)
-        let (call, value) = try poller.write(
-            "v\(number)" + padding.joined(),
-            key: key,
-            trying: order,
-            until: invocation.deadline
-        )
-        guard let value else {
-            failedWrites.append(call)
-            let isHopeless = ledger.values.isEmpty && call.outcome == .refused && call.answer.blamesRequest
-            if isHopeless { throw poller.failure(ofWrite: call) }
-            return
+        let hasOwnKey = plan.traits.writesKeys && plan.keep.needs.writes.storesValues
+        let key = hasOwnKey ? try keys.add(number) : ClientRequest.key(1)
+        let count = try poller.nextCount(of: key, until: invocation.deadline)
+        writeCount += 1
+        poller.beginWrite("v\(number)" + padding.joined(), key: key, count: count, trying: nodes) {
+            [weak self] written in
+            guard let self else { return }
+            guard let value = written.value else { return failedWrites.append(written.call) }
+            poller.follow(value, at: churn.members.filter { $0.value <= written.call.began }.map(\.key))
         }
-        poller.follow(value, at: churn.members.filter { $0.value <= call.began }.map(\.key))
     }
 
     // MARK: The result
 
     private func requireFigures() throws(Failure) {
         if ledger.values.isEmpty, let call = failedWrites.last { throw poller.failure(ofWrite: call) }
-        guard ledger.values.allSatisfy(\.arrivals.isEmpty), let read = ledger.values.first?.misses.first else { return }
+        guard ledger.arrivalCount == 0, let read = ledger.values.first?.misses.first else { return }
         throw Failure(
             .configuration,
             "nothing to measure: no read has shown a value that was written\n\(cluster.evidence(read))",
@@ -144,30 +180,27 @@ final class PolledBench {
         )
     }
 
-    private func figures() -> SpreadResult {
+    private func figures(_ tally: ValueLedger.Tally) -> SpreadResult {
         let values = ledger.values
         let nodes = conditions.before.readyNumbers.map(NodeName.name)
-        let misses = values.flatMap(\.misses)
-        let resolutions = ledger.resolutions
+        let misses = tally.values.flatMap(\.misses)
         var result = SpreadResult(
-            curve: SpreadCurve(
-                values.map { ($0.arrivals.map(\.time.upperBound.seconds), $0.arrivals.count + $0.misses.count) }
-            ),
+            curve: SpreadCurve(tally.values.map { ($0.arrivals.map(\.seconds), $0.arrivals.count + $0.misses.count) }),
             nodes: nodes.count,
             values: values.count,
             valueBytes: valueBytes,
-            pairs: (resolutions.count + misses.count, misses.count),
+            pairs: (tally.values.flatMap(\.arrivals).count + misses.count, misses.count),
             timeout: ledger.timeout,
             deliveries: values.map { value in value.arrivals.count { $0.node != value.origin } }.reduce(0, +)
         )
-        result.resolution = LatencyQuantiles(resolutions)
+        result.resolution = LatencyQuantiles(ledger.resolutions)
         let origins = Set(values.map(\.origin)).sorted().map(NodeName.name)
         let from = origins.count == 1 ? origins[0] : "\(origins.count) nodes in turn"
         result.head = [
             "\(ReadableText.count(values.count, "value")) in \(options.seconds) s, \(valueBytes) bytes each, "
                 + "from \(from), to \(ReadableText.count(nodes.count, "node"))"
         ]
-        let lost = values.count { !$0.misses.isEmpty }
+        let lost = tally.values.count { !$0.misses.isEmpty }
         result.document = [
             "nodes": .strings(nodes), "from": .strings(origins), "seconds": .integer(options.seconds),
             "size": .integer(valueBytes), "sent": .integer(writeCount), "lost": .integer(lost),
@@ -191,8 +224,11 @@ final class PolledBench {
         if writeCount == writeLimit {
             result.notes.append("The writing ended at the limit of \(writeLimit) values.")
         } else if let rate, (writeCount + 2) * 10 < rate * options.seconds * 9 {
-            result.notes.append(
-                "Fewer values were written than \(rate) a second, because writes had to wait for earlier values."
+            let cause =
+                ledger.keepsValues == true
+                ? "the answers to earlier writes" : "earlier values, which they might replace"
+            result.warnings.append(
+                "Fewer values were written than \(rate) a second, because writes had to wait for \(cause)."
             )
         }
         if let half = result.curve.seconds(toPercent: 50), let blur = result.resolution?.quantile(0.5),
@@ -215,7 +251,7 @@ final class PolledBench {
         }
     }
 
-    private func describeChurn(in result: inout SpreadResult) throws(Failure) {
+    private func describeChurn(in result: inout SpreadResult, _ tally: ValueLedger.Tally) throws(Failure) {
         result.churn = (churn.replaced, Double(churn.replaced * 60) / Double(result.nodes * options.seconds))
         if churn.replaced > 0 {
             result.notes += [
@@ -223,10 +259,16 @@ final class PolledBench {
                 "Each value is expected only on the nodes that were ready when it was written.",
             ]
         }
-        if ledger.departures > 0 {
-            let cases = ReadableText.count(ledger.departures, "case")
+        if tally.missedByRemoved > 0 {
             result.notes.append(
-                "The figures leave out \(cases) in which a node was removed while it still lacked a value."
+                "For \(tally.missedByRemoved) of those that never arrived, the node was removed before the wait had ended, "
+                    + "but later than the slowest arrival."
+            )
+        }
+        if tally.leftOut > 0 {
+            result.notes.append(
+                "The figures leave out \(ReadableText.count(tally.leftOut, "case")) in which a node was removed "
+                    + "sooner after the write than the slowest arrival took."
             )
         }
         let due = churn.due(after: .seconds(options.seconds) - .milliseconds(100))
@@ -264,7 +306,7 @@ final class PolledBench {
                 guard let value = rest.popFirst() else { return }
                 cluster.client.call(.read, key: value.key, trying: churn.members.keys.shuffled(), since: cluster.origin)
                 {
-                    answers.append((value.isShown(by: $0), $0))
+                    answers.append((value.isAmong(Set($0.answer.values)), $0))
                     next()
                 }
             }

@@ -46,12 +46,14 @@ package struct Agreement {
 }
 
 extension LiveCluster {
-    /// Reads the keys of hunt.yaml at all ready nodes; returns nil if the deadline comes first.
-    package func agreement(in status: ClusterStatus, until deadline: Instant) throws(Failure) -> Agreement? {
+    /// Reads the keys of hunt.yaml and some others at all ready nodes; returns nil if the deadline comes first.
+    package func agreement(in status: ClusterStatus, alsoOn others: [String], until deadline: Instant) throws(Failure)
+        -> Agreement?
+    {
         try plan.requireReads(toTell: "whether the nodes have converged")
         try reporting(client.follow(members: status.nodes.map(\.number)))
         let nodes = status.readyNumbers
-        let keys = (1...plan.keys).map(ClientRequest.key)
+        let keys = (1...plan.keys).map(ClientRequest.key) + others
         let answers: [[Call]]? = try wait(until: deadline) { done in
             var byNode: [Int: [Call]] = [:]
             if nodes.isEmpty { done([]) }

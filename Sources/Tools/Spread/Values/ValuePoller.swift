@@ -9,6 +9,9 @@ import Workload
 
 /// Writes values, and reads each node until it shows them. The reads go on whenever the cluster's loop turns.
 final class ValuePoller {
+    /// The most telling call of a write, and the value if that call is acknowledged.
+    typealias Written = (call: Call, value: ValueLedger.Value?)
+
     static let usualPause: Duration = .milliseconds(10)
     /// How many reads may be under way. Commands get only half of the processors, or they would slow the nodes down.
     private static let maxRequests = 64
@@ -18,9 +21,9 @@ final class ValuePoller {
 
     let cluster: LiveCluster
     private(set) var ledger: ValueLedger
-    /// The latest read that has not ended the wait for a value, by node.
-    private(set) var lastReads: [Int: Call] = [:]
     private var failure: Failure?
+    /// The node that was last asked to take a write.
+    private var lastWriter = 0
     private var sleeping: [ValueLedger.Place: TimerID] = [:]
     private var queue: ArraySlice<ValueLedger.Place> = []
     /// The places that are in the queue, or are being read.
@@ -42,43 +45,49 @@ final class ValuePoller {
         maxSlots = cluster.plan.dialect.valueTraits.readsByCommand ? Self.maxCommands : Self.maxRequests
     }
 
-    /// Tries the nodes in order until one does not refuse the write. Only that attempt counts for the value's times.
-    ///
-    /// - Returns: the most telling call, and the value if the call is acknowledged.
-    func write(_ text: String, key: String, trying nodes: [Int], until deadline: Instant?) throws(Failure) -> (
-        call: Call, value: ValueLedger.Value?
-    ) {
-        let count = cluster.plan.keep.needs.writes == .count ? try highestCount(of: key, until: deadline) + 1 : nil
-        var refusals: [Call] = []
-        for node in nodes {
-            let call: Call? = try cluster.wait(until: deadline) {
-                cluster.client.call(.write(text), key: key, trying: [node], since: cluster.origin, done: $0)
-            }
-            guard let call else {
-                throw Failure(.timedOut, "timed out: \(NodeName.name(of: node)) has not answered a write")
-            }
-            if call.outcome == .refused {
-                refusals.append(call)
-                continue
-            }
-            let value = ValueLedger.Value(
-                text: text,
-                key: cluster.plan.traits.readsKeys ? key : ClientRequest.key(1),
-                count: count,
-                origin: call.answer.redirectedTo ?? node,
-                write: call.time
-            )
-            return (call, call.isAcknowledged ? value : nil)
+    /// Writes a value and waits for the answer; see ``beginWrite(_:key:count:trying:done:)``.
+    func write(_ text: String, key: String, trying nodes: [Int], until deadline: Instant?) throws(Failure) -> Written {
+        let count = try nextCount(of: key, until: deadline)
+        let written: Written? = try cluster.wait(until: deadline) {
+            beginWrite(text, key: key, count: count, trying: nodes, done: $0)
         }
-        return (refusals.first(where: \.answer.isFromNode) ?? refusals[0], nil)
+        guard let written else {
+            throw Failure(.timedOut, "timed out: \(NodeName.name(of: lastWriter)) has not answered a write")
+        }
+        return written
     }
 
-    private func highestCount(of key: String, until deadline: Instant?) throws(Failure) -> Int {
+    /// Tries the nodes in order until one does not refuse the write. Only that attempt counts for the value's times.
+    ///
+    /// - Parameter count: the result of ``nextCount(of:until:)``.
+    func beginWrite(_ text: String, key: String, count: Int?, trying nodes: [Int], done: @escaping (Written) -> Void) {
+        let node = nodes[0]
+        let keyToRead = cluster.plan.traits.readsKeys ? key : ClientRequest.key(1)
+        lastWriter = node
+        cluster.client.call(.write(text), key: key, trying: [node], since: cluster.origin) { [weak self] call in
+            if call.outcome == .refused, nodes.count > 1 {
+                self?.beginWrite(text, key: key, count: count, trying: Array(nodes.dropFirst())) { later in
+                    // If all refuse, a node's own words say more than a closed port.
+                    let isTelling =
+                        later.call.outcome != .refused || later.call.answer.isFromNode && !call.answer.isFromNode
+                    done(isTelling ? later : (call, nil))
+                }
+                return
+            }
+            let origin = call.answer.redirectedTo ?? node
+            let value = ValueLedger.Value(text: text, key: keyToRead, count: count, origin: origin, write: call.time)
+            done((call, call.isAcknowledged ? value : nil))
+        }
+    }
+
+    /// Returns what a counter shows after one more write; nil unless the nodes count.
+    func nextCount(of key: String, until deadline: Instant?) throws(Failure) -> Int? {
+        guard cluster.plan.keep.needs.writes == .count else { return nil }
         let reads: [Call]? = try cluster.wait(until: deadline) {
             cluster.client.readEverywhere([key], since: cluster.origin, done: $0)
         }
         guard let reads else { throw Failure(.timedOut, "timed out: some nodes have not answered a read") }
-        return min(reads.compactMap { $0.found.flatMap { Int($0) } }.max() ?? 0, .max - 1)
+        return min(reads.compactMap { $0.found.flatMap { Int($0) } }.max() ?? 0, .max - 1) + 1
     }
 
     func failure(ofWrite call: Call) -> Failure {
@@ -102,7 +111,7 @@ final class ValuePoller {
         }
     }
 
-    func left(_ node: Int) { ledger.left(node) }
+    func left(_ node: Int) { ledger.left(node, at: cluster.now) }
 
     /// Lets the reads go on for a while; throws if they have turned out to be useless.
     func poll(for time: Duration) throws(Failure) {
@@ -137,14 +146,12 @@ final class ValuePoller {
         defer { freeSlot(of: place) }
         do {
             // Once the request has worked, an error is the node's, whatever its words.
-            let hasWorked = ledger.values.contains { !$0.arrivals.isEmpty }
-            if read.isAcknowledged || !hasWorked { try cluster.requireTelling(read, askedAt: place.node) }
+            if read.isAcknowledged || ledger.arrivalCount == 0 { try cluster.requireTelling(read, askedAt: place.node) }
         } catch {
             failure = error
             return
         }
         guard let pause = ledger.saw(read, at: place) else { return }
-        lastReads[place.node] = read
         sleeping[place] = loop.schedule(after: pause) { [weak self] in self?.enqueue(place) }
     }
 }

@@ -41,11 +41,33 @@ struct ValueLedgerTests {
         #expect(ledger.values[0].misses.count == 1)
     }
 
-    @Test mutating func aNodeThatLeavesDoesNotCount() {
-        write("v1")
-        ledger.left(2)
-        _ = ledger.saw(read([], 52...53), at: place)
-        #expect(ledger.open.isEmpty && ledger.values[0].misses.isEmpty && ledger.departures == 1)
+    @Test(arguments: [(4, 0, 2), (9, 1, 0)])
+    mutating func aRemovedNodeCountsIfItStayedAsLongAsTheSlowestArrivalTook(stay: Int, misses: Int, leftOut: Int) {
+        ledger.written(.init(text: "v1", key: "k1", origin: 1, write: .zero ... .zero), for: [1, 2, 3])
+        _ = ledger.saw(read(["v1"], at: 3, 0...1), at: .init(node: 3, key: "k1"))
+        _ = ledger.saw(read(["v1"], at: 1, 4...5), at: .init(node: 1, key: "k1"))
+        _ = ledger.saw(read([], stay...stay), at: place)
+        for node in [2, 3] { ledger.left(node, at: .seconds(stay)) }
+        #expect(ledger.saw(read(["v1"], 12...13), at: place) == nil, "that is a newcomer")
+        let tally = ledger.tally
+        #expect(ledger.open.isEmpty && tally.leftOut == leftOut && tally.missedByRemoved == misses)
+        #expect(tally.values[0].misses.count == misses && tally.values[0].arrivals.count == 1 + misses)
+    }
+
+    @Test mutating func manyKeysAtOneNodeAreReadLessOften() {
+        for number in 1...24 {
+            ledger.written(.init(text: "v1", key: "k\(number)", origin: 2, write: .zero ... .zero), for: [2])
+        }
+        #expect(ledger.saw(read([], 1...1), at: place) == .seconds(3))
+    }
+
+    @Test mutating func aValueThatIsOvertakenAndReplacedIsNotLost() {
+        for text in ["v1", "v2"] {
+            ledger.written(.init(text: text, key: "k1", origin: 1, write: .zero ... .zero), for: [1, 2])
+            _ = ledger.saw(read([text], at: 1), at: .init(node: 1, key: "k1"))
+        }
+        #expect(ledger.saw(read(["v2"], 1...2), at: place) == nil)
+        #expect(ledger.keepsValues == false && ledger.open.isEmpty && ledger.arrivalCount == 4)
     }
 
     @Test mutating func aCounterHasAWriteFromItsCountOn() {

@@ -7,7 +7,7 @@ const { readFileSync } = require('node:fs');
 const { test } = require('node:test');
 const { runInThisContext } = require('node:vm');
 
-for (const name of ['math', 'dom', 'mesh', 'agreement', 'film', 'layout', 'regions', 'flows', 'graph', 'projector', 'reports']) {
+for (const name of ['math', 'dom', 'labels', 'mesh', 'agreement', 'film', 'layout', 'regions', 'flows', 'graph', 'projector', 'reports']) {
   const filename = `${__dirname}/../../../Sources/Cluster/Page/CPage/files/${name}.js`;
   runInThisContext(readFileSync(filename, 'utf8'), { filename });
 }
@@ -178,4 +178,63 @@ test('a polled value is slowed down, and colours only the nodes at which it was 
   assert.equal(headline(mesh, 60_000), '');
   film.runTo(9000);
   assert.ok(film.positionOf(1300) - film.positionOf(1000) > 1);
+});
+
+function written(mesh, value, start, ...readers) {
+  const seen = readers.map((node) => ({ node, after_seconds: 0.1 }));
+  new Reports((event) => mesh.add(event)).event({ event: 'value', wave: { value, sent_ms: start, seen } });
+  return mesh.waves.at(-1);
+}
+
+test('a value is not missing where nobody has looked for it', () => {
+  const mesh = chain(), unread = written(mesh, 'v1', 1000);
+  assert.deepEqual([mesh.reachOf(unread, 2000), headline(mesh, 2000)], ['unknown', 'Written, spread unknown']);
+  const wave = written(mesh, 'v2', 3000, 'node-1', 'node-2');
+  assert.deepEqual([mesh.reachOf(wave, 4000), mesh.waveAt('node-1', 4000)], ['2/3', wave]);
+  assert.ok(legendOf(mesh, { time: 4000 }, mesh.health(4000)).some(({ text }) => text === 'not seen there'));
+  mesh.add({ event: 'node', time: 5000, node: 'node-4', state: 'ready' });
+  assert.deepEqual([mesh.reachOf(wave, 6000), headline(mesh, 6000)], ['≥ 2/4', 'Seen on 2 of 3 read']);
+  assert.deepEqual([mesh.reachOf(wave, 60_000), mesh.waveAt('node-1', 60_000)], ['≥ 2/4', null]);
+  assert.doesNotMatch(headline(mesh, 60_000), /have/);
+});
+
+test('the reads for a value end when four newer ones are read', () => {
+  const mesh = chain(), waves = [1, 2, 3, 4, 5].map((number) => written(mesh, `v${number}`, number, 'node-1'));
+  assert.deepEqual(waves.slice(0, 2).map((wave) => mesh.reachOf(wave, 500)), ['≥ 1/3', '1/3']);
+});
+
+test('waves that are listed together have different colours, in whatever order they become known', () => {
+  for (const step of [1, 7, 11, 29]) {
+    const mesh = chain();
+    for (let i = 0; i < 30; i++) {
+      forward(mesh, `t${i}`, 1, 10 + (i * step) % 30);
+      const hues = mesh.waves.map(({ hue }) => hue);
+      assert.ok(hues.every((hue, at) => hue < HUES && !hues.slice(at + 1, at + SHOWN_WAVES).includes(hue)), String(hues));
+    }
+  }
+});
+
+test('no new wave takes the colour that a node still wears', () => {
+  const mesh = chain();
+  forward(mesh, 'old', 2, 1);
+  for (let i = 0; i < 20; i++) forward(mesh, `t${i}`, 1, 10 + i);
+  assert.equal(mesh.waves.filter(({ hue }) => hue === mesh.waves[0].hue).length, 1);
+});
+
+test('labels differ where they can be seen', () => {
+  const labels = (...all) => labelsOf(all.map((data) => ({ text: JSON.stringify({ data }) })));
+  const sample = (amount, timeStamp) => ({ fromAddress: null, toAddress: 'node-1', amount, timeStamp });
+  assert.deepEqual(labels(sample(5, 1), sample(7, 2), sample(7, 3)), ['…amount 5, timeStamp 1', '…timeStamp 2', '…timeStamp 3']);
+  assert.deepEqual(labels('v1', 'v2', 'v1'), ['v1', 'v2', '(3) v1']);
+  assert.deepEqual(labels(`${'x'.repeat(300)}1`, `${'x'.repeat(300)}2`), ['…xxxxxxxx1', '…xxxxxxxx2']);
+});
+
+test('a count of bytes that begins anew has no rate', () => {
+  const sample = (sent, time, last) => sampleFlows([{ name: 'a', traffic: [{ peer: 'b', bytes_sent: sent }] }, { name: 'b' }], time, last);
+  assert.deepEqual([900, 100].map((sent) => sample(sent, 2000, sample(500, 0, null)).flows[0].rate), [200, null]);
+});
+
+test('a long transaction is the same however a node spaces it', () => {
+  const cut = (space) => `{"type":${space}"TRANSACTION",${space}"data":${space}{"a":${space}"${'x'.repeat(5000)}`.slice(0, 4096);
+  assert.equal(identify(cut('')).id, identify(cut(' ')).id);
 });

@@ -94,6 +94,19 @@ def test_the_live_page_shows_the_network_and_a_value(world, page):
     page.wait("byId('notice').textContent.includes('has forgotten its mappings')")
 
 
+def test_a_value_that_nobody_has_read_is_not_missing(world, page, tmp_path):
+    for _ in range(9):
+        world.do("send")
+    world.do("record", tmp_path / "run.html")
+    for address in [world.do("ui").strip(), (tmp_path / "run.html").as_uri()]:
+        page.open(address)
+        page.wait(f"location.protocol === '{address[:4]}:' && (source.isLive || player.seek(film.end), mesh.waves.length === 9)")
+        page.wait("document.querySelectorAll('.items [class^=wave]').length === SHOWN_WAVES")
+        assert page.text(".items small") == "unknown" and "Seen on" not in page.text("#converged")
+        marks = "[...document.querySelectorAll('.items [class^=wave]')].map((mark) => getComputedStyle(mark).backgroundColor)"
+        assert page.value(f"new Set({marks}).size === SHOWN_WAVES")
+
+
 def test_a_recording_knows_the_region_of_a_removed_node(world, page, tmp_path):
     file = tmp_path / "run.html"
     with subprocess.Popen(world.command("record", "--follow", file), stderr=subprocess.PIPE) as recorder:

@@ -34,6 +34,8 @@ static const struct page_file files[] = {
 #include "entry.h"
 #define EMBEDDED "files/graph.js"
 #include "entry.h"
+#define EMBEDDED "files/labels.js"
+#include "entry.h"
 #define EMBEDDED "files/layout.js"
 #include "entry.h"
 #define EMBEDDED "files/lesson.js"

@@ -33,7 +33,8 @@ function troubleOf(troubled) {
 }
 
 // Returns a `level`, a `text` (empty if there is nothing to say), and the `share` of ready nodes that have the wave.
-function agreementOf(mesh, { time, wave }, { ready, troubled, groups, verdict }) {
+function agreementOf(mesh, { time, wave: newest }, { ready, troubled, groups, verdict }) {
+  const wave = newest && !isStale(newest, time) ? newest : null;      // nobody knows where a stale value is by now
   const holders = (one) => ready.filter((name) => one.stored.get(name) <= time).length;
   const has = wave ? holders(wave) : 0, isPartial = wave && has < ready.length;
   const says = (level, text) => ({ level, text, share: has / (ready.length || 1) });
@@ -42,15 +43,18 @@ function agreementOf(mesh, { time, wave }, { ready, troubled, groups, verdict })
   const isConverging = !groups.length && (isMoving || (!verdict.converged && time - verdict.time < SETTLED_MS));
   const which = wave === mesh.waves[lastAt(mesh.waves, time, 'start')] ? 'the newest' : 'this one';
 
-  if (wave?.lastSeen && !isStale(wave, time)) {
-    return isPartial || !has ? says('busy', `Seen on ${has} of ${ready.length}`) : says('good', `Seen on all ${has}`);
+  if (wave?.lastSeen) {
+    if (wave.stored.size === 0) return says('busy', 'Written, spread unknown');
+    const read = ready.filter((name) => mesh.isWatched(wave, name, time) || wave.stored.has(name)).length;
+    if (has && !isPartial) return says('good', `Seen on all ${has}`);
+    return says('busy', `Seen on ${has} of ${read}${read < ready.length ? ' read' : ''}`);
   }
   if (verdict.hasNoPools || (troubled.length && ready.length < 2)) return says('good', '');
   if (isPartial && isConverging) return says('busy', `Converging ${has}/${ready.length}`);
   if (verdict.converged && !troubled.length && !groups.length) return says('good', 'Converged');
   if (verdict.converged === null) return says('busy', 'Pools unknown');
   if (isPartial) return says(isMoving ? 'busy' : 'bad', `${has} of ${ready.length} ${has === 1 ? 'has' : 'have'} ${which}`);
-  const isUneven = (one) => ![0, ready.length].includes(holders(one));
+  const isUneven = (one) => !one.lastSeen && ![0, ready.length].includes(holders(one));
   if (!verdict.converged && (verdict.formed || verdict.isLinkless || mesh.waves.some(isUneven))) {
     return isConverging ? says('busy', 'Converging') : says('bad', wave ? 'Older transactions differ' : 'Pools differ');
   }

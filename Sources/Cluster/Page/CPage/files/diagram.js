@@ -218,9 +218,8 @@ class Diagram {
     const moments = [first];
     const { states } = mesh.nodes.get(name);
     for (const { time } of states) if (time > first && time < last) moments.push(time);
-    for (const { stored } of mesh.waves) {
-      const time = stored.get(name);
-      if (time > first && time < last) moments.push(time);
+    for (const { stored, lastSeen } of mesh.waves) {
+      for (const time of [stored.get(name), lastSeen + VALUE_SHOWN_MS + 1]) if (time > first && time < last) moments.push(time);
     }
     moments.sort((a, b) => a - b);
     moments.push(last);

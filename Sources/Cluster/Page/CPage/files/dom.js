@@ -51,15 +51,3 @@ function milliseconds(ms) {
   if (ms < 10) return `${ms.toFixed(1)} ms`;
   return ms < 1000 ? `${ms.toFixed(0)} ms` : `${(ms / 1000).toFixed(1)} s`;
 }
-
-// The data of a transaction: {"from":"ada","amount":57} reads as: from ada, amount 57
-function plainText(text) {
-  const written = (value) => (typeof value === 'string' && value.trim() ? value : JSON.stringify(value));
-  try {
-    const { data = text } = JSON.parse(text);
-    if (data === null || typeof data !== 'object' || Array.isArray(data)) return written(data);
-    return Object.entries(data).map(([key, value]) => `${key} ${written(value)}`).join(', ') || '{}';
-  } catch {
-    return text.replace(/^.*?"data":/s, '') || 'no text';       // longer than what the daemon keeps of it
-  }
-}

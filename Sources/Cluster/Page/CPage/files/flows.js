@@ -49,9 +49,9 @@ function sampleFlows(nodes, time, last) {
   const before = new Map(last?.flows.map(({ from, to, sent }) => [`${from} ${to}`, sent]));
   const peersOf = new Map(nodes.map(({ name, traffic }) => [name, traffic && new Map(traffic.map((one) => [one.peer, one]))]));
   const flows = nodes.flatMap(({ name: from, traffic }) => (traffic ?? []).map(({ peer: to, bytes_sent: sent }) => {
-    const theirs = peersOf.get(to), added = Math.max(0, sent - (before.get(`${from} ${to}`) ?? 0));
+    const theirs = peersOf.get(to), added = sent - (before.get(`${from} ${to}`) ?? 0);
     const received = theirs ? theirs.get(from)?.bytes_received ?? 0 : null;
-    return { from, to, sent, received, rate: last && 1000 * added / (time - last.time) };
+    return { from, to, sent, received, rate: last && added >= 0 ? 1000 * added / (time - last.time) : null };
   }));
   return { time, flows: flows.filter(({ to, sent }) => sent > 0 && peersOf.has(to)).sort((a, b) => b.sent - a.sent) };
 }

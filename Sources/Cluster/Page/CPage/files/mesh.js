@@ -2,7 +2,9 @@
 
 // What happened in the mesh, kept so that any moment of it can be asked for again.
 
-const HUES = 4;                          // as many as the style sheet has waves
+const HUES = 8;                          // as many as the style sheet has waves
+const SHOWN_WAVES = 6;                   // in the list; the spare hues are for nodes that still wear an older wave
+const READ_WAVES = 4;                    // EventLog.maxWatchedWaves
 const KEEP_MS = 180_000;
 const KEEP_MESSAGES = 60_000;
 const KEEP_CHARACTERS = 30e6;            // of their texts
@@ -57,14 +59,19 @@ class Mesh {
     }
   }
 
-  // Makes a transaction a wave: gives it a colour, unlike those of the waves before and after it.
+  // Makes a transaction a wave. Waves that can be listed together get different colours.
   colour(transaction) {
     if (!transaction || transaction.hue !== null) return;
-    const i = lastAt(this.waves, transaction.start, 'start') + 1;
-    const taken = [this.waves[i - 1]?.hue, this.waves[i]?.hue];
-    transaction.hue = ((taken[0] ?? -1) + 1) % HUES;
-    while (taken.includes(transaction.hue)) transaction.hue = (transaction.hue + 1) % HUES;
-    this.waves.splice(i, 0, transaction);
+    const { waves } = this, first = lastAt(waves, transaction.start, 'start') + 1;
+    const worn = [...this.nodes.keys()].map((name) => this.waveAt(name, transaction.start)?.hue);
+    waves.splice(first, 0, transaction);
+    for (let i = first; i < waves.length; i++) {
+      const before = waves.slice(Math.max(0, i + 1 - SHOWN_WAVES), i).map(({ hue }) => hue);
+      if (i > first && !before.includes(waves[i].hue)) continue;
+      const avoided = [...worn, ...waves.slice(i + 1, i + SHOWN_WAVES).map(({ hue }) => hue)];
+      const free = Array.from({ length: HUES }, (_, n) => ((before.at(-1) ?? -1) + 1 + n) % HUES).filter((hue) => !before.includes(hue));
+      waves[i].hue = free.find((hue) => !avoided.includes(hue)) ?? free[0];
+    }
     if (this.missedBefore(transaction.start + COUNTED_MS, 2 * COUNTED_MS)) this.#complete(transaction);
   }
 
@@ -102,10 +109,26 @@ class Mesh {
     return link?.states[lastAt(link.states, time)];
   }
 
+  // Returns "2/3" for the nodes that have a wave. A polled value may also be where no read has looked for it.
+  reachOf(wave, time) {
+    const { names } = this.arrangementAt(time), rest = names.filter((name) => !(wave.stored.get(name) <= time));
+    if (wave.stored.size === 0) return 'unknown';
+    const isKnown = rest.every((name) => this.isWatched(wave, name, time));
+    return `${isKnown ? '' : '≥ '}${names.length - rest.length}/${names.length}`;
+  }
+
+  // `send` reads only the nodes that were ready at its write, and only for a while and for the latest values.
+  isWatched(wave, name, time) {
+    const { state, time: since } = this.nodeAt(name, wave.start);
+    const isOver = isStale(wave, time) || this.waves[lastAt(this.waves, time, 'start') - READ_WAVES]?.start >= wave.start;
+    return !wave.lastSeen || (!isOver && state === 'ready' && since <= wave.start);
+  }
+
   // The newest wave that has reached a node, or `chosen` alone.
   waveAt(name, time, chosen = null) {
     if (chosen) return chosen.stored.get(name) <= time ? chosen : null;
     for (let i = lastAt(this.waves, time, 'start'); i >= 0; i--) {
+      if (isStale(this.waves[i], time)) break;
       if (this.waves[i].stored.get(name) <= time) return this.waves[i];
     }
     return null;

@@ -2,12 +2,10 @@
 
 // The column beside the graph: the mesh as a whole, or the node, link or message that is selected.
 
-const SHOWN_TRANSACTIONS = 8;
 const SHOWN_FLOWS = 6;
 const SHOWN_LOG_LINES = 40;
 const COLOURS = /\x1b\[[\d;:]*m/g;
 const ERROR_LINE = /^[\w.]*(error|exception|panic)\b/i;
-const LONGEST_LABEL = 200;               // of a transaction in the list; its message shows the whole text
 const LOG_EVERY_MS = 1_000;
 const MOST_ALIKE = 5;                    // more lines of one kind, one right after the other, become one
 const RIGHT_AFTER_MS = 2_000;
@@ -79,17 +77,17 @@ class Panel {
   }
 
   #ofMesh({ time, chosen }) {
-    const { waves } = this.mesh, { names } = this.mesh.arrangementAt(time);
-    const end = chosen ? waves.indexOf(chosen) + SHOWN_TRANSACTIONS / 2 : lastAt(waves, time, 'start') + 1;
+    const { waves } = this.mesh;
+    const end = chosen ? waves.indexOf(chosen) + SHOWN_WAVES / 2 : lastAt(waves, time, 'start') + 1;
     if (this.mesh.hasNoPools && waves.length === 0) return this.#ofTraffic(time);
     const isPolled = waves.at(-1)?.lastSeen, flows = isPolled ? this.#ofTraffic(time).items : [];
+    const shown = waves.slice(Math.max(0, end - SHOWN_WAVES), end), labels = labelsOf(shown);
     return {
       heading: flows.length ? 'Values, and most bytes sent' : end === 0 ? '' : isPolled ? 'Values' : 'Transactions',
-      items: waves.slice(Math.max(0, end - SHOWN_TRANSACTIONS), end).reverse().map((one) => ({
-        key: one.start + one.id.slice(0, LONGEST_LABEL), label: plainText(one.text).slice(0, LONGEST_LABEL), hue: one.hue,
-        pressed: one === chosen, run: () => this.choose(one.id),
-        value: `${names.filter((name) => one.stored.get(name) <= time).length}/${names.length}`,
-      })).concat(flows),
+      items: shown.map((one, i) => ({
+        key: one.start + one.id.slice(0, LONGEST_LABEL), label: labels[i], hue: one.hue,
+        pressed: one === chosen, run: () => this.choose(one.id), value: this.mesh.reachOf(one, time),
+      })).reverse().concat(flows),
     };
   }
 

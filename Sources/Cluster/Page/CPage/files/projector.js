@@ -36,8 +36,8 @@ function legendOf(mesh, { time, chosen }, { names, ready, troubled, groups, cut,
   const link = names.length > mesh.maxUnbundled ? 'bundle of links' : 'link';
   const walls = new Set(names.map((name) => mesh.sites.get(name)?.wall));
   return [
-    ...waves.map(({ hue, text }) => ({ sign: `wave-${hue}`, text: `has “${plainText(text).slice(0, LEGEND_CHARACTERS)}”` })),
-    worn.has(null) && { sign: 'plain', text: waves.length ? 'not reached' : mesh.hasNoPools ? 'a node' : 'a node; a transaction colours it' },
+    ...labelsOf(waves).map((label, i) => ({ sign: `wave-${waves[i].hue}`, text: `has “${label.slice(0, LEGEND_CHARACTERS)}”` })),
+    worn.has(null) && { sign: 'plain', text: waves.length ? `not ${waves[0].lastSeen ? 'seen there' : 'reached'}` : mesh.hasNoPools ? 'a node' : 'a node; a transaction colours it' },
     ...[...states].map((state) => ({ sign: `plain ${state}`, text: STATE_MEANINGS[state] ?? state, mark: MARKS[state] })),
     ...Object.entries(WALLS).map(([wall, { text, path }]) => walls.has(wall) && { sign: 'walled', text, mark: path }),
     mesh.hasNoPools && !waves.length && mesh.trafficAt(time).flows.length > 0 && { sign: 'stroke bytes', text: 'bytes sent' },

@@ -26,6 +26,7 @@ const SLOW_MOTION_MS = 1000;
 const DROP_LOG_EVERY_MS = 30_000; // for each node; a peer that keeps trying would fill the log
 const NAME_CHARACTERS = 24;
 const NAME_BYTES = 3;
+const ID_CHARACTERS = 3_000;      // of a text that is cut off; where it ends depends on its spacing
 const SHOWN_SOCKETS = 12;
 const WORKING = ['ready', 'unready', 'paused'];
 const LEVELS = { failed: 'error', backoff: 'error', created: 'debug', starting: 'debug' };
@@ -303,7 +304,7 @@ function identify(text) {
     const { data, missed = false } = JSON.parse(text.replace(/^POST \S+ /, ''));
     return { id: JSON.stringify(sorted(data)) ?? text, missed };
   } catch {
-    return { id: text.slice(Math.max(0, text.indexOf('"data"'))), missed: text.includes('"missed":true') };
+    return { id: text.slice(Math.max(0, text.indexOf('"data"'))).replace(/\s/g, '').slice(0, ID_CHARACTERS), missed: text.includes('"missed":true') };
   }
 }
 

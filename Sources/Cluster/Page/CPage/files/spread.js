@@ -33,11 +33,11 @@ const RUN_HUES = 4;                      // older runs use the colours again, wi
  * @type {[string, (run: SpreadRun) => string][]}
  */
 const SPREAD_COLUMNS = [
-  ['half of the nodes', (run) => figure(run.half_seconds, spreadTime) || 'not reached'],
-  ['90 %', (run) => figure(run.ninety_seconds, spreadTime) || 'not reached'],
-  ['all', (run) => figure(run.all_seconds, spreadTime) || 'not reached'],
+  ['half of the nodes', (run) => figure(run.half_seconds, spreadTime) || noTime(run)],
+  ['90 %', (run) => figure(run.ninety_seconds, spreadTime) || noTime(run)],
+  ['all', (run) => figure(run.all_seconds, spreadTime) || noTime(run)],
   ['never got it', (run) => shareText(run.never_share)],
-  ['bytes sent for each byte', (run) => figure(run.bytes_per_byte, (ratio) => ratio.toLocaleString('en', { maximumSignificantDigits: 3 }))],
+  ['bytes sent for each byte', (run) => figure(run.bytes_per_byte, (ratio) => ratio.toLocaleString('en', { maximumSignificantDigits: 3 })) || 'not known'],
   ['resolution of polling', (run) => figure(run.resolution_seconds, spreadTime)],
   ['churn a minute', (run) => figure(run.churn_per_minute, shareText)],
   ['values found in the end', (run) => figure(run.found_share, shareText)],
@@ -48,6 +48,12 @@ const SPREAD_COLUMNS = [
  * @param {(value: number) => string} describe
  */
 const figure = (value, describe) => (typeof value === 'number' ? describe(value) : '');
+
+/**
+ * If nothing was lost, the values have arrived while the bench could not see them.
+ * @param {SpreadRun} run
+ */
+const noTime = (run) => (run.never_share > 0 ? 'not reached' : 'not known');
 
 /**
  * Returns a percentage that is never rounded to none or to all.

@@ -28,8 +28,8 @@ extension OpenAPI {
             "AddNodes": addNodes,
             "DownRequest": object(["keep": flag], optional: ["keep"]),
             "DownResult": object(
-                ["stopped": list(text), "left": list(text), "failed": list(text)],
-                optional: ["failed"]
+                ["stopped": list(text), "left": list(text), "failed": list(text), "killed": list(text)],
+                optional: ["failed", "killed"]
             ),
             "PageAddress": object(["url": optional("string"), "note": optional("string"), "advice": optional("string")]
             ),

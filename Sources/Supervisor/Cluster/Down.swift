@@ -33,6 +33,12 @@ enum Down {
         let result = try client.shutDown(keep: keep)
         if invocation.wantsJSON { try invocation.console.print(result.json) }
         for path in result.left { invocation.console.note("left: \(path)") }
+        if keep, !result.killed.isEmpty {
+            invocation.console.note(
+                "warning: \(ReadableText.few(result.killed)) did not exit in time and had to be killed, so data may not be "
+                    + "saved. If the program needs longer, raise stop.timeout"
+            )
+        }
         guard result.failed.isEmpty else {
             let paths = result.failed.joined(separator: "\n")
             throw Failure(

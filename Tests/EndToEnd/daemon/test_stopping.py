@@ -129,9 +129,16 @@ def test_the_hunt_s_restart_lets_the_server_save(wrapped: Start) -> None:
 def test_the_timeout_kills_what_is_left(wrapped: Start, script: str) -> None:
     cluster = wrapped(script, timeout="300ms")
     cluster.do("up")
-    cluster.do("stop", 1)
+    assert "may not have saved its data" in cluster.run("stop", 1).stderr
     assert not command_line(server(cluster))
     assert "node-1: killed: did not exit within 300 ms" in cluster.do("events")
+
+
+@pytest.mark.parametrize("verb", [["restart", "1"], ["down", "--keep"]])
+def test_other_verbs_warn_of_the_timeout(wrapped: Start, verb: list[str]) -> None:
+    cluster = wrapped(timeout="300ms")
+    cluster.do("up")
+    assert "raise stop.timeout" in cluster.run(*verb).stderr
 
 
 def test_kill_ends_the_wait(wrapped: Start) -> None:

@@ -73,7 +73,7 @@ extension IntensityLimit {
 
 extension StopPolicy {
     private static let keys: ConfigKeys = [
-        ("signal", "The signal that asks the node's process group to exit."),
+        ("signal", "The signal that asks the node's processes to exit."),
         ("timeout", "The time until KILL follows."),
     ]
 

@@ -107,6 +107,8 @@ package struct DownResult: Equatable, Sendable {
     /// Paths that could not be deleted, each with the reason. Their nodes are still recorded, so that the next `down`
     /// retries.
     package var failed: [String]
+    /// The nodes that were killed, because they had not exited after `stop.timeout`.
+    package var killed: [String] = []
 
     package init(stopped: [String], left: [String], failed: [String] = []) {
         self.stopped = stopped
@@ -119,12 +121,13 @@ package struct DownResult: Equatable, Sendable {
         stopped = try fields.strings("stopped")
         left = try fields.strings("left")
         failed = try fields.optional("failed", fields.strings) ?? []
+        killed = try fields.optional("killed", fields.strings) ?? []
     }
 
     package var json: JSONValue {
         [
             "stopped": .array(stopped.map(JSONValue.string)), "left": .array(left.map(JSONValue.string)),
-            "failed": .array(failed.map(JSONValue.string)),
+            "failed": .array(failed.map(JSONValue.string)), "killed": .array(killed.map(JSONValue.string)),
         ]
     }
 }

@@ -11,6 +11,8 @@ struct Shutdown {
     let stopped: [String]
     /// Whether folders and data are kept. Once any request asks for that, later ones cannot delete them.
     var keepsData = false
+    /// The nodes whose time to stop has run out.
+    var killed: [String] = []
     /// Processes that left their node's group; nil until all nodes are at rest.
     var strays: Orphans?
     /// Whether all strays have exited, or the wait for them has timed out.
@@ -93,6 +95,7 @@ extension Cluster {
         for node in nodes { node.output.awaitCopier(until: deadline) }
         if let copy { DaemonLog.noting(copy.removeSharedMemory) }
         var result = DownResult(stopped: shutdown?.stopped ?? [], left: [])
+        result.killed = shutdown?.killed ?? []
         if !keepsData {
             result.failed = clearLeftovers()
             deleteFolders(&result)

@@ -178,6 +178,12 @@ final class Node {
             if let complaint = driver.complaint { missedDeadline?.append("; \(complaint)") }
             driver.hung(reason)
         case .killing(_, .requested): isKilledByRequest = true
+        case .killing(_, .stopTimedOut) where cluster.shutdown != nil: cluster.shutdown?.killed.append(name)
+        case .killing(_, .stopTimedOut(let time)) where !cluster.hasLives && !lifecycle.isRemoved:
+            warn(
+                "did not exit within \(time.brief) and was killed, so it may not have saved its data",
+                advice: "If it needs longer, raise stop.timeout"
+            )
         case .stopping: wasAskedToStop = true
         case .started, .adopted:
             (hung, missedDeadline, isKilledByRequest) = (nil, nil, false)

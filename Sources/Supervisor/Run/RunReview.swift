@@ -22,8 +22,6 @@ final class RunReview {
         "fail-on-crash",
         "exit with 1 if a node crashes, although the command succeeds"
     )
-    /// The daemon takes 256 connections from one process.
-    private static let maxStopsAtOnce = 200
 
     private let mesh: TemporaryMesh
     private let failedRun: FailedRun
@@ -83,17 +81,12 @@ final class RunReview {
     }
 
     private func stopNodes() throws(Failure) {
-        let waiter = DaemonWaiter(mesh.layout, invocation.console, until: nil)
-        var names = try reporting(FailedRun.nodes(of: mesh.layout))[...]
-        while !names.isEmpty {
-            let clients = try names.prefix(Self.maxStopsAtOnce).map { name throws(Failure) in
-                let client = try ControlClient(mesh.layout, waiter)
-                try client.send(APICall(.stop, on: name))
-                return client
-            }
-            // The daemon refuses to stop a node that has been removed, and has left its folder.
-            for client in clients { _ = try? client.answer(lacking: "some nodes have not exited") }
-            names = names.dropFirst(clients.count)
-        }
+        let client = try ControlClient(mesh.layout, DaemonWaiter(mesh.layout, invocation.console, until: nil))
+        // The daemon refuses only to stop a node that has been removed, and has left its folder.
+        _ = try NodeAction.stop.begin(
+            on: try reporting(FailedRun.nodes(of: mesh.layout)),
+            client,
+            until: .distantFuture
+        )
     }
 }

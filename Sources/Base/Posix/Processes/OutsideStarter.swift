@@ -56,31 +56,40 @@ package final class OutsideStarter {
     /// Has this program started anew by the starter, and exits as that process does. Returns if there is no starter, or
     /// if it declines.
     package static func standInIfIntercepted() {
-        guard let name = CurrentProcess.takeVariable(variable), let parent = try? LocalService(connectingTo: name),
-            (try? describeThisProcess(to: parent)) != nil
-        else { return }
-        let forwarded = GuardedCommand.forwarded + [SIGWINCH]
+        guard let name = CurrentProcess.takeVariable(variable) else { return }
         var before = sigset_t()
         pthread_sigmask(SIG_BLOCK, nil, &before)
-        guard let signals = try? FileDescriptor.receiving(forwarded.map(Signal.init)),
-            let sharesGroup = (try? parent.receiveNumbers())?.numbers.first
-        else {
-            pthread_sigmask(SIG_SETMASK, &before, nil)
-            return
-        }
-        let watched = [parent.socket.rawValue, signals.rawValue]
-        while (try? Readable.which(of: watched, until: .distantFuture)) == [signals.rawValue] {
+        // After an error no program has been started, and this process does the work itself.
+        try? standIn(at: name)
+        pthread_sigmask(SIG_SETMASK, &before, nil)
+    }
+
+    private static func standIn(at name: String) throws(SystemCallError) {
+        let parent = try LocalService(connectingTo: name)
+        try describeThisProcess(to: parent)
+        let signals = try FileDescriptor.receiving((GuardedCommand.forwarded + [SIGWINCH]).map(Signal.init))
+        guard let sharesGroup = try parent.receiveNumbers()?.numbers.first else { return }
+        let status = (try? awaitExit(from: parent, forwarding: signals, sharesGroup: sharesGroup != 0)) ?? SIGKILL
+        if status & 0x7F != 0 { SignalWatch.obey(Signal(rawValue: status & 0x7F)) }
+        _exit(status >> 8 & 0xFF)
+    }
+
+    /// Returns the program's status, as from wait(2); nil if its parent was killed, and the program with it.
+    private static func awaitExit(
+        from parent: borrowing LocalService,
+        forwarding signals: borrowing FileDescriptor,
+        sharesGroup: Bool
+    ) throws(SystemCallError) -> Int32? {
+        let source = signals.rawValue
+        while try Readable.which(of: [parent.socket.rawValue, source], until: .distantFuture) == [source] {
             var info = signalfd_siginfo()
+            guard read(source, &info, MemoryLayout.size(ofValue: info)) > 0 else { continue }
             // The terminal sends the signals of its keys to the whole group.
-            guard read(signals.rawValue, &info, MemoryLayout.size(ofValue: info)) > 0,
-                sharesGroup == 0 || Int(info.ssi_code) != Int(SI_KERNEL)
-            else { continue }
+            if sharesGroup, Int(info.ssi_code) == Int(SI_KERNEL) { continue }
             // If the program has exited meanwhile, the next round finds its status.
             try? parent.send(numbers: [Int64(info.ssi_signo)])
         }
-        let status = Int32((try? parent.receiveNumbers())?.numbers.first ?? Int64(SIGKILL))
-        if status & 0x7F != 0 { SignalWatch.obey(Signal(rawValue: status & 0x7F)) }
-        _exit(status >> 8 & 0xFF)
+        return try parent.receiveNumbers()?.numbers.first.map { Int32($0) }
     }
 
     private static func describeThisProcess(to parent: borrowing LocalService) throws(SystemCallError) {

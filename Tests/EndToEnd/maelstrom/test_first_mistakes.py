@@ -62,6 +62,17 @@ def test_only_init_ok_may_have_further_members(tmp_path, kind, code):
     assert (result.returncode, "has the extra member more" in result.stdout) == (code, bool(code)), result
 
 
+@pytest.mark.parametrize(("workload", "lines", "words"), [
+    ("echo", 'reply(echo=body["echo"], in_reply_to=float(body["msg_id"]))', "echo with 1.0 in in_reply_to"),
+    ("broadcast", ONE_SET.replace("[int(line)", "[float(line)"), "read with 0.0 in messages"),
+    ("unique-ids", "reply(id=float(time.monotonic_ns() % 10**15))", None),
+])
+def test_a_whole_number_has_no_fraction_unless_it_is_an_id(tmp_path, workload, lines, words):
+    result = run(tmp_path, command(workload, program(tmp_path, GREETED + lines), "--node-count", 1))
+    assert result.returncode == bool(words), result.stdout + result.stderr
+    assert words is None or f"n0 has answered {words}, which Maelstrom does not take for" in result.stdout, result.stdout
+
+
 def test_a_flood_of_delayed_messages_is_bounded(tmp_path):
     binary = program(tmp_path, GREETED + 'while True: send(me, {"padding": "x" * (1 << 20)})')
     result = run(tmp_path, command("echo", binary, *LONG, "--latency", 60_000))

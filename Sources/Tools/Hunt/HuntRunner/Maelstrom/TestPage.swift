@@ -65,7 +65,10 @@ struct TestPage {
             step: ReadableText.onOneLine(breach.text),
             atMicroseconds: microseconds(at: witnesses.map(\.ended).max() ?? .zero)
         )
-        let promises = [checker.name: checker.promise, TestRecord.availability: "requests succeed"]
+        let promises = [
+            checker.name: checker.promise, TestRecord.availability: "requests succeed",
+            TestRecord.numbers: "replies have whole numbers in their plain form",
+        ]
         let promise = promises[breach.promise] ?? "every node answers reads again after healing"
         run.tell(finding: [
             "start": .string(Timestamp.text(microseconds: result.start)),

@@ -63,7 +63,11 @@ package struct TestEnding: Sendable {
     ///   - availability: the share of the requests that have to succeed.
     ///   - loads: the measurements around the last round; empty if the test has ended sooner.
     package mutating func conclude(_ record: TestRecord, availability: Double, loads: [Load]) {
-        if let breach = record.unavailability(below: availability), verdict.breach == nil || record.successCount == 0 {
+        if let breach = record.misspeltNumber {
+            verdict = .broken(breach)
+        } else if let breach = record.unavailability(below: availability),
+            verdict.breach == nil || record.successCount == 0
+        {
             verdict = .broken(breach)
         } else if record.requestCount == 0, verdict == .kept {
             verdict = .unknown("no request was made")

@@ -35,6 +35,8 @@ package struct TestRecord: Sendable {
     package private(set) var tallies: [String: Tally] = [:]
     /// Nil unless the nodes hold a set.
     package private(set) var latencies: StableLatencies?
+    /// The breach of the first reply that has a whole number in the form of a floating-point one.
+    private(set) var misspeltNumber: Breach?
     private var random: SeededGenerator
 
     package init(_ workload: any MaelstromWorkload, seed: UInt64) {
@@ -66,13 +68,35 @@ package struct TestRecord: Sendable {
         workload.saw(call)
         latencies?.saw(call)
         // The reads of a set would take memory in the square of the test's length, and only the final ones are checked.
-        if latencies == nil || !call.isRead || !call.isAcknowledged { history.calls.append(call) }
+        let isWitness = noteMisspeltNumber(in: call)
+        if latencies == nil || !call.isRead || !call.isAcknowledged || isWitness { history.calls.append(call) }
     }
 
     /// Replaces the final reads.
     package mutating func looked(_ reads: [Call]) {
         history.after = reads
-        for read in reads { latencies?.saw(read) }
+        for read in reads {
+            latencies?.saw(read)
+            _ = noteMisspeltNumber(in: read)
+        }
+    }
+
+    /// Returns whether the call is the first with a number such as 5.0. The checkers take that for 5, but Maelstrom does not.
+    private mutating func noteMisspeltNumber(in call: Call) -> Bool {
+        guard misspeltNumber == nil else { return false }
+        for trip in call.answer.roundTrips {
+            // An id may be any JSON, and of an error Maelstrom needs only the reference.
+            for member in trip.reply?.object?.members ?? []
+            where member.key == "in_reply_to" || trip.success != nil && member.key != "id" {
+                guard let (text, integer) = member.value.misspeltInteger else { continue }
+                let sentence =
+                    "\(call.node) has answered \(trip.request["type"]?.string ?? "") with \(text) in \(member.key), "
+                    + "which Maelstrom does not take for \(integer); write whole numbers without a fraction or an exponent"
+                misspeltNumber = Breach(of: Self.numbers, .safety, sentence, witnesses: [call])
+                return true
+            }
+        }
+        return false
     }
 
     /// Returns the verdict of the workload's checker, with Maelstrom's leniency if it is a breach.
@@ -114,4 +138,18 @@ package struct TestRecord: Sendable {
 
     /// The name of the promise that ``unavailability(below:)`` checks.
     package static let availability = "availability"
+    /// The name of the promise that a ``misspeltNumber`` breaks.
+    package static let numbers = "numbers"
+}
+
+extension JSONValue {
+    /// The first whole number in this value that has a fraction or an exponent.
+    fileprivate var misspeltInteger: (text: String, integer: Int64)? {
+        switch self {
+        case .number(let number): Int64(number.text) == nil ? number.integer.map { (number.text, $0) } : nil
+        case .array(let elements): elements.lazy.compactMap(\.misspeltInteger).first
+        case .object(let object): object.members.lazy.compactMap(\.value.misspeltInteger).first
+        case .null, .bool, .string: nil
+        }
+    }
 }

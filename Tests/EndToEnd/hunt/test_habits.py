@@ -1,5 +1,6 @@
 """Stores as people write them: the hunt adapts to their habits, or names what it needs."""
 
+import json
 import re
 import select
 import socket
@@ -74,6 +75,22 @@ def test_an_error_for_a_key_that_was_written_is_a_breach(store):
     store.promises("register", KEYS, settle="200ms")
     breach = store.finding("0ms write v10 at node-1 key k2")["steps"][-1]
     assert "node-1 has no value for k2 (HTTP 500 no such key), although v10 was acknowledged" in breach
+
+
+def test_one_busy_answer_teaches_the_hunt_nothing(store):
+    store.runs("stumbles", "fails-if-missing")
+    store.promises(requests=KEYS, settle="200ms")
+    notes = store.passes("0ms write v1 at node-1 and wait 10s for a leader", "1ms read at node-1 key k2", nodes=1)
+    assert only(notes, "a write replaces the value before it") and only(notes, "a missing key fails (HTTP 500 no such key)")
+    store.runs("stumbles")
+    store.promises("register")
+    assert store.passes("0ms read at node-1", nodes=1) == []
+
+
+def test_writes_that_conflict_make_no_leader(store):
+    store.runs("locks")
+    report = store.run("hunt", "--seconds", 1, "--faults", "pause", "--clusters", 1, "--json", code=None).stdout
+    assert json.loads(report)["shaken"]["leader_changes"] is None
 
 
 def test_an_overwritten_value_is_not_lost(store):

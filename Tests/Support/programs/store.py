@@ -29,6 +29,8 @@ class Mode(Enum):
     MUMBLES = "mumbles"  # messages between the nodes begin with bytes that are no text
     SYNCS = "syncs"  # a node syncs under a hail of signals at its start, and exits if a sync fails
     FLUSHES = "flushes"  # node-1 syncs its journal before it answers, and so survives a power cut
+    STUMBLES = "stumbles"  # the first write after v0, the first cas and the first read of a missing key get 503
+    LOCKS = "locks"  # of the writes v1 to v9 that the hunt makes at once, all but v2 get 409, as if that held a lock
     # Bugs that show with v10 to v99, which the hunt does not write before a story.
     LOSES = "loses"  # the value is acknowledged, but not stored
     DOUBLES = "doubles"  # it is stored twice
@@ -38,6 +40,7 @@ class Mode(Enum):
     # Bugs of a node that has started again.
     REPLAYS = "replays"  # it applies its journal twice
     FREEZES = "freezes"  # it takes no write
+    DROPS = "drops"  # it acknowledges writes, but stores none
     LAGS = "lags"  # it shows no values while the file in OBSTACLE exists
     # Other bugs.
     RACES = "races"  # a compare-and-set waits for another between its comparison and its write
@@ -59,6 +62,7 @@ entries = [line.split() for line in journal] * (2 if Mode.REPLAYS in modes else 
 lock = threading.Lock()
 rivals = threading.Barrier(2)
 first_write: float | None = None
+stumbles = {"write", "cas", "missing"} if Mode.STUMBLES in modes else set()
 
 
 def values_of(key: str) -> list[str]:
@@ -69,10 +73,18 @@ def has_digits(value: str, *counts: int) -> bool:
     return len(value) - 1 in counts
 
 
+def stumbles_over(request: str) -> bool:
+    is_first = request in stumbles
+    stumbles.discard(request)
+    return is_first
+
+
 def read(key: str, view: str) -> Answer:
     values = values_of(key)
     if view == "count":
         return 200, str(len(values))
+    if not values and key != "k1" and stumbles_over("missing"):
+        return 503, "busy"
     if not values:
         return 500 if Mode.FAILS_IF_MISSING in modes else 404, "no such key"
     return 200, values[-1] if view == "last" else " ".join(values)
@@ -92,6 +104,8 @@ def refusal(value: str) -> Answer | None:
         return 403, "read-only"
     if Mode.DECLINES in modes and value != "v0" and has_digits(value, 1, 2, 3):
         return 403, "declined"
+    if Mode.LOCKS in modes and value not in ("v0", "v2") and has_digits(value, 1):
+        return 409, "locked"
     return None
 
 
@@ -100,6 +114,8 @@ def write(key: str, value: str, old: str | None = None) -> Answer:
     with lock:
         if answer := refusal(value):
             return answer
+        if values_of(key) and stumbles_over("write" if old is None else "cas"):
+            return 503, "busy"
         if old is not None and values_of(key)[-1:] != [old]:
             return 409, "another value"
         if Mode.RACES in modes and old not in (None, value):
@@ -107,7 +123,8 @@ def write(key: str, value: str, old: str | None = None) -> Answer:
             rivals.wait(RIVAL_SECONDS)
             lock.acquire()
         place = len(entries) + 1
-        stored = [] if Mode.LOSES in bugs else [value] * (2 if Mode.DOUBLES in bugs else 1)
+        is_lost = Mode.LOSES in bugs or Mode.DROPS in modes and has_restarted
+        stored = [] if is_lost else [value] * (2 if Mode.DOUBLES in bugs else 1)
         for each in stored + (["v500"] if Mode.INVENTS in bugs else []):
             journal.write(f"{key} {each}\n")
             entries.append([key, each])

@@ -60,6 +60,8 @@ package struct Profile: FaultProfile {
     package var startTime = Duration.zero
     /// The part of the start in which the nodes were ready, but acknowledged no write.
     package var firstWriteDelay = Duration.zero
+    /// The same in the survey. Elections take a random time, so the waits do not rely on a single start.
+    package var surveyedWriteDelay = Duration.zero
     /// The part of the start that was spent on acknowledged writes which did not reach all nodes.
     package var timeOfLostWrites = Duration.zero
     package var requestTime = Duration.zero
@@ -126,7 +128,7 @@ package struct Profile: FaultProfile {
     }
 
     package var waits: Waits {
-        Waits(settle: settle, start: max(startTime, slowFailover ?? .zero), roundTrip: roundTrip)
+        Waits(settle: settle, start: max(startTime, surveyedWriteDelay, slowFailover ?? .zero), roundTrip: roundTrip)
     }
     package var shortWaits: Waits { waits.shortened(tempo: tempo, longestLull: longestLull) }
     package var recoveryTime: Duration { waits.recovery }

@@ -11,9 +11,9 @@ package struct Waits: Equatable, Sendable {
     private static let maxSettlings = 3
     /// How much longer a cluster is watched after a breach, in case it is only slow.
     package static let secondChance: Duration = .seconds(60)
-    /// How long followers have to refuse reads before that counts as their habit.
+    /// How long followers have to refuse reads or writes before that counts as their habit.
     package static let refusalTime: Duration = .seconds(3)
-    /// How long the survey waits for its writes to show.
+    /// How long the survey waits for its writes to show, or repeats a request that fails.
     package static let surveyTime: Duration = .seconds(1)
     /// The least time for a new cluster's first election. Consul, for example, can take more than 10 s.
     private static let minFirstElection: Duration = .seconds(30)

@@ -9,9 +9,13 @@ import Posix
 import Workload
 
 /// Makes the requests from which ``SurveyFindings`` learns, before the first fault.
+///
+/// A young cluster is often busy for a moment, so a request that fails is repeated before it teaches anything.
 struct Survey {
     /// What a program is allowed until the survey knows better.
     private static let allHabits: Set<Habit> = [.readsAtLeaderOnly, .repeatsValues, .showsOtherWords]
+    /// One request that times out can use up any time limit, so each question gets so many attempts at least.
+    private static let minAttempts = 3
     private static let unwrittenKey = ClientRequest.key(Story.maxValue + 1)
     private static let unwrittenValue = "v\(Story.maxValue)"
 
@@ -20,7 +24,9 @@ struct Survey {
     private let cluster: HuntedCluster
     private let start = MonotonicClock.now()
     private let key = ClientRequest.key(1)
+    private var writeCount = 0
     private var plan: HuntPlan { cluster.plan }
+    private var waits: Waits { findings.profile.waits }
 
     init(of cluster: HuntedCluster, _ known: Profile, _ loop: HuntLoop) throws(Failure) {
         findings = SurveyFindings(known, cluster.plan.keep.needs, cluster.plan.traits)
@@ -32,20 +38,14 @@ struct Survey {
         let first = try loop.wait { warmUp = WarmUp(cluster, known.waits, habits: Self.allHabits, done: $0) }
             .get()
         withExtendedLifetime(warmUp) {}
-        findings.profile.startTime = first.firstWriteDelay
+        let working = MonotonicClock.now()
+        findings.profile.surveyedWriteDelay = first.firstWriteDelay
         if plan.keep.needs.finalReads { try surveyReads() }
         if plan.traits.canCompare, let value = first.history.initial {
             try surveyComparison(from: value, at: first.leader)
         }
-        let writes = try loop.wait {
-            cluster.client.callEverywhere({ [(.write("v\($0)"), key)] }, since: start, done: $0)
-        }
-        findings.sawWrites(writes)
-        guard findings.wantsValues else { return }
-        let reads = try readEverywhere(for: Waits.surveyTime) {
-            $0.filter(\.isAcknowledged).allSatisfy(findings.showsNew)
-        }
-        do { try findings.sawValues(reads, earlier: first.history.earlier) } catch { throw cluster.failure(error) }
+        let writer = try surveyWrites(since: working)
+        if findings.wantsValues { try surveyValues(writingAt: writer, earlier: first.history.earlier) }
     }
 
     /// Returns whether each node answers a read with a value while the others are paused. That may cause an election, so
@@ -59,39 +59,124 @@ struct Survey {
         }
         for node in cluster.nodes {
             try signal(.pause, allBut: node)
-            let read = try call(.read, key: key, at: node)
+            // A node that waits for the others would let each attempt time out.
+            let reads = try attempts(for: .zero) { () throws(Failure) in
+                try call(.read, key: key, at: [node])
+            } until: {
+                $0.isAcknowledged || !$0.answer.isFromNode
+            }
             try signal(.resume, allBut: node)
-            guard read.isAcknowledged, read.found != nil else { return false }
+            guard let read = reads.last, read.isAcknowledged, read.found != nil else { return false }
         }
         return true
     }
 
     private mutating func surveyReads() throws(Failure) {
-        let reads = try readEverywhere(for: Waits.refusalTime) { $0.allSatisfy(\.isAcknowledged) }
+        let rounds = try attempts(for: Waits.refusalTime, readEverywhere) { $0.allSatisfy(\.isAcknowledged) }
+        let reads = SurveyFindings.usualReads(in: rounds)
         if plan.traits.readsKeys, let server = reads.firstIndex(where: \.isAcknowledged) {
-            findings.sawMissingKey(try call(.read, key: Self.unwrittenKey, at: server + 1))
+            try surveyMissingKey(at: server + 1)
         }
         findings.sawReads(reads)
     }
 
+    /// Reads a key that nobody has written. An error says something about the key only while the node serves another.
+    private mutating func surveyMissingKey(at node: Int) throws(Failure) {
+        let began = MonotonicClock.now()
+        var errors: [Call] = []
+        let reads = try attempts(for: waits.recovery) { () throws(Failure) in
+            let read = try call(.read, key: Self.unwrittenKey, at: [node])
+            if !read.isAcknowledged, try call(.read, key: key, at: [node]).isAcknowledged { errors.append(read) }
+            return read
+        } until: { read in
+            let alike = errors.suffix(Self.minAttempts).count { $0.answer.resembles(read.answer) }
+            return read.isAcknowledged || alike == Self.minAttempts && MonotonicClock.now() - began > Waits.surveyTime
+        }
+        if reads.last?.isAcknowledged == false, let error = errors.last { findings.sawMissingKey(error) }
+    }
+
     private mutating func surveyComparison(from value: String, at leader: Int) throws(Failure) {
-        let wrong = try call(.cas(from: Self.unwrittenValue, to: value), key: key, at: leader)
-        let right = try call(.cas(from: value, to: value), key: key, at: leader)
+        func compare(with old: String, for time: Duration) throws(Failure) -> Call {
+            let calls = try attempts(for: time) { () throws(Failure) in
+                try call(.cas(from: old, to: value), key: key, at: [leader] + cluster.nodes)
+            } until: {
+                $0.isAcknowledged || $0.outcome == .mismatch && old != value
+            }
+            return calls[calls.count - 1]
+        }
+        let right = try compare(with: value, for: waits.recovery)
+        let wrong = try compare(with: Self.unwrittenValue, for: Waits.surveyTime)
         do { try findings.sawComparisons(wrong: wrong, right: right) } catch { throw cluster.failure(error) }
     }
 
-    private func call(_ operation: ClientOperation, key: String, at node: Int) throws(Failure) -> Call {
-        try loop.wait { cluster.client.call(operation, key: key, trying: [node], since: start, done: $0) }
+    /// Finds out which nodes take writes, and returns one of them.
+    private mutating func surveyWrites(since working: Instant) throws(Failure) -> Int {
+        var writes = SurveyWrites(among: cluster.nodes, waits)
+        let began = MonotonicClock.now()
+        let first = try loop.wait {
+            cluster.client.callEverywhere({ [(.write("v\($0)"), key)] }, since: start, done: $0)
+        }
+        writes.saw(first)
+        func suffice() throws(Failure) -> Bool {
+            do { return try writes.suffice(at: MonotonicClock.now() - working) } catch { throw cluster.failure(error) }
+        }
+        while try !suffice() {
+            try pause(since: began)
+            writes.saw(try writes.nextNodes.map { node throws(Failure) in try write(at: [node]) })
+        }
+        findings.sawWrites(writes)
+        return writes.nextNodes[0]
     }
 
-    /// Reads the first key at each node until the answers are as wanted, or the time is up.
-    private func readEverywhere(for time: Duration, until isDone: ([Call]) -> Bool) throws(Failure) -> [Call] {
+    /// Reads until a write of the survey shows. An earlier attempt may arrive late and replace it, so more writes follow.
+    private mutating func surveyValues(writingAt writer: Int, earlier: Set<String>) throws(Failure) {
         let began = MonotonicClock.now()
+        var reads: [Call] = []
         while true {
-            let waited = MonotonicClock.now() - began
-            let reads = try loop.wait { cluster.client.readEverywhere([key], since: start, done: $0) }
-            if isDone(reads) || waited > time + findings.profile.waits.allowance { return reads }
-            try loop.wait { done in _ = cluster.loop.schedule(after: Waits.pause(afterWaiting: waited)) { done(()) } }
+            let rounds = try attempts(for: Waits.surveyTime, readEverywhere) {
+                $0.contains(where: findings.showsNew) && $0.filter(\.isAcknowledged).allSatisfy(findings.showsNew)
+            }
+            reads += rounds.joined()
+            if reads.contains(where: findings.showsNew) || MonotonicClock.now() - began > waits.recovery { break }
+            findings.sawWrite(try write(at: [writer] + cluster.nodes))
         }
+        do { try findings.sawValues(reads, earlier: earlier) } catch { throw cluster.failure(error) }
+    }
+
+    // MARK: Requests
+
+    private func call(_ operation: ClientOperation, key: String, at nodes: [Int]) throws(Failure) -> Call {
+        try loop.wait { cluster.client.call(operation, key: key, trying: nodes, since: start, done: $0) }
+    }
+
+    private mutating func write(at nodes: [Int]) throws(Failure) -> Call {
+        writeCount += 1
+        return try call(.write(OwnWrite.survey.value(writeCount)), key: key, at: nodes)
+    }
+
+    private func readEverywhere() throws(Failure) -> [Call] {
+        try loop.wait { cluster.client.readEverywhere([key], since: start, done: $0) }
+    }
+
+    /// Asks until an answer is as wanted, or the time is up. Returns all answers, of which there is one at least.
+    private func attempts<Answer>(
+        for time: Duration,
+        _ ask: () throws(Failure) -> Answer,
+        until isWanted: (Answer) -> Bool
+    ) throws(Failure) -> [Answer] {
+        let began = MonotonicClock.now()
+        var answers: [Answer] = []
+        while true {
+            let isLast = MonotonicClock.now() - began > time + waits.allowance && answers.count + 1 >= Self.minAttempts
+            let answer = try ask()
+            answers.append(answer)
+            if isWanted(answer) || isLast { return answers }
+            try pause(since: began)
+        }
+    }
+
+    private func pause(since began: Instant) throws(Failure) {
+        let time = Waits.pause(afterWaiting: MonotonicClock.now() - began)
+        try loop.wait { done in _ = cluster.loop.schedule(after: time) { done(()) } }
     }
 }

@@ -22,9 +22,20 @@ package struct SurveyFindings: Sendable {
     package func showsNew(_ read: Call) -> Bool { !written.isDisjoint(with: read.answer.values) }
 
     package mutating func sawMissingKey(_ read: Call) {
-        if read.isAcknowledged { return }
         profile.missingKeyAnswer = read.answer
         note("a read of a missing key fails (\(read.answer.text))", "if it always means that", "missing", read)
+    }
+
+    /// Returns how each node usually answers, so that one timeout or one busy moment does not decide.
+    ///
+    /// - Parameter rounds: each has one read at each node. If all nodes have answered in the last one, it alone counts.
+    package static func usualReads(in rounds: [[Call]]) -> [Call] {
+        guard let last = rounds.last, !last.allSatisfy(\.isAcknowledged) else { return rounds.last ?? [] }
+        return last.indices.map { place in
+            let reads = rounds.map { $0[place] }
+            let isServed = 2 * reads.count(where: \.isAcknowledged) > reads.count
+            return reads.last { $0.isAcknowledged == isServed && $0.answer.isFromNode } ?? last[place]
+        }
     }
 
     /// Learns which nodes serve reads. Call this after ``sawMissingKey(_:)``.
@@ -54,16 +65,23 @@ package struct SurveyFindings: Sendable {
         guard right.isAcknowledged else { throw Flaw(problem: "a cas from the right value fails", call: right) }
     }
 
-    /// Learns from a write at each node whether one leads.
-    package mutating func sawWrites(_ writes: [Call]) {
-        profile.hasLeader = writes.count > 1 && Set(writes.filter(\.isAcknowledged).map(\.node)).count == 1
+    /// Learns whether one node leads, and how the others answer.
+    package mutating func sawWrites(_ survey: SurveyWrites) {
+        let writes = Array(survey.rounds.joined())
+        profile.hasLeader = survey.hasLeader
         if traits.isAdjustable, let id = writes.lazy.flatMap(\.answer.values).first { sawID(id) }
-        if profile.hasLeader, let write = writes.first(where: { $0.outcome == .unknown && $0.answer.isFromNode }) {
+        if profile.hasLeader,
+            let write = survey.rounds.last?.first(where: { $0.outcome == .unknown && $0.answer.isFromNode })
+        {
             let finding =
                 "a write at a follower fails (\(write.answer.text)), and the hunt assumes that it may take effect"
             note(finding, "if it never does", "no", write)
         }
-        written = Set(writes.filter { $0.outcome != .refused }.compactMap(\.operation.value))
+        for write in writes { sawWrite(write) }
+    }
+
+    package mutating func sawWrite(_ write: Call) {
+        if write.outcome != .refused, let value = write.operation.value { written.insert(value) }
     }
 
     /// Notes an id with several numbers. If one of them is a time, no id ever repeats.

@@ -2,7 +2,7 @@
 /// ``Story/maxValue``, so that no two writes have the same value.
 package enum OwnWrite: Int, Sendable {
     case warmUp = 1
-    case afterHealing, leaderSearch
+    case afterHealing, leaderSearch, survey
 
     package func value(_ number: Int) -> String { "v\(rawValue * (Story.maxValue + 1) + number)" }
 }

@@ -90,12 +90,64 @@ private func failure(_ operation: ClientOperation, _ text: String) -> Call {
         #expect(findings.notes[0].contains("add `missing: 'not found'` to read"))
     }
 
+    @Test func oneOddReadDoesNotDecideWhoServesReads() {
+        let refusal = failure(.read, "HTTP 503 no leader")
+        var timeout = NodeAnswer(.unknown, "timed out")
+        timeout.isFromNode = false
+        let late = Call(.read, key: "k1", node: "node-2", time: .zero ... .zero, timeout)
+        let served = call(0...1)
+        let rounds = [[served, refusal], [served, served], [served, refusal], [refusal, late]]
+        #expect(SurveyFindings.usualReads(in: rounds) == [served, refusal])
+        #expect(SurveyFindings.usualReads(in: rounds + [[served, served]]) == [served, served])
+    }
+
     @Test(arguments: [
         ("v0 v1", []), ("v1", [Habit.replacesValues]), ("v0 v1 v1 x", [.repeatsValues, .showsOtherWords]),
     ])
     mutating func readsShowHabits(found: String, habits: [Habit]) throws {
-        findings.sawWrites([call(0...1, write: "v1"), call(0...1, write: "v2", .refused, at: 2)])
+        var writes = SurveyWrites(among: 1...2, Waits(settle: .zero))
+        writes.saw([call(0...1, write: "v1"), call(0...1, write: "v2", .refused, at: 2)])
+        findings.sawWrites(writes)
         try findings.sawValues([call(2...3, found: found)], earlier: ["v0"])
         #expect(findings.profile.hasLeader && findings.profile.habits == Set(habits))
+    }
+}
+
+@Suite struct SurveyWritesTests {
+    /// Each round names the nodes that acknowledge, of three.
+    private func survey(_ rounds: [[Int]]) -> SurveyWrites {
+        var survey = SurveyWrites(among: 1...3, Waits(settle: .seconds(10)))
+        for writers in rounds {
+            survey.saw(
+                (1...3).map { call(0...1, write: "v1", writers.contains($0) ? .acknowledged : .refused, at: $0) }
+            )
+        }
+        return survey
+    }
+
+    /// Nil stands for rounds that do not suffice at that age.
+    @Test(
+        arguments: [
+            ([[2]], 60, nil), ([[2], [1, 2, 3]], 0, nil), ([[2], [1, 2, 3], [1, 3]], 0, false),
+            ([[2], [2], [2]], 1, nil), ([[2], [2], [2]], 4, true), ([[1], [1, 2], [2], [2]], 4, nil),
+            ([[1], [1, 2], [2], [2], [2]], 4, true), ([[], [], []], 20, nil), ([[1], [], [3]], 11, true),
+        ] as [([[Int]], Int, Bool?)]
+    )
+    func aLeaderShowsInSeveralRoundsAndForAWhile(rounds: [[Int]], age: Int, hasLeader: Bool?) throws {
+        let survey = survey(rounds)
+        #expect((try survey.suffice(at: .seconds(age)) ? survey.hasLeader : nil) == hasLeader)
+    }
+
+    @Test func aClusterThatTakesNoFurtherWriteHasAFlaw() {
+        #expect(throws: Flaw.self) { try survey([[], [], []]).suffice(at: .seconds(31)) }
+    }
+
+    @Test func shortRoundsReachEveryNodeAndKeepTheWriter() {
+        var survey = SurveyWrites(among: 1...7, Waits(settle: .zero))
+        let rounds = (1...3).map { _ in
+            survey.saw([call(0...1, write: "v1", at: 4)])
+            return survey.nextNodes
+        }
+        #expect(rounds.allSatisfy { $0.count == 3 && $0[0] == 4 } && Set(rounds.joined()).count == 7)
     }
 }

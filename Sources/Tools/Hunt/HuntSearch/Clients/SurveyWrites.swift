@@ -1,0 +1,60 @@
+import ClusterConfig
+import HuntModel
+
+/// Decides from rounds of writes whether one node leads, and when the survey has written enough to know.
+///
+/// One round proves nothing: a young cluster may be busy or change its leader, and simultaneous writes may conflict over a
+/// lock. So only the first round writes to all nodes at once. The later ones write to a few, one after the other.
+package struct SurveyWrites: Sendable {
+    /// A follower may let each write time out, so a round is short.
+    private static let nodesInRound = 3
+    /// How many rounds in a row have to show the same single writer, and how many have to show several.
+    private static let minLedRounds = 3
+    private static let minSharedRounds = 2
+
+    private let nodes: [Int]
+    private let waits: Waits
+    /// The nodes that have acknowledged a write, for each round.
+    private var writers: [Set<Int>] = []
+    package private(set) var rounds: [[Call]] = []
+
+    package init(among nodes: ClosedRange<Int>, _ waits: Waits) {
+        self.nodes = Array(nodes)
+        self.waits = waits
+    }
+
+    private var isShared: Bool { writers.count { $0.count > 1 } >= Self.minSharedRounds }
+    private var latestWriters: Set<Int> { writers.last { !$0.isEmpty } ?? [] }
+    var hasLeader: Bool { nodes.count > 1 && !isShared && latestWriters.count == 1 }
+
+    /// The nodes of the next round: the latest writer, and others in turn.
+    package var nextNodes: [Int] {
+        let known = latestWriters.sorted().prefix(1)
+        let others = nodes.filter { !known.contains($0) }
+        let count = min(Self.nodesInRound - known.count, others.count)
+        return known + (0..<count).map { others[(rounds.count * count + $0) % others.count] }
+    }
+
+    package mutating func saw(_ round: [Call]) {
+        rounds.append(round)
+        writers.append(Set(round.filter(\.isAcknowledged).compactMap { NodeName.number(in: $0.node) }))
+    }
+
+    /// Returns whether the rounds so far are enough.
+    ///
+    /// - Parameter age: the time since the cluster took its first write.
+    package func suffice(at age: Duration) throws(Flaw) -> Bool {
+        if latestWriters.isEmpty {
+            guard rounds.count >= Self.minLedRounds, age > waits.firstElection, let write = rounds.last?.first else {
+                return false
+            }
+            throw Flaw(problem: "the nodes stop taking writes", call: write, wait: waits.firstElection)
+        }
+        if nodes.count == 1 || isShared { return true }
+        guard rounds.count >= Self.minLedRounds else { return false }
+        let isSteady = hasLeader && writers.suffix(Self.minLedRounds).allSatisfy { $0 == latestWriters }
+        // A redirection names the leader, whereas an error may only mean that a node is still starting.
+        let isRedirected = rounds.last?.allSatisfy(\.isAcknowledged) == true
+        return isSteady ? isRedirected || age > Waits.refusalTime + waits.allowance : age > waits.recovery
+    }
+}

@@ -10,6 +10,13 @@ package struct Load: Sendable {
         readings = [isMachineBusy, areNodesWorking].compactMap(\.self)
     }
 
+    /// Returns a warning if the breach rests on timeouts, and the load was high or is unknown.
+    package func caveat(on breach: Breach) -> String? {
+        if mayExplain(breach) { return "all processors were busy when the requests timed out" }
+        guard readings.isEmpty, breach.restsOnTimeout else { return nil }
+        return "the hunt could not measure whether the processors were busy when the requests timed out"
+    }
+
     /// - Parameter hasBacklog: whether the nodes are known to have requests or messages left to handle.
     package func mayExplain(_ breach: Breach, hasBacklog: Bool = false) -> Bool {
         let isHigh = !readings.isEmpty && !readings.contains(false)

@@ -15,8 +15,8 @@ struct Evidence {
     let sentences: [String]
     /// The same for a long story, with only the witnesses and the faults next to them.
     let outline: [String]
-    /// Whether an overloaded machine may have caused the breach: requests timed out while all processors were busy.
-    let mayBeOverload: Bool
+    /// Why an overloaded machine may have caused the breach; nil if it has not.
+    let overload: String?
     /// The document of the page.
     let run: [UInt8]
 
@@ -24,7 +24,7 @@ struct Evidence {
     init(of breach: Breach, in life: Life, _ setup: HuntSetup) throws(Failure) {
         let (plan, layout) = (setup.plan, life.cluster.mesh.layout)
         self.breach = plan.dialect.qualified(breach, in: life.history)
-        mayBeOverload = life.load.mayExplain(breach)
+        overload = life.load.caveat(on: breach)
         history = life.history.json(keep: plan.keep.name, breach: breach)
         let steps = life.history.sentences(witnesses: breach.witnesses, writes: plan.keep.needs.writes)
         let ending = ReadableText.onOneLine(Self.time(of: breach, in: life) + breach.text)

@@ -58,9 +58,11 @@ struct HuntReport {
         let unconfirmed = "the nodes were not watched for the whole further minute, so they may only be slow"
         let hasty =
             "the shortened story has not yet had the whole time to settle; `supervisor hunt again` gives it that"
-        let overloaded = stories.filter { $0.evidence?.mayBeOverload == true }.map {
-            "\($0.file.path): all processors were busy when the requests timed out, so the program may be right. "
-                + "Repeat the story on an idle machine, with --clusters 1"
+        let overloaded = stories.compactMap { entry in
+            entry.evidence?.overload.map {
+                "\(entry.file.path): \($0), so the program may be right. "
+                    + "Repeat the story on an idle machine, with --clusters 1"
+            }
         }
         let doubts = (isUnconfirmed ? [unconfirmed] : []) + (needsWholeWait ? [hasty] : []) + overloaded
         let ownRules = stories.compactMap { entry in

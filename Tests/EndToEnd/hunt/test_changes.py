@@ -73,12 +73,35 @@ def test_a_newcomer_has_to_hold_what_was_written_before(store):
     alone = 'overrides: {node-4: {env: {OTHERS: ""}}}\n'
     store.write("cluster.yaml", (store.folder / "cluster.yaml").read_text() + alone)
     assert "node-4 lacks v1" in store.finding(write(1, "node-1"), "200ms join")["steps"][-1]
+    assert store.finding("0ms join")["steps"][-1].endswith("node-4 lacks v0, which was written before it joined")
 
 
 @pytest.mark.parametrize("removal", ["leave", "wipe"])
 def test_what_only_the_removed_node_had_may_be_lost(store, removal):
     use(store, "gossip")
-    store.passes("0ms cut node-3 for 300ms", write(1, "node-3"), f"101ms {removal} node-3")
+    notes = store.passes("0ms cut node-3 for 300ms", write(1, "node-3"), f"101ms {removal} node-3")
+    assert "allowed to be lost: 1 write that only removed or wiped nodes may have had" in notes
+
+
+def test_a_story_that_loses_most_writes_with_an_excuse_has_no_verdict(store):
+    use(store, "gossip")
+    store.story("0ms cut node-3 for 300ms", write(1, "node-3"), write(2, "node-3"), "201ms leave node-3")
+    [reason] = store.report(*AGAIN, code=UNKNOWN)["reasons"]
+    assert "most acknowledged writes are gone" in reason
+
+
+def test_a_hook_that_succeeds_has_to_hand_over(store):
+    use(store, "gossip", "none", hooks={"removed": "true"})
+    program = (store.folder / "node.pl").read_text()
+    store.write("node.pl", program.replace("my @batch = @values", "my @batch = grep { $_ ne 'v10' } @values"))
+    assert "no node has v10, which node-3 had acknowledged" in store.finding(write(10, "node-3", at=1), "2ms leave node-3")["steps"][-1]
+
+
+@pytest.mark.parametrize("removal", ["leave", "wipe"])
+def test_a_removal_does_not_excuse_what_was_lost_before(store, removal):
+    store.runs("loses")
+    store.promises(settle="200ms")
+    assert "no node has v10" in store.finding(write(10, "node-3", at=1), f"2ms {removal} node-3")["steps"][-1]
 
 
 def test_a_leave_must_not_erase_what_the_others_had(store):

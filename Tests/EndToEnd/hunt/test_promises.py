@@ -65,6 +65,23 @@ def test_all_lost_writes_are_counted(store):
     assert store.history()["breach"]["values"] == ["v10", "v11", "v12"]
 
 
+@pytest.mark.parametrize(
+    ("keep", "requests", "breach"),
+    [
+        ("acknowledged", "", "no node has v20000"),
+        ("acknowledged", KEYS, "no node has v20000"),
+        ("register", "", "although v20000 had replaced it"),
+        ("counter", "", "node-1 counts 1, although the acknowledged increments come to 2"),
+    ],
+    ids=["set", "keys", "register", "counter"],
+)
+def test_the_write_after_healing_has_to_be_found(store, keep, requests, breach):
+    store.runs("drops")
+    store.promises(keep, requests, settle="200ms")
+    *_, write, last = store.finding("0ms kill node-1 for 1ms", nodes=1)["steps"]
+    assert write.startswith("after the story, a client ") and breach in last, (write, last)
+
+
 def test_equal_notices_a_log_that_all_nodes_show_twice(store):
     steps = accuse(store, "replays", "equal", "0ms kill node-1 for 1ms")
     assert steps[-1].endswith("node-1 has v0 twice, although it was written once")

@@ -1,8 +1,9 @@
 /// Decides when a healed cluster has had enough time, and gives the verdict on its life.
 ///
 /// After its story, a life polls the cluster and passes each observation to this type. The checkers find breaches, and
-/// ``Waits`` decides whether a breach has lasted long enough. Once the promise holds, the cluster
-/// has to take a write. That comes last, because a new write can repair or hide what the faults have done.
+/// ``Waits`` decides whether a breach has lasted long enough. Once the promise holds, the cluster has to take a write.
+/// That comes so late because a new write can repair or hide what the faults have done. Then the promise has to hold for
+/// that write too, which gets its own time to settle.
 package struct Settling: Sendable {
     package enum Step: Equatable, Sendable {
         case look, write, decided
@@ -16,8 +17,12 @@ package struct Settling: Sendable {
     private var changedAt = Duration.zero
     private var wasSilent = true
     private var writes = 0
+    /// Whether the cluster has acknowledged a write after healing.
+    package private(set) var hasWritten = false
+    /// When the first look after that write began. The waits count from then.
+    private var writtenAt: Duration?
     /// What was wrong at the latest look or write.
-    private var breach: Breach?
+    package private(set) var breach: Breach?
     /// The longest time in which nothing changed although something still had to.
     package private(set) var longestLull = Duration.zero
     /// What the life has to do next, unless the verdict is final.
@@ -32,6 +37,10 @@ package struct Settling: Sendable {
     ///
     /// - Parameter time: from the end of the story to when the reads were sent or the command was started.
     package mutating func looked(_ observation: Observation, at time: Duration) -> Step {
+        if hasWritten, writtenAt == nil {
+            writtenAt = time
+            changedAt = time
+        }
         let reads = FinalReads(observation.history)
         let seen = Dictionary(
             uniqueKeysWithValues: reads.holders.map { ($0.node, $0.reads.flatMap(\.answer.values).sorted()) }
@@ -45,7 +54,7 @@ package struct Settling: Sendable {
             (holdings, changedAt, wasSilent) = (seen, time, reads.silence != nil)
         }
         breach = checkers.filter { !$0.needs.messages }.compactMap { $0.verdict(on: observation).breach }.last
-        if breach != nil { return step(at: time) }
+        if breach != nil || hasWritten { return step(at: time) }
         (next, changedAt) = (.write, time)
         return next
     }
@@ -56,13 +65,26 @@ package struct Settling: Sendable {
     package mutating func wrote(_ observation: Observation, at time: Duration) -> Step {
         writes += 1
         breach = Checkers.afterHealing.verdict(on: observation).breach
+        hasWritten = breach == nil
+        // A user's command does not run again, because it may expect exactly the values of the story.
+        if hasWritten, checkers.allSatisfy(\.needs.finalReads) {
+            next = .look
+            return next
+        }
         // Each attempt begins at another node, and only one of them may lead.
         return breach != nil && writes < nodes ? next : step(at: time)
     }
 
+    /// Lets the waits go on for the second chance of a cluster that was accused so long after healing.
+    package mutating func extendWaits(from time: Duration) {
+        waits = waits.extended(from: time - (writtenAt ?? .zero))
+    }
+
     private func step(at time: Duration) -> Step {
         guard let breach else { return .decided }
-        return waits.suffice(for: breach.property, sinceChange: time - changedAt, sinceHealing: time) ? .decided : next
+        let waited = time - (writtenAt ?? .zero)
+        return waits.suffice(for: breach.property, sinceChange: time - changedAt, sinceHealing: waited)
+            ? .decided : next
     }
 
     /// Returns the verdict of each checker and the breach, once the wait is over and the observation has got its

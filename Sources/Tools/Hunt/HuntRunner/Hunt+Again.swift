@@ -30,6 +30,7 @@ extension Hunt {
             if report.stories.count > earlier { try show(report.stories[earlier], of: lives) }
             try result.get()
         }
+        if !report.isBroken, let line = report.coverage.lineOnExcuses { report.notes.append(line) }
     }
 
     private func run(_ story: Story, in file: StoryFile, lives: Int) throws(Failure) {
@@ -73,6 +74,7 @@ extension Hunt {
                     report.stories = earlier + [entry]
                     report.coverage.count(life.verdicts, of: setup.plan.checkers)
                     report.coverage.count(life.history.crashes)
+                    report.coverage.countExcuses(in: life.history)
                     report.isUnconfirmed = hunter.hasSuspect
                 }
                 try noteRemarks(hunter)

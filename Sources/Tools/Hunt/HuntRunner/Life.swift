@@ -9,8 +9,8 @@ import HuntStories
 import Posix
 import Workload
 
-/// Runs a story once: resets the cluster, warms it up and plays the story. Then it reads from the nodes and writes to
-/// them until the verdict is final.
+/// Runs a story once: resets the cluster, warms it up and plays the story. Then it reads from the nodes, writes to
+/// them and reads again, until the verdict is final.
 final class Life {
     /// How long after healing a life begins to measure the machine's load. Most lives end earlier, and save that work.
     private static let timeBeforeWatchingLoad: Duration = .seconds(1)
@@ -28,7 +28,10 @@ final class Life {
     /// The last message of earlier lives.
     private var messageCursor = 0
     private var origin = Instant.origin
-    private var writes = 0
+    /// The attempts to write after healing.
+    private var writes: [Call] = []
+    /// The history up to the acknowledged one of these.
+    private var untilWrite = History()
     private var leader = 1
     private var wasBusy: (() -> Bool)?
     private lazy var timer = DeadlineTimer(cluster.loop) { [unowned self] in takeNextStep() }
@@ -94,7 +97,7 @@ final class Life {
 
     /// Takes the verdict back, and goes on looking at the cluster in case it is only slow.
     func giveSecondChance() {
-        settling.waits = settling.waits.extended(from: timeSinceHealing)
+        settling.extendWaits(from: timeSinceHealing)
         result = nil
         timer.set(after: .zero)
     }
@@ -175,7 +178,9 @@ final class Life {
             }
         }
         guard keep.needs.finalReads else { return looked() }
-        cluster.client.readEverywhere(story.keys, since: origin) { [unowned self] reads in
+        cluster.client.readEverywhere(Set(story.keys + writes.map(\.key)).sorted(), since: origin) {
+            [unowned self] reads in
+            if settling.hasWritten { observation.history.calls = untilWrite.calls + writes }
             observation.history.after = reads
             looked()
         }
@@ -183,18 +188,23 @@ final class Life {
 
     private func looked() {
         let step = settling.looked(observation, at: timeSinceHealing)
+        // A write that has arrived is no part of a finding, and must not cover up how little the story has shown.
+        if settling.hasWritten, settling.breach == nil { observation.history = untilWrite }
         if step == .write { write() } else { follow(step) }
     }
 
     private func write() {
         let members = cluster.client.members
-        let first = members[((members.firstIndex(of: leader) ?? 0) + writes) % members.count]
-        let value = OwnWrite.afterHealing.value(writes)
-        writes += 1
-        cluster.client.call(.write(value), key: ClientRequest.key(1), trying: [first] + members, since: origin) {
-            [unowned self] write in
+        let first = members[((members.firstIndex(of: leader) ?? 0) + writes.count) % members.count]
+        let value = OwnWrite.afterHealing.value(writes.count)
+        let unused =
+            cluster.profile.hasKeyForEachWrite ? (1...).first { !story.keys.contains(ClientRequest.key($0)) } : nil
+        let key = ClientRequest.key(unused ?? 1)
+        cluster.client.call(.write(value), key: key, trying: [first] + members, since: origin) { [unowned self] write in
             observation.history.after.removeAll { !$0.isRead && $0.node == write.node }
             observation.history.after.append(write)
+            writes.append(write)
+            untilWrite = history
             follow(settling.wrote(observation, at: timeSinceHealing))
         }
     }

@@ -58,8 +58,7 @@ final class StoryPlayer {
     private lazy var hookTimer = DeadlineTimer(cluster.loop) { [unowned self] in followHooks() }
     /// The joins and leaves that wait for an earlier one.
     private var postponed: [Step] = []
-    private var removals: [Removal] = []
-    private var readsBeforeLeave: [Call] = []
+    private lazy var removalReader = RemovalReader(in: cluster, keys: story.keys, since: start)
     private var elapsed: Duration { MonotonicClock.now() - start }
     private var leader: Int { clients.leader }
 
@@ -91,12 +90,9 @@ final class StoryPlayer {
             stopWaiting()
         }
         while unconfirmed == 0 {
-            if let (node, since) = faults.removed.take() {
-                return readOthers(than: node) { [unowned self, period = since...elapsed] reads in
-                    removals.append(
-                        Removal(during: period, before: exchange(&readsBeforeLeave, with: []), after: reads)
-                    )
-                }
+            if let loss = faults.loss.take() {
+                let others = faults.roster.readers.filter { nodeName($0) != loss.node }
+                return removalReader.read(others, after: loss, done: stopClock())
             }
             guard awaited == nil, let (time, step) = agenda.first else { break }
             let due = clock.since + .milliseconds(time - clock.time)
@@ -121,16 +117,22 @@ final class StoryPlayer {
             }
         }
         guard agenda.isEmpty, unconfirmed == 0, clients.unanswered == 0, faults.change == nil else { return }
-        var history = warmUp.history
-        history.calls = clients.calls
+        var history = historyOfCalls
         history.enter(script, from: faults)
         if cluster.profile.oldVersion != nil { history.version = story.startsOld ? .old : .new }
-        for removal in removals { history.allow(for: removal, cluster.plan.keep.needs.writes) }
         cluster.notesOnPower.formUnion(faults.notes)
         done.take()?(.success((history, leader)))
     }
 
     // MARK: Clients
+
+    /// The calls so far, and their excuses.
+    private var historyOfCalls: History {
+        var history = warmUp.history
+        history.calls = clients.calls
+        for removal in removalReader.removals { history.allow(for: removal, cluster.plan.keep.needs.writes) }
+        return history
+    }
 
     private func ask(_ request: ClientRequest) {
         if request.isAwaited { awaited = .answer(to: request) }
@@ -238,12 +240,14 @@ final class StoryPlayer {
 
     // MARK: Members
 
-    private func beginHooks(of fault: ActiveFault) {
-        guard fault.kind == .leave, cluster.profile.readsLocally else { return followHooks() }
-        readOthers(than: fault.nodes[0]) { [unowned self] reads in
-            readsBeforeLeave = reads
-            followHooks()
-        }
+    /// Reads all members, and then begins a leave or a wipe.
+    private func readBeforeRemoval(_ index: Int) {
+        // A hook has to hand over the writes that do not show yet, so its leave does not wait for them.
+        let hasHook = script[index].kind == .leave && cluster.profile.announcesLeaves
+        let isCalm = faults.activeCount == 0 && script.allSatisfy { $0.trigger == nil }
+        let calm = isCalm && !hasHook ? historyOfCalls : nil
+        agenda.insert((clock.time, .begin(index, nil)), at: 0)
+        removalReader.read(faults.roster.readers, before: index, calm: calm, since: elapsed, done: stopClock())
     }
 
     /// Polls the join or leave in progress until it has ended.
@@ -269,17 +273,6 @@ final class StoryPlayer {
         }
     }
 
-    /// Reads all members but one. The story's clock stands still meanwhile.
-    private func readOthers(than node: Int, done: @escaping ([Call]) -> Void) {
-        let time = elapsed
-        let others = cluster.plan.traits.canRead ? faults.roster.readers.filter { $0 != node } : []
-        unconfirmed += 1
-        cluster.client.readEverywhere(story.keys, among: others, since: start) { [unowned self] reads in
-            done(reads)
-            confirmed(after: time)
-        }
-    }
-
     // MARK: Faults
 
     private func begin(_ index: Int, at message: HeldMessage?) {
@@ -290,10 +283,16 @@ final class StoryPlayer {
             if message != nil { release(index) }
             return
         }
+        // A held message may block the reads.
+        if [.leave, .wipe].contains(planned.kind), message == nil, cluster.plan.traits.canRead,
+            !removalReader.hasRead(before: index)
+        {
+            return readBeforeRemoval(index)
+        }
         let active = ActiveFault(planned, leader: leader, in: faults.roster, message: message)
         carryOut(faults.begin(active, numbered: index, at: elapsed))
         plan(.end(index), at: clock.time + planned.length)
-        if faults.change?.number == index { beginHooks(of: active) }
+        if faults.change?.number == index { followHooks() }
         if let order = planned.race, let fault = faults[index] { begin(order, index, of: fault) }
         if message != nil, !planned.kind.holdsMessage { release(index) }
     }
@@ -323,6 +322,12 @@ final class StoryPlayer {
             }
             confirmed(after: sent)
         }
+    }
+
+    /// Stops the story's clock until the returned function is called.
+    private func stopClock() -> () -> Void {
+        unconfirmed += 1
+        return { [unowned self, time = elapsed] in confirmed(after: time) }
     }
 
     /// Lets the story's clock go on, which has stood still since this time.

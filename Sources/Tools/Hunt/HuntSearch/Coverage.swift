@@ -42,6 +42,8 @@ package struct Coverage: Sendable {
     private var outages: [Duration] = []
     private var leaderChanges = 0
     private var restarts = 0
+    /// The acknowledged writes of the lives with a leave or a wipe, and how many of them were excused.
+    private var writesBesideRemovals = 0
     private var excusedWrites = 0
     private var hookFailure: String?
     private var cutsWithLosses = 0
@@ -84,7 +86,7 @@ package struct Coverage: Sendable {
             outages = Array((outages + [outage]).sorted(by: >).prefix(2))
         }
         restarts += history.restarts
-        excusedWrites += history.excused.count
+        countExcuses(in: history)
         hookFailure = history.hookFailure ?? hookFailure
         cutsWithLosses += effective.count { !$0.losses.isEmpty }
         leaderChanges += history.leaderChanges.count
@@ -92,6 +94,14 @@ package struct Coverage: Sendable {
             typesAtFaults.formUnion(effective.compactMap { $0.active.message?.name ?? $0.active.fault.race?.type })
         }
         count(history.crashes)
+    }
+
+    package mutating func countExcuses(in history: History) {
+        guard history.faults.contains(where: { [.leave, .wipe].contains($0.kind) }) else { return }
+        let values =
+            history.calls.filter(\.isAcknowledged).compactMap(\.operation.value) + [history.initial].compactMap(\.self)
+        writesBesideRemovals += values.count
+        excusedWrites += values.count(where: history.excused.contains)
     }
 
     package mutating func count(_ new: [History.Crash]) {
@@ -116,7 +126,9 @@ package struct Coverage: Sendable {
         guard let profile else { return never }
         let all =
             never
-            + [untouched(profile) ?? unwritten, crashing, hurried(profile), unchanged(profile)].compactMap(\.self)
+            + [untouched(profile) ?? unwritten, crashing, hurried(profile), unchanged(profile), overexcused].compactMap(
+                \.self
+            )
         let needed = Self.minFaults[min(Set(profile.kinds).count, Self.minFaults.count - 1)]
         guard all.isEmpty, faultCount < needed else { return all }
         let reason = "only \(ReadableText.count(faultCount, "fault")) had an effect"
@@ -152,6 +164,17 @@ package struct Coverage: Sendable {
         return Doubt(
             "no write was acknowledged under faults",
             advice: "If the program needs time to get over a fault, raise `life` or the write's `timeout` in hunt.yaml"
+        )
+    }
+
+    /// The lives without a leave or a wipe say nothing about these faults, so their writes do not count.
+    private var overexcused: Doubt? {
+        guard 2 * excusedWrites > writesBesideRemovals else { return nil }
+        return Doubt(
+            "leaves and wipes have excused \(excusedWrites) of the \(ReadableText.count(writesBesideRemovals, "write")) in their lives",
+            advice:
+                "A write is excused unless the other nodes show it at that moment. Hunt for longer, or without leave "
+                + "and wipe. If a leaving node hands over its data, name that command as the hook `removed`"
         )
     }
 
@@ -200,9 +223,8 @@ package struct Coverage: Sendable {
             faults[.power].map {
                 "files have lost unsynchronised data in \(cutsWithLosses) of \(ReadableText.count($0, "power cut"))"
             },
-            excusedWrites == 0
-                ? nil
-                : "allowed to be lost: \(ReadableText.count(excusedWrites, "write")) that only removed or wiped nodes may have had",
+            faults[.power] == nil ? nil : "not checked: the fsync of folders; a power cut here keeps every file's name",
+            lineOnExcuses,
             idle == 0 ? nil : "not counted: \(ReadableText.count(idle, "fault")) that had no effect",
             untouchedTypes.isEmpty
                 ? nil : "types of message at which no fault has begun yet: \(ReadableText.few(untouchedTypes))",
@@ -211,6 +233,12 @@ package struct Coverage: Sendable {
                 : nil,
             suggestsRebind ? "not tried: NATs that forget their mappings; add them with --faults usual,rebind" : nil,
         ].compactMap(\.self)
+    }
+
+    package var lineOnExcuses: String? {
+        if excusedWrites == 0 { return nil }
+        return
+            "allowed to be lost: \(ReadableText.count(excusedWrites, "write")) that only removed or wiped nodes may have had"
     }
 
     /// A sentence for each reason for which nodes have crashed.

@@ -11,57 +11,66 @@ struct AcknowledgedChecker: Checker {
     func verdict(on observation: Observation) -> Verdict {
         let (history, reads) = (observation.history, FinalReads(observation.history))
         if let obstacle = reads.obstacle { return obstacle }
+        let missing = missingWrites(history, reads)
         let breach =
-            lostWrites(history, reads) ?? lostFirstWrite(history, reads) ?? strayValue(history, reads)
-            ?? reads.duplicate(breaking: name)
-        return breach.map(Verdict.broken) ?? reads.withoutBreach
+            loss(of: missing.filter { !$0.isExcused }, history, reads) ?? lostFirstWrite(history, reads)
+            ?? strayValue(history, reads) ?? reads.duplicate(breaking: name)
+        if let breach { return .broken(breach) }
+        let lost = missing.count + (readsWithoutFirstWrite(history, reads).isEmpty ? 0 : 1)
+        let all = history.calls.count { !$0.isRead && $0.isAcknowledged } + (history.initial == nil ? 0 : 1)
+        return .mostlyExcused(lost: lost, of: all) ?? reads.withoutBreach
     }
 
-    private func lostWrites(_ history: History, _ reads: FinalReads) -> Breach? {
+    private typealias Missing = (write: Call, value: String, lacking: [Call], isExcused: Bool)
+
+    private func missingWrites(_ history: History, _ reads: FinalReads) -> [Missing] {
         let writes = history.calls.filter { !$0.isRead && $0.isAcknowledged }.sorted(on: \.began)
         let holdings = Dictionary(grouping: writes, by: \.key).mapValues { writes in
             reads.holders.compactMap { $0.read(of: writes[0].key) }.map { (read: $0, values: Set($0.answer.values)) }
         }
-        let lost = writes.compactMap { write -> (write: Call, value: String, lacking: [Call])? in
+        return writes.compactMap { write -> Missing? in
             guard let value = write.value else { return nil }
-            let fine = [value] + successors(of: write.key, since: write.began, in: history)
+            let fine = [value] + history.successors(of: write.key, since: write.began)
             let lacking = holdings[write.key, default: []].filter { $0.values.isDisjoint(with: fine) }.map(\.read)
             let isExcused = history.excused.contains(value) && lacking.count == holdings[write.key]?.count
-            return lacking.isEmpty || isExcused ? nil : (write, value, lacking)
+            return lacking.isEmpty ? nil : (write, value, lacking, isExcused)
         }
-        guard let (write, value, lacking) = lost.first else { return nil }
+    }
+
+    private func loss(of lost: [Missing], _ history: History, _ reads: FinalReads) -> Breach? {
+        guard let (write, value, lacking, _) = lost.first else { return nil }
         let verb = lacking.count == 1 ? "lacks" : "lack"
         let isGone = lacking.count == reads.holders.count && reads.isComplete
         let subject = isGone ? "no node has" : "\(ReadableText.few(lacking.map(\.node))) \(verb)"
         var text = "\(subject) \(value), which \(write.node) had acknowledged"
         if lost.count > 1 {
             let values = ReadableText.few(lost.map(\.value))
-            text += "; \(lost.count) of \(writes.count) acknowledged writes are missing (\(values))"
+            let writes = history.calls.count { !$0.isRead && $0.isAcknowledged }
+            text += "; \(lost.count) of \(writes) acknowledged writes are missing (\(values))"
         }
         return Breach(of: name, .convergence, text, witnesses: [write] + lacking, values: lost.map(\.value))
     }
 
-    /// Returns the values that may have taken the place of one that was written to a key at some time.
-    private func successors(of key: String, since time: Duration, in history: History) -> [String] {
-        guard history.habits.contains(.replacesValues) else { return [] }
-        let later = history.calls.filter {
-            $0.mayHaveWritten && $0.key == key && ($0.ended >= time || !$0.isAcknowledged)
-        }
-        let unconfirmed = key == ClientRequest.key(1) ? history.earlier.filter { $0 != history.initial } : []
-        return later.compactMap(\.value) + unconfirmed
+    private func readsWithoutFirstWrite(_ history: History, _ reads: FinalReads) -> [Call] {
+        guard let value = history.initial else { return [] }
+        let key = ClientRequest.key(1)
+        let fine = Set([value] + history.successors(of: key, since: .zero))
+        return reads.holders.compactMap { $0.read(of: key) }.filter { fine.isDisjoint(with: $0.answer.values) }
     }
 
     private func lostFirstWrite(_ history: History, _ reads: FinalReads) -> Breach? {
-        guard let value = history.initial else { return nil }
-        let key = ClientRequest.key(1)
-        let fine = Set([value] + successors(of: key, since: .zero, in: history))
-        let all = reads.holders.compactMap { $0.read(of: key) }
-        let lacking = all.filter { fine.isDisjoint(with: $0.answer.values) }
-        if history.excused.contains(value), lacking.count == all.count { return nil }
-        return lacking.first.map {
-            let text = "\($0.node) has lost \(value), which it had at the beginning"
-            return Breach(of: name, .convergence, text, witnesses: [$0], values: [value])
-        }
+        let lacking = readsWithoutFirstWrite(history, reads)
+        guard let value = history.initial, let read = lacking.first else { return nil }
+        let isGone = lacking.count == reads.holders.count { $0.read(of: ClientRequest.key(1)) != nil }
+        if history.excused.contains(value), isGone { return nil }
+        // Where only the leader serves reads, nobody has seen what the others had at the beginning.
+        let wasSeen = !history.habits.contains(.readsAtLeaderOnly)
+        let event = history.startedEmpty[read.node].map { $0 == .join ? "it joined" : "it was wiped" }
+        let text =
+            event == nil && wasSeen
+            ? "\(read.node) has lost \(value), which it had at the beginning"
+            : "\(read.node) lacks \(value), which was written before \(event ?? "the story")"
+        return Breach(of: name, .convergence, text, witnesses: [read], values: [value])
     }
 
     /// Finds a value that no client has written, or whose write was refused.

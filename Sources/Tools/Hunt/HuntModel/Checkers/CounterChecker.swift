@@ -14,6 +14,7 @@ struct CounterChecker: Checker {
         if let amount = amounts.first(where: { Int($0) == nil && Double($0) != nil }) {
             return .unknown("\(amount) is not a whole number")
         }
+        var tallies: [String: (lost: Int, all: Int)] = [:]
         for read in reads.holders.flatMap(\.reads) {
             guard let count = Int128(read.found ?? "0") else {
                 return .unknown(
@@ -25,13 +26,17 @@ struct CounterChecker: Checker {
             let amounts =
                 writes.map { ($0.value ?? "", $0.isAcknowledged) } + earlier.map { ($0, $0 == history.initial) }
             let owed = amounts.map { value, isCertain in (value, isCertain && !history.excused.contains(value)) }
+            let all = amounts.count(where: \.1)
+            let excused = all - owed.count(where: \.1)
+            tallies[read.key] = (min(excused, max(0, all - max(0, Int(clamping: count)))), all)
             guard let reason = Sums(of: owed).reason(against: count) else { continue }
             let text = "\(read.node) counts \(count), although \(reason)"
             let start = earlier.isEmpty ? "" : ", with what was there before"
             let spared = history.excused.isEmpty ? "" : ", and without those that only a removed node may have had"
             return .broken(Breach(of: name, .convergence, text + start + spared, witnesses: writes + [read]))
         }
-        return reads.withoutBreach
+        let (lost, all) = tallies.values.reduce((0, 0)) { ($0.0 + $1.lost, $0.1 + $1.all) }
+        return .mostlyExcused(lost: lost, of: all) ?? reads.withoutBreach
     }
 }
 

@@ -33,7 +33,17 @@ struct LinearizabilityChecker: Checker {
         }
         let lack =
             history.excused.isEmpty ? "no read was answered" : "a removed node may have had the only copy of each key"
-        return (doubt ?? (isObserved ? nil : lack)).map(Verdict.unknown) ?? .kept
+        return (doubt ?? (isObserved && !restsOnExcuses(history) ? nil : lack)).map(Verdict.unknown) ?? .kept
+    }
+
+    /// Returns whether a write was lost, and the excuses have left no final read to check.
+    private func restsOnExcuses(_ history: History) -> Bool {
+        guard history.removals != nil, !history.bindingCalls.contains(where: history.after.contains) else {
+            return false
+        }
+        var strict = history
+        strict.removals = nil
+        return verdict(on: Observation(strict)).breach != nil
     }
 
     /// Finds a written key that a node reports as missing. The linearization search ignores such error answers.

@@ -67,6 +67,9 @@ package struct Call: Equatable, Sendable {
     /// Whether the call is a write that has had an effect, or may have had one.
     var mayHaveWritten: Bool { !isRead && (outcome == .acknowledged || outcome == .unknown) }
 
+    /// Whether a read has shown what its key holds, even if that is nothing.
+    var hasAnswer: Bool { isAcknowledged || answer.isMissingKey }
+
     /// What a read has returned, as one text; nil if that is nothing.
     package var found: String? { !isRead || answer.values.isEmpty ? nil : answer.values.joined(separator: " ") }
 }

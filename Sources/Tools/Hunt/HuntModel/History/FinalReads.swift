@@ -24,7 +24,7 @@ struct FinalReads {
 
     init(_ history: History) {
         let reads = history.after.isEmpty ? Self.lastReads(among: history.calls) : history.after.filter(\.isRead)
-        let unanswered = reads.filter { !$0.isAcknowledged && !$0.answer.isMissingKey }
+        let unanswered = reads.filter { !$0.hasAnswer }
         var seen = Set(unanswered.map(\.node))
         let byNode = Dictionary(grouping: reads, by: \.node)
         holders = reads.map(\.node).filter { seen.insert($0).inserted }.map { node in

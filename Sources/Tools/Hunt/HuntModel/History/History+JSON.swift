@@ -36,7 +36,7 @@ extension History {
         return .object(members)
     }
 
-    /// Reads what the checkers need, which is neither the faults nor the crashes.
+    /// Reads what the checkers need, which is not the crashes, and of the faults only who has joined or was wiped.
     ///
     /// - Parameter writes: only those that store values have to name one.
     package init(_ fields: FieldReader, writes: CheckerNeeds.Writes) throws(DocumentError) {
@@ -55,6 +55,13 @@ extension History {
                 throw fields.bad("habits", "some of \(Habit.allCases.map(\.rawValue).joined(separator: ", "))")
             }
             habits.insert(habit)
+        }
+        // Other tools may describe their faults in any form.
+        for fault in fields.json("faults")?.array ?? [] {
+            guard let kind = [Fault.Kind.join, .wipe].first(where: { $0.jsonName == fault["kind"]?.string }),
+                let node = fault["nodes"]?.array?.first?.string, startedEmpty[node] == nil
+            else { continue }
+            startedEmpty[node] = kind
         }
         forbidden = try fields.optional("forbidden", fields.object).map(ForbiddenEvent.init)
         let story = try fields.objects("calls")

@@ -26,12 +26,13 @@ extension History {
         }
         let namesKeys = !habits.contains(.replacesValues) || writes == .replace
         let hasKeys = namesKeys && Set(calls.map(\.key)).count > 1
-        for group in Self.groups(of: calls, between: sentences.map(\.at)) {
+        for group in Self.groups(of: calls, between: sentences.map(\.at) + [healed].compactMap(\.self)) {
             let first = calls[group.lowerBound]
             let open = calls[..<group.lowerBound].last { $0.overlaps(first) && (!hasKeys || $0.key == first.key) }
             let client = open.map { "while \(subject(of: $0, writes)) is still open, another client" } ?? "a client"
+            let occasion = healed.map { first.began > $0 } == true ? "after the story, " : ""
             let text =
-                "\(client) \(deed(of: calls[group], writes))"
+                "\(occasion)\(client) \(deed(of: calls[group], writes))"
                 + (hasKeys && first.answer.gist == nil ? " (key \(first.key))" : "")
             sentences.append((first.began, text))
         }

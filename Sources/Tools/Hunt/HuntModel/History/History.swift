@@ -26,11 +26,13 @@ package struct History: Sendable {
     /// The node that has acknowledged ``initial``.
     package var firstLeader: String?
 
-    /// The requests of the story.
+    /// The requests of the story, and the writes after healing if the nodes were read again for them.
     package var calls: [Call] = []
     package var faults: [PastFault] = []
     /// The faults that have not happened, as when their message has not come.
     package var omittedFaults: [Fault.Kind] = []
+    /// The nodes that a fault has started without data, each with the first such fault: a join or a wipe.
+    var startedEmpty: [String: Fault.Kind] = [:]
     package var crashes: [Crash] = []
     package var forbidden: ForbiddenEvent?
     /// How often the story has started a node again.
@@ -57,6 +59,9 @@ package struct History: Sendable {
         restarts = ledger.restarts
         hookFailure = ledger.hookFailure
         faults = planned.indices.compactMap { ledger.records[$0] }.sorted(on: \.time.upperBound)
+        for fault in faults where [.join, .wipe].contains(fault.kind) {
+            startedEmpty.merge(fault.active.nodes.map { (nodeName($0), fault.kind) }) { first, _ in first }
+        }
         omittedFaults = planned.indices.filter { ledger.records[$0] == nil }.map { planned[$0].kind }
     }
 
@@ -70,6 +75,14 @@ package struct History: Sendable {
         let writes = (calls + after).filter { !$0.isRead && $0.isAcknowledged }.sorted(on: \.ended)
         let before = [firstLeader] + writes.map(\.node)
         return zip(before, writes).filter { $0 != nil && $0 != $1.node }.map(\.1.ended)
+    }
+
+    /// Returns the values that may have taken the place of one that was written to a key at some time.
+    func successors(of key: String, since time: Duration) -> [String] {
+        guard habits.contains(.replacesValues) else { return [] }
+        let later = calls.filter { $0.mayHaveWritten && $0.key == key && ($0.ended >= time || !$0.isAcknowledged) }
+        let unconfirmed = key == ClientRequest.key(1) ? earlier.filter { $0 != initial } : []
+        return later.compactMap(\.value) + unconfirmed
     }
 
     /// Returns a value of a register in words.

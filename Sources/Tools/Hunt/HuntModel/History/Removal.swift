@@ -1,68 +1,90 @@
 import HuntStories
 
-/// The loss of a node's data, by a leave or a wipe, and what the other nodes showed at that time.
+/// The loss of a node's data, by a leave or a wipe, and what the nodes showed at that time.
 ///
-/// The hunt cannot see where a program keeps a write. So it holds the program only to the writes that all others showed.
-/// One surviving copy is not enough: among three nodes, a wiped one and a lagging one can outvote its holder.
+/// The hunt cannot see where a program keeps a write, so it excuses each that the node may have held alone. These
+/// observations rule that out:
+///
+/// - Another node shows the write after a leave. After a wipe it takes a majority, because the empty node votes again:
+///   among three nodes, it and a lagging one can outvote the holder.
+/// - All other nodes showed it before, from their own data.
+/// - It was lost already: no node showed it before, although it was due.
+///
+/// A leave whose hook has succeeded without a fault is no removal, because the program has had its chance to hand over.
 package struct Removal: Sendable {
-    fileprivate let period: ClosedRange<Duration>
-    private let before: [Call]
-    private let after: [Call]
-    private var time: Duration { period.upperBound }
+    /// The reads at all nodes just before a removal.
+    package struct Prelude: Sendable {
+        fileprivate let reads: [Call]
+        fileprivate let due: Duration?
 
-    /// - Parameter before: empty unless the nodes answer from their own data, and so cannot have asked the removed one.
-    package init(during period: ClosedRange<Duration>, before: [Call], after: [Call]) {
-        self.period = period
-        self.before = before
+        /// - Parameter due: the writes that were acknowledged by this time have had their whole time to settle. If it is
+        ///   nil, only the initial value has to show.
+        package init(_ reads: [Call] = [], due: Duration? = nil) {
+            self.reads = reads
+            self.due = due
+        }
+
+        /// Returns the values that were due, and that no node shows although all have answered.
+        package func lostValues(in history: History, _ meaning: CheckerNeeds.Writes) -> [String] {
+            let answered = reads.filter(\.hasAnswer)
+            // The reads of a register go into its history instead, where a lost write is a stale read.
+            guard meaning != .replace, answered.count == reads.count || history.habits.contains(.readsAtLeaderOnly)
+            else { return [] }
+            let owed = history.callsFromTheStart.filter {
+                $0.isAcknowledged && $0.ended <= due ?? .zero && $0.value.map(history.excused.contains) == false
+            }
+            return Dictionary(grouping: owed, by: \.key).flatMap { key, writes -> [String] in
+                let shown = history.reads(of: key, among: answered)
+                return shown.isEmpty ? [] : history.values(of: writes, shownByFewerThan: 1, of: shown, meaning)
+            }
+        }
+    }
+
+    private let node: String
+    private let isWipe: Bool
+    fileprivate let period: ClosedRange<Duration>
+    fileprivate let prelude: Prelude
+    private let after: [Call]
+    private let others: Int
+    private let areReadsLocal: Bool
+
+    /// - Parameters:
+    ///   - after: the reads at the `others`, once the node had no process.
+    ///   - areReadsLocal: whether the nodes answer from their own data, and so cannot have asked the removed one.
+    package init(
+        _ loss: FaultLedger.Loss,
+        until end: Duration,
+        _ prelude: Prelude,
+        after: [Call],
+        at others: Int,
+        areReadsLocal: Bool
+    ) {
+        node = loss.node
+        isWipe = loss.isWipe
+        period = loss.began...end
+        self.prelude = prelude
         self.after = after
+        self.others = others
+        self.areReadsLocal = areReadsLocal
     }
 
     /// Returns the values of the writes that may have been lost with the node.
-    fileprivate func excuses(in history: History, _ meaning: CheckerNeeds.Writes) -> [String] {
-        let first = history.initial.map {
-            Call(.write($0), key: ClientRequest.key(1), node: "", time: .zero ... .zero, NodeAnswer(.acknowledged, ""))
-        }
-        let calls = [first].compactMap(\.self) + history.calls
-        return Dictionary(grouping: calls, by: \.key).flatMap { key, calls in
-            let missing = [before, after].map {
-                Set(
-                    endangered(among: calls, shown: answers(for: key, in: $0, history.habits), meaning).compactMap(
-                        \.value
-                    )
-                )
+    fileprivate func excuses(in history: History, _ meaning: CheckerNeeds.Writes) -> Set<String> {
+        let before = areReadsLocal ? prelude.reads.filter { $0.node != node } : []
+        let majority = min(others, (others + 1) / 2 + 1)
+        let unseen = Dictionary(grouping: history.callsFromTheStart, by: \.key).flatMap { key, calls in
+            func values(shownByFewerThan copies: Int, of reads: [Call]) -> Set<String> {
+                let shown = history.reads(of: key, among: reads.filter(\.hasAnswer))
+                let needed = history.habits.contains(.readsAtLeaderOnly) ? min(copies, shown.count) : copies
+                // A count may include increments that were made during the reads.
+                let end = (meaning == .count ? shown.map(\.ended) : []).reduce(period.upperBound, max)
+                let begun = calls.filter { $0.began <= end }
+                return Set(history.values(of: begun, shownByFewerThan: max(1, needed), of: shown, meaning))
             }
-            return missing[0].intersection(missing[1])
+            return values(shownByFewerThan: others, of: before)
+                .intersection(values(shownByFewerThan: isWipe ? majority : 1, of: after))
         }
-    }
-
-    /// Returns the read of a key at each node; none if a node that should have answered has not.
-    private func answers(for key: String, in reads: [Call], _ habits: Set<Habit>) -> [Call] {
-        let answered = reads.filter { $0.isAcknowledged || $0.answer.isMissingKey }
-        guard answered.count == reads.count || habits.contains(.readsAtLeaderOnly) else { return [] }
-        return answered.filter { $0.key == key || habits.contains(.readsAllKeys) }
-    }
-
-    /// - Parameter calls: all have the same key.
-    private func endangered(among calls: [Call], shown: [Call], _ meaning: CheckerNeeds.Writes) -> [Call] {
-        let writes = calls.filter { $0.mayHaveWritten && $0.began <= time }
-        func isEverywhere(_ write: Call) -> Bool {
-            !shown.isEmpty && shown.allSatisfy { $0.answer.values.contains { $0 == write.value } }
-        }
-        switch meaning {
-        case .identify: return []
-        case .add: return writes.filter { !isEverywhere($0) }
-        case .replace:
-            // The shown value is certainly the latest if no client has written or read another since its write began.
-            guard let last = writes.first(where: isEverywhere) else { return writes }
-            let rivals = calls.filter { $0.isAcknowledged && $0.began <= time && $0.ended >= last.began }
-            return rivals.allSatisfy { ($0.value ?? $0.found) == last.value } ? [] : writes
-        case .count:
-            let least = shown.map { $0.found.flatMap(Int.init) ?? 0 }.min() ?? 0
-            // A count may include increments that were made during the reads.
-            let end = shown.map(\.ended).reduce(time, max)
-            let counted = calls.filter { !$0.isRead && $0.isAcknowledged && $0.began <= end }
-            return Array(counted.dropFirst(max(0, least)))
-        }
+        return Set(unseen).subtracting(prelude.lostValues(in: history, meaning))
     }
 }
 
@@ -73,6 +95,48 @@ extension History {
         if values.isEmpty { return }
         excused.formUnion(values)
         removals = (removals ?? removal.period).lowerBound...removal.period.upperBound
+        if meaning == .replace { calls += removal.prelude.reads.filter(\.isAcknowledged) }
+    }
+
+    /// The calls, behind a write of the initial value.
+    fileprivate var callsFromTheStart: [Call] {
+        let first = initial.map {
+            Call(.write($0), key: ClientRequest.key(1), node: "", time: .zero ... .zero, NodeAnswer(.acknowledged, ""))
+        }
+        return [first].compactMap(\.self) + calls
+    }
+
+    fileprivate func reads(of key: String, among reads: [Call]) -> [Call] {
+        reads.filter { $0.key == key || habits.contains(.readsAllKeys) }
+    }
+
+    /// Returns the values of the writes that too few reads show. All calls and reads are of one key.
+    fileprivate func values(
+        of calls: [Call],
+        shownByFewerThan copies: Int,
+        of reads: [Call],
+        _ meaning: CheckerNeeds.Writes
+    ) -> [String] {
+        let writes = calls.filter(\.mayHaveWritten)
+        func isShown(_ write: Call) -> Bool {
+            let fine = Set([write.value].compactMap(\.self) + successors(of: write.key, since: write.began))
+            return reads.count { !fine.isDisjoint(with: $0.answer.values) } >= copies
+        }
+        switch meaning {
+        case .identify: return []
+        case .add: return writes.filter { !isShown($0) }.compactMap(\.value)
+        case .replace:
+            // The shown value is certainly the latest if no client has written or read another since its write began.
+            let isSafe = writes.filter(isShown).contains { last in
+                calls.allSatisfy { !$0.isAcknowledged || $0.ended < last.began || ($0.value ?? $0.found) == last.value }
+            }
+            let latestStart = writes.filter(\.isAcknowledged).map(\.began).max() ?? .zero
+            return isSafe ? [] : writes.filter { !$0.isAcknowledged || $0.ended >= latestStart }.compactMap(\.value)
+        case .count:
+            let counts = reads.map { $0.found.flatMap(Int.init) ?? 0 }.sorted(by: >)
+            return writes.filter(\.isAcknowledged).dropFirst(max(0, counts.dropFirst(copies - 1).first ?? 0))
+                .compactMap(\.value)
+        }
     }
 
     /// The calls of the story and the final reads, as far as a register is bound by them.
@@ -92,5 +156,13 @@ extension History {
             guard call.mayHaveWritten, let value = call.value else { return nil }
             return Call(.write(value), key: call.key, node: call.node, time: call.time, call.answer)
         }
+    }
+}
+
+extension Verdict {
+    /// Returns the verdict on a life that has lost most of its acknowledged writes with an excuse; nil for other lives.
+    static func mostlyExcused(lost: Int, of all: Int) -> Verdict? {
+        guard 2 * lost > all else { return nil }
+        return .unknown("most acknowledged writes are gone, but a removed or wiped node may have held them alone")
     }
 }

@@ -20,12 +20,21 @@ package struct FaultLedger: Sendable {
         fileprivate var replaced: [Int] = []
     }
 
+    /// A leave or a wipe that may have taken the only copy of a write.
+    package struct Loss: Sendable {
+        /// The number of its fault.
+        package let number: Int
+        package let node: String
+        package let began: Duration
+        package let isWipe: Bool
+    }
+
     private let profile: any FaultProfile
     package private(set) var roster: Roster
     /// The join or leave in progress. Only one happens at a time.
     package private(set) var change: MemberChange?
-    /// The node whose data the latest orders take away. The caller then makes a `Removal`, and clears this.
-    package var removed: (node: Int, since: Duration)?
+    /// The data that the latest orders take away. The caller then makes a `Removal`, and clears this.
+    package var loss: Loss?
     /// The error of a hook that has kept failing without faults.
     package private(set) var hookFailure: String?
     package private(set) var records: [Int: PastFault] = [:]
@@ -51,7 +60,9 @@ package struct FaultLedger: Sendable {
         let disturbsRace = fault.kind.changesMembers && !numbers { $0.kind.targets == .race }.isEmpty
         guard !disturbsRace, var fault = roster.admit(fault) else { return [] }
         fault.traffic = profile.traffic
-        if fault.kind.nodeEffect?.comeback == .empty { removed = (fault.nodes[0], now) }
+        if fault.kind.nodeEffect?.comeback == .empty {
+            loss = Loss(number: number, node: fault.node, began: now, isWipe: true)
+        }
         if fault.kind.kills {
             let pauses = numbers {
                 $0.kind.nodeEffect?.process == .paused && $0.nodes.contains(where: fault.nodes.contains)
@@ -108,7 +119,10 @@ package struct FaultLedger: Sendable {
         }
         retire(ended.number, at: now)
         if case .failed(let reason) = outcome { hookFailure = reason }
-        if ended.direction == .leave { removed = (ended.node, ended.began) }
+        let isHandedOver = profile.announcesLeaves && outcome == .complete && ended.isAttemptUndisturbed
+        if ended.direction == .leave, !isHandedOver {
+            loss = Loss(number: ended.number, node: nodeName(ended.node), began: ended.began, isWipe: false)
+        }
         guard hookFailure == nil, progress.hasStarted else { return [] }
         records[ended.number]?.hadEffect = true
         records[ended.number]?.isStuck = outcome == .stuck

@@ -23,6 +23,7 @@ package struct MemberChange: Sendable {
     let direction: Direction
     /// The last time at which another fault was active.
     private var disturbed: Duration
+    private var wasDisturbed = false
     private var failures = 0
     /// The last time at which a hook was running. A newcomer's time to get ready counts from then.
     private var lastHook = Duration.zero
@@ -38,8 +39,12 @@ package struct MemberChange: Sendable {
     /// The call that asks for the progress, and runs failed hooks again.
     package var call: APICall { APICall(direction == .join ? .join : .leave, on: nodeName(node)) }
 
+    /// Whether no other fault was active since the latest attempt of the hooks began. Each failure begins an attempt.
+    var isAttemptUndisturbed: Bool { !wasDisturbed || failures > 0 }
+
     mutating func disturb(at now: Duration) {
         disturbed = now
+        wasDisturbed = true
         failures = 0
     }
 

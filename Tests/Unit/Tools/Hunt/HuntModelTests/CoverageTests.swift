@@ -43,6 +43,19 @@ import Testing
         #expect(coverage.notesOnUnchecked(isBroken: false) == ["acknowledged was not checked in 1 of 2 lives: no read"])
     }
 
+    @Test func livesWithoutRemovalsDoNotMakeUpForExcuses() {
+        let checked = life([fault(.wipe, 0...10)])
+        var excused = checked
+        excused.excused = ["v1", "v2"]
+        let others = Array(repeating: life([fault(.kill, 0...10)]), count: 9)
+        #expect(reasons([excused, checked]).isEmpty)
+        #expect(
+            reasons([excused, excused, checked] + others) == [
+                "leaves and wipes have excused 2 of the 3 writes in their lives"
+            ]
+        )
+    }
+
     @Test func kindsThatCannotBeTriedAreNamedWithTheReason() {
         var profile = profile
         profile.obstacles = [.clock: "not here"]

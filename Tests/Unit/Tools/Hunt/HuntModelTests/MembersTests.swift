@@ -79,67 +79,21 @@ import Testing
         #expect(outcomes == [nil, nil, .stuck])
     }
 
-    private func reads(_ answers: [[String]?], at time: Int) -> [Call] {
-        answers.enumerated().map { index, values in
-            let answer = NodeAnswer(values == nil ? .unknown : .acknowledged, "", values: values ?? [])
-            return Call(
-                .read,
-                key: "k1",
-                node: nodeName(index + 1),
-                time: .milliseconds(time) ... .milliseconds(time),
-                answer
-            )
+    /// The hook fails so often after a cut has ended, and then succeeds. Nil stands for a leave without a cut.
+    @Test(
+        arguments: [(true, nil, false), (true, 0, true), (true, 1, false), (false, nil, true)] as [(Bool, Int?, Bool)]
+    )
+    func onlyAnUndisturbedHookTakesALeavesExcuseAway(hasHook: Bool, failures: Int?, mayLose: Bool) throws {
+        var ledger = FaultLedger(profile(hasHook: hasHook))
+        let planned = try faults("leave node-3" + (failures == nil ? "" : ", cut node-1 for 1s"))
+        for (number, fault) in planned.enumerated() {
+            _ = ledger.begin(ActiveFault(fault, leader: 1), numbered: number, at: .zero)
         }
-    }
-
-    /// Clients write v1 and v2, then a node is removed. The other two show something then, and something in the end.
-    private func isAccused(
-        _ checker: any Checker,
-        before: [[String]?] = [],
-        shown: [[String]?],
-        then later: [Call] = [],
-        final: [[String]]
-    ) throws -> Bool {
-        var life = history([call(1...2, write: "v1"), call(3...4, write: "v2")] + later)
-        let removal = Removal(
-            during: .milliseconds(5) ... .milliseconds(5),
-            before: reads(before, at: 5),
-            after: reads(shown, at: 6)
-        )
-        life.allow(for: removal, checker.needs.writes)
-        life.after = reads(final, at: 9)
-        let saved = try History(
-            FieldReader(parsing: life.json(keep: checker.name).bytes()),
-            writes: checker.needs.writes
-        )
-        return checker.verdict(on: Observation(saved)).breach != nil
-    }
-
-    @Test func aSetOwesWhatAllOthersShowedAndWhatAnyStillHas() throws {
-        let both = ["v1", "v2"]
-        #expect(try isAccused(AcknowledgedChecker(), before: [both, both], shown: [[], []], final: [[], []]))
-        #expect(try !isAccused(AcknowledgedChecker(), shown: [["v1"], both], final: [["v1"], ["v1"]]))
-        #expect(try !isAccused(AcknowledgedChecker(), shown: [nil, both], final: [[], []]))
-        #expect(try isAccused(AcknowledgedChecker(), shown: [both, both], final: [["v1"], ["v1"]]))
-        #expect(try isAccused(AcknowledgedChecker(), shown: [["v1"], both], final: [["v1"], both]))
-    }
-
-    @Test func aCounterOwesTheLeastThatTheOthersShowed() throws {
-        #expect(try !isAccused(CounterChecker(), shown: [["1"], ["2"]], final: [["1"], ["1"]]))
-        #expect(try isAccused(CounterChecker(), shown: [["1"], ["2"]], final: [["0"], ["0"]]))
-    }
-
-    @Test func aRegisterOwesItsLatestValueIfAllOthersShowedIt() throws {
-        #expect(
-            try isAccused(
-                LinearizabilityChecker(),
-                shown: [nil, nil],
-                then: [call(7...8, write: "v3")],
-                final: [["v1"]]
-            )
-        )
-        #expect(try !isAccused(LinearizabilityChecker(), shown: [["v1"], ["v1"]], final: [["v1"], ["v1"]]))
-        #expect(try isAccused(LinearizabilityChecker(), shown: [["v2"], ["v2"]], final: [["v1"], ["v1"]]))
+        _ = ledger.progressed(progress(failure: "no quorum"), at: .zero)
+        _ = ledger.end(1, at: .seconds(1))
+        for _ in 0..<(failures ?? 0) { _ = ledger.progressed(progress(failure: "timed out"), at: .seconds(1)) }
+        _ = ledger.progressed(progress(isComplete: true), at: .seconds(2))
+        #expect((ledger.loss?.node == "node-3") == mayLose)
     }
 
     @Test(arguments: [1, 3, 50]) func rolloutsAreReadBackAndOnlyTheyMixVersions(nodes: Int) throws {

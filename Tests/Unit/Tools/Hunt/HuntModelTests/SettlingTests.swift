@@ -17,11 +17,33 @@ import Testing
             .time
     }
 
-    @Test func aKeptPromiseNeedsOnlyOneWrite() {
+    @Test(arguments: [("v1 v3", 9), ("v1", 12)])
+    func theWriteAfterHealingGetsItsOwnTimeToReachAllNodes(second: String, decision: Int) {
         var (settling, seen) = (settling(), observation(write, holding: ["v1", "v1"]))
         #expect(settling.looked(seen, at: .zero) == .write)
         seen.history.after.append(call(2_001...2_002, write: "v3"))
-        #expect(settling.wrote(seen, at: .zero) == .decided && settling.verdicts(on: seen).breach == nil)
+        #expect(settling.wrote(seen, at: .seconds(4)) == .look)
+        seen = observation(write + seen.history.after.suffix(1), holding: ["v1 v3", second])
+        #expect((9...20).first { settling.looked(seen, at: .seconds($0)) != .look } == decision)
+        #expect((settling.verdicts(on: seen).breach == nil) == (second == "v1 v3"))
+    }
+
+    @Test func aBreachByTimeoutsSaysIfTheLoadIsUnknown() {
+        var timeout = NodeAnswer(.unknown, "timed out")
+        timeout.isFromNode = false
+        let read = Call(.read, key: "k1", node: "node-1", time: .zero ... .zero, timeout)
+        let breach = Breach(of: "answers", .availability(node: nil), "", witnesses: [read])
+        let caveats = [true, false, nil].map {
+            Load(isMachineBusy: $0).caveat(on: breach)?.contains("could not measure")
+        }
+        #expect(caveats == [false, nil, true])
+    }
+
+    @Test func anIDNeedsNoRead() {
+        var (settling, seen) = (settling(waits, [UniqueChecker()]), observation())
+        #expect(settling.looked(seen, at: .zero) == .write)
+        seen.history.after.append(call(2_001...2_002, write: "v3"))
+        #expect(settling.wrote(seen, at: .zero) == .decided)
     }
 
     @Test func aClusterThatTakesNoWriteIsAccusedAfterItsRecoveryAndATryAtEachNode() {

@@ -176,6 +176,7 @@ struct Run {
             let progress = FormationProgress(wanted: mesh.plan.nodes)
             let status = try formation.wait(from: progress, until: invocation.deadlineForNodes()).status
             review.begin()
+            if mesh.plan.runsOwnPrograms, let note = mesh.noteOnOutsideData(status) { invocation.console.note(note) }
             return status
         } catch {
             if error.exitCode == .interrupted { throw error }

@@ -77,7 +77,7 @@ final class RunReview {
         let waiter = DaemonWaiter(mesh.layout, invocation.console, until: MonotonicClock.now() + FailedRun.timeout)
         // The test may have taken the cluster down.
         guard let status = try? ControlClient(mesh.layout, waiter).status() else { return [] }
-        return status.caveats + [status.lateness?.complaint].compactMap(\.self)
+        return status.caveats + status.unreached + [status.lateness?.complaint].compactMap(\.self)
     }
 
     private func stopNodes() throws(Failure) {

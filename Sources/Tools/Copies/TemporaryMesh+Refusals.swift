@@ -1,6 +1,7 @@
 import Basics
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import Posix
 
 /// What the user is told about the protection of their files and their cluster.
@@ -28,6 +29,16 @@ extension TemporaryMesh {
             "your files are not protected: this system offers neither mount namespaces nor the Landlock of Linux 5.19\n"
                 + "The program runs in a copy, but a write by an absolute path\(linked) changes the original"
         ]
+    }
+
+    /// Returns a note if the nodes are writing to a place outside the copy of which ``warnings`` could not know.
+    package func noteOnOutsideData(_ status: ClusterStatus) -> String? {
+        let known = [enclosure.root] + contents.outside
+        let paths = status.nodes.compactMap(\.pid).flatMap { contents.dataWritten(by: Int32($0)) }
+        return paths.filter { !known.contains(where: $0.isWithin) }.min().map {
+            "the nodes write to \($0), which is not copied: what they do there is real; "
+                + "give the program a relative path, such as data"
+        }
     }
 
     /// What may explain that a program does worse in the copy than in the user's cluster; nil if all data is copied.

@@ -268,3 +268,8 @@ def test_a_copy_that_never_gets_ready_names_the_translation(project, cluster):
     project.write("cluster.yaml", f"nodes: 1\nmesh: {{links: none}}\nworker: {{command: [python3, ../node.py]}}\nhealth: {{ready: [sh, -c, {json.dumps(wait)}]}}\n")
     assert "ss, lsof and /proc/net" in project.run("true", "--timeout=3s", code=5)[1]
     project.run("true", "--free-ports")
+
+
+def test_a_file_that_nodes_write_outside_the_copy_is_named(redirecting, tmp_path):
+    (redirecting.directory / "node.py").write_text(f"data = open({str(tmp_path / 'data.db')!r}, 'a')\n{NODE}")
+    assert f"the nodes write to {tmp_path}/data.db, which is not copied" in redirecting.run("true")[1]

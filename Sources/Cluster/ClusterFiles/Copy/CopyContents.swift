@@ -91,6 +91,20 @@ package struct CopyContents: Sendable {
     /// Those of the linked paths that a program may expect to be ordinary files.
     package var linkedData: [String] { linked.filter { !UserData.isLibrary($0) } }
 
+    /// Returns the data that a process or its descendants have open for writing. They may exit or close it at any time.
+    package func dataWritten(by pid: Int32) -> [String] {
+        ProcessTree.members(under: pid).flatMap { pid in
+            ((try? Directory.list("/proc/\(pid)/fd")) ?? []).compactMap { number -> String? in
+                // The permissions of the link are those of the descriptor (proc_pid_fd(5)).
+                let link = "/proc/\(pid)/fd/\(number)"
+                guard let path = try? Directory.linkTarget(link), path.hasPrefix("/"),
+                    let mode = (try? FileInfo(at: link))?.mode, mode & 0o200 != 0
+                else { return nil }
+                return data.contains(path) && !data.isCache(path) ? path : nil
+            }
+        }
+    }
+
     private func bounded(_ size: Size) -> Size { Size(entries: size.entries, bytes: min(size.bytes, room.bytes)) }
 
     /// Returns the shortest beginning of an absolute path that leads into one of the folders.

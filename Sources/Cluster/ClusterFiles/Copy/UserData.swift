@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import Glibc
 import Posix
@@ -32,6 +33,12 @@ struct UserData: Sendable {
             !sharedFolders.contains(path), !Self.systemFolders.contains(where: path.isWithin)
         else { return false }
         return info.kind == .folder || info.kind == .regular && info.mode & 0o111 == 0 && !NodeTemplate.isCode(path)
+    }
+
+    /// Whether a file is one that tools keep for themselves, in a cache or as Java's counters.
+    func isCache(_ path: String) -> Bool {
+        let caches = sharedFolders.filter { !["/tmp", "/var/tmp", TemporaryRoot.parent].contains($0) }
+        return caches.contains(where: path.isWithin) || path[...].has("/hsperfdata_")
     }
 
     /// Returns the data that a path names, or else the folder in which it would be created; nil if that is no data.

@@ -17,6 +17,7 @@ import Workload
 //     StoryGenerator  draws the stories, from the seed and the Profile, each by a Strategy
 //     Life            one run: a reset, then WarmUp, StoryPlayer, and reads until the verdict is final
 //     StoryPlayer     sends the calls of a FaultLedger; StoryClients make the requests, and a RacePlayer plays a race
+//     RemovalReader   finds out which writes a leave or a wipe may take along
 //     Settling        asks the Checkers what is wrong, and Waits whether it has been wrong for long enough
 //     Coverage        counts what the faults have affected, and decides between "not broken" and "unknown"
 //     Shrinker        finds a short story that repeats the breach, among Candidates

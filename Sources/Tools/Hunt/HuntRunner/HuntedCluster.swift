@@ -245,7 +245,7 @@ final class HuntedCluster {
             status.lateness?.complaint == nil
             ? [] : ["this machine did not keep up with the network, so messages came late"]
         return Array(mistakes.prefix(1)) + lateness + status.unreached + status.caveats + client.remarks
-            + notesOnPower.sorted()
+            + notesOnPower.sorted() + [mesh.noteOnOutsideData(status)].compactMap(\.self)
     }
 
     /// Returns why this machine or configuration does not allow a kind of fault; nil if it does.

@@ -28,8 +28,11 @@ extension OpenAPI {
             "AddNodes": addNodes,
             "DownRequest": object(["keep": flag], optional: ["keep"]),
             "DownResult": object(
-                ["stopped": list(text), "left": list(text), "failed": list(text), "killed": list(text)],
-                optional: ["failed", "killed"]
+                [
+                    "stopped": list(text), "left": list(text), "failed": list(text), "killed": list(text),
+                    "crashed": list(text),
+                ],
+                optional: ["failed", "killed", "crashed"]
             ),
             "PageAddress": object(["url": optional("string"), "note": optional("string"), "advice": optional("string")]
             ),

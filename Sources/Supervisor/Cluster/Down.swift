@@ -39,6 +39,12 @@ enum Down {
                     + "saved. If the program needs longer, raise stop.timeout"
             )
         }
+        if keep, let first = result.crashed.first {
+            invocation.console.note(
+                "warning: \(ReadableText.few(result.crashed)) crashed while stopping, so data may not be saved. "
+                    + "Find out why with: supervisor logs \(first)"
+            )
+        }
         guard result.failed.isEmpty else {
             let paths = result.failed.joined(separator: "\n")
             throw Failure(

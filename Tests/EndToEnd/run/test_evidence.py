@@ -44,10 +44,19 @@ def test_what_the_command_has_asked_for_is_no_crash(project):
     assert not (project.directory / "failed-runs").exists()
 
 
-def test_a_crash_in_the_last_stop_counts(project):
+@pytest.mark.parametrize(("script", "count"), [("true", ""), ("supervisor stop 1", ""), ("supervisor restart 1", " 2 times")])
+def test_a_crash_while_stopping_counts(project, script, count):
     use(project)
     project.environment["AT_STOP"] = "os.abort()"
-    assert "SIGABRT while stopping" in project.run("true", "--fail-on-crash", code=1)[1]
+    errors = project.run(script, "--fail-on-crash", code=1)[1]
+    assert f"node-1 has crashed{count}: SIGABRT while stopping" in errors
+    assert ("may not have saved" in errors) == (script != "true")
+
+
+def test_down_warns_of_a_crash_while_stopping(project):
+    use(project)
+    project.environment["AT_STOP"] = "os.abort()"
+    assert "node-1 crashed while stopping" in project.run("supervisor down --keep")[1]
 
 
 @pytest.mark.parametrize(("sanitizer", "quote"), [("undefined", "signed integer overflow"), ("address", "leaked in 1 allocation")])

@@ -109,6 +109,8 @@ package struct DownResult: Equatable, Sendable {
     package var failed: [String]
     /// The nodes that were killed, because they had not exited after `stop.timeout`.
     package var killed: [String] = []
+    /// The nodes that have crashed while they were stopping.
+    package var crashed: [String] = []
 
     package init(stopped: [String], left: [String], failed: [String] = []) {
         self.stopped = stopped
@@ -122,12 +124,14 @@ package struct DownResult: Equatable, Sendable {
         left = try fields.strings("left")
         failed = try fields.optional("failed", fields.strings) ?? []
         killed = try fields.optional("killed", fields.strings) ?? []
+        crashed = try fields.optional("crashed", fields.strings) ?? []
     }
 
     package var json: JSONValue {
         [
             "stopped": .array(stopped.map(JSONValue.string)), "left": .array(left.map(JSONValue.string)),
             "failed": .array(failed.map(JSONValue.string)), "killed": .array(killed.map(JSONValue.string)),
+            "crashed": .array(crashed.map(JSONValue.string)),
         ]
     }
 }

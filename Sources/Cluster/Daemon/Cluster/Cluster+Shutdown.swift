@@ -13,6 +13,7 @@ struct Shutdown {
     var keepsData = false
     /// The nodes whose time to stop has run out.
     var killed: [String] = []
+    var crashed: [String] = []
     /// Processes that left their node's group; nil until all nodes are at rest.
     var strays: Orphans?
     /// Whether all strays have exited, or the wait for them has timed out.
@@ -96,6 +97,7 @@ extension Cluster {
         if let copy { DaemonLog.noting(copy.removeSharedMemory) }
         var result = DownResult(stopped: shutdown?.stopped ?? [], left: [])
         result.killed = shutdown?.killed ?? []
+        result.crashed = shutdown?.crashed ?? []
         if !keepsData {
             result.failed = clearLeftovers()
             deleteFolders(&result)

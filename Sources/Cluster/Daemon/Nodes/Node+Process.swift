@@ -145,6 +145,7 @@ extension Node {
             // Many programs exit once the hook `removed` has told the others, and must not start again.
             if departure != nil, lifecycle.state != .stopping { handle { $0.stopRequested(at: loop.now) } }
             finishLog()
+            warnIfCrashedWhileStopping(status)
             driver.exited(status)
             cluster.interception.exited(self)
             memory = nil

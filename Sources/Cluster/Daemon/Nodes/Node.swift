@@ -211,6 +211,25 @@ final class Node {
         return explanation?.summary ?? "\(status)"
     }
 
+    /// Tells whoever has asked for a stop that the program has crashed instead.
+    func warnIfCrashedWhileStopping(_ status: ExitStatus) {
+        guard case .signal(let signal) = status, wasAskedToStop, signal.isProgramError else { return }
+        guard cluster.shutdown == nil else {
+            cluster.shutdown?.crashed.append(name)
+            return
+        }
+        let reason = "\(signal) while stopping"
+        let message =
+            "\(name): \(reason), so it may not have saved its data. Find out why with: supervisor logs \(name)"
+        // A restart has no report of the stop, which would otherwise carry the crash.
+        cluster.events.record(
+            .warning,
+            node: name,
+            message: message,
+            crash: lifecycle.record.intent == .running ? reason : nil
+        )
+    }
+
     /// Records an event that commands print while they wait.
     func warn(_ problem: String, advice: String) {
         cluster.events.record(.warning, node: name, message: "\(name): \(problem). \(advice)")

@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from json import loads
 from pathlib import Path
+from shlex import split
 from subprocess import DEVNULL, PIPE, Popen
 from typing import Any, ClassVar
 
@@ -70,6 +71,7 @@ class Cluster:
         self, nodes: int | None = None, directory: str | Path = ".", options: Iterable[str] = (), fail_on_crash: bool = False
     ) -> None:
         self.project = Path(directory).resolve(strict=True)
+        options = split(options) if isinstance(options, str) else options
         words = [*options, *(["--fail-on-crash"] if fail_on_crash else []), *([] if nodes is None else [str(nodes)])]
         self._run = Run(words, self.project, _calls.variables())
         try:
@@ -130,7 +132,8 @@ class Cluster:
 
     def command(self, *words: object) -> str:
         """Runs any verb and returns its output, as in `command("link", 1, 2, "--delay", "50ms")`."""
-        command = [self._run.executable, "-C", str(self.directory), *map(str, words)]
+        texts = [word.name if isinstance(word, Node) else str(word) for word in words]
+        command = [self._run.executable, "-C", str(self.directory), *texts]
         environment = {**os.environ, **_calls.variables()}
         with Popen(command, env=environment, stdin=DEVNULL, stdout=PIPE, stderr=PIPE, encoding="utf-8", errors="replace") as verb:
             try:
@@ -171,20 +174,20 @@ class Cluster:
     def heal(self) -> None:
         self.command("heal")
 
-    def kill(self, *nodes: int) -> None:
+    def kill(self, *nodes: int | Node) -> None:
         """Crashes the nodes. cluster.yaml decides whether they are restarted."""
         self.command("kill", *nodes)
 
-    def stop(self, *nodes: int) -> None:
+    def stop(self, *nodes: int | Node) -> None:
         self.command("stop", *nodes)
 
-    def start(self, *nodes: int) -> None:
+    def start(self, *nodes: int | Node) -> None:
         self.command("start", *nodes)
 
-    def pause(self, *nodes: int) -> None:
+    def pause(self, *nodes: int | Node) -> None:
         self.command("pause", *nodes)
 
-    def resume(self, *nodes: int) -> None:
+    def resume(self, *nodes: int | Node) -> None:
         self.command("resume", *nodes)
 
     def wait(self) -> None:

@@ -26,7 +26,7 @@ class Run:
         self._notes_read = 0
         # In a session of its own, the cluster survives Ctrl-C until the fixtures that use it have been torn down.
         self._process = Popen(
-            [self.executable, "run", "--fixture", *words],
+            [self.executable, "run", f"--fixture={os.getpid()}", *words],
             cwd=project,
             env={**os.environ, **variables, "PWD": str(project)},
             stdin=PIPE,

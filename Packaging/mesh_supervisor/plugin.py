@@ -26,15 +26,23 @@ def pytest_configure(config: pytest.Config) -> None:
 @pytest.fixture
 def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     """A formed, temporary copy of the cluster whose cluster.yaml is nearest above the test's file."""
-    marker = request.node.get_closest_marker("cluster") or pytest.mark.cluster.mark
+    arguments = _marked_arguments(request.node)
     root = request.config.rootpath
     nearest = next((folder for folder in request.path.parents if (folder / "cluster.yaml").exists()), root)
-    arguments = {**marker.kwargs, "directory": root / marker.kwargs.get("directory", nearest)}
+    arguments["directory"] = root / arguments.get("directory", nearest)
     try:
-        with Cluster(*marker.args, **arguments) as started:
+        with Cluster(**arguments) as started:
             yield started
     except SupervisorError as error:
         raise pytest.fail.Exception(str(error), pytrace=False) from None
+
+
+def _marked_arguments(item: pytest.Item) -> dict[str, Any]:
+    """Merges the markers of a test, its class and its module. For each argument, the closest one wins."""
+    arguments: dict[str, Any] = {}
+    for marker in reversed(list(item.iter_markers("cluster"))):
+        arguments.update(zip(("nodes", "directory", "options", "fail_on_crash"), marker.args), **marker.kwargs)
+    return arguments
 
 
 # `tryfirst` makes this the outermost wrapper, which sees a report after `xfail` has changed it.
@@ -47,7 +55,9 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
     if not notes:
         return
     text = "\n".join(notes)
-    if report.passed and any(review["fails"] for review in reviews):
+    # The marker also counts for a cluster that a fixture with a wider scope has made.
+    verdict = "crashed" if _marked_arguments(item).get("fail_on_crash") else "fails"
+    if report.passed and any(review.get(verdict) for review in reviews):
         report.outcome, report.longrepr = "failed", text
     elif not report.failed:
         setattr(report, _NOTES, notes)
@@ -63,7 +73,7 @@ def _review(running: Cluster, has_failed: bool, test: str) -> dict[str, Any]:
         return running._review("review", has_failed, test)
     # The test's mocks are still in place, and an exception in a hook would end the whole session.
     except Exception as error:
-        return {"text": f"Cannot look for crashes, nor keep the logs: {error}", "fails": False}
+        return {"text": f"Cannot look for crashes, nor keep the logs: {error}"}
 
 
 class _Summary:

@@ -66,6 +66,11 @@ enum Program {
         var invocation = Invocation(verb: verb, arguments: arguments, console: console, deadline: deadline)
         if !verb.worksOnProject { invocation.copyOfRun = CurrentProcess.environment()[TemporaryRoot.clusterVariable] }
         invocation.onlyLooks = verb.onlyLooks
+        if !verb.worksOnProject, !verb.onlyLooks, !verb.isHidden, !arguments.has(.directory),
+            invocation.copyOfRun?.isEmpty != false
+        {
+            try TestMark.refuseBelowTest(invocation)
+        }
         if verb.destroys { try invocation.refuseIgnoredParts() }
         if verb.usesDefaultNodes(arguments) { invocation.noteProjectAbove(typed: words) }
         do {

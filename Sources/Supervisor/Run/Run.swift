@@ -11,6 +11,7 @@ import WireCalls
 //     TemporaryMesh    makes the copy, whose daemon cleans up if `run` is killed
 //     GuardedCommand   runs the command, and ends what it leaves behind
 //     TestNetwork      leads the command from the addresses that nodes announce to the copy
+//     TestMark         keeps its verbs from the user's cluster if it has cleared their environment
 //     RunReview        finds crashes with a CrashSearch, keeps the evidence in a FailedRun, and delivers CoverageFiles
 //     Run+Fixture      takes requests from pytest, in place of a command
 //
@@ -53,6 +54,7 @@ struct Run {
     let network: TestNetwork
     let review: RunReview
     let interruption: SignalWatch
+    private let mark: TestMark
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let (count, request) = try operands(of: invocation)
@@ -126,6 +128,8 @@ struct Run {
         plan.nodes = count ?? plan.nodes
         invocation.noteUnused(by: plan, in: layout)
         let failedRun = try FailedRun(beside: layout, invocation)
+        let test = try invocation.arguments.number(Self.fixture, in: 1...Int(Int32.max), of: invocation.verb)
+        mark = try reporting(TestMark(on: test.map(Int32.init) ?? CurrentProcess.pid, of: layout))
         interruption = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
         mesh = try TemporaryMesh(
             forCommand: plan,

@@ -157,6 +157,30 @@ def test_a_script_of_a_test_acts_on_the_copy(project, mesh):
     assert len(mesh.status()["nodes"]) == 3
 
 
+def test_a_verb_without_the_variables_of_its_test_spares_the_users_cluster(project, mesh):
+    down = 'env -i "$(command -v supervisor)" down'
+    assert "would act on your own cluster" in project.run(down, code=1)[1]
+    run_pytest(project, f"import os\ndef test(cluster):\n    assert os.system({down!r}) != 0\n")
+    assert mesh.status()["mesh"]["formed"]
+
+
+def test_what_a_test_leaves_running_does_not_reach_the_users_cluster(redirecting, cluster):
+    cluster.do("up")
+    tests = """
+import subprocess, sys, client
+def test_leaves_a_child(cluster):
+    global child
+    announced = client.ask(cluster.node(1).port, b"leader")[0]
+    script = f"import client; input(); client.follow({announced})"
+    child = subprocess.Popen([sys.executable, "-c", script], stdin=-1, stderr=-1)
+
+def test_after_the_cluster():
+    assert b"ConnectionRefusedError" in child.communicate(b"\\n")[1]
+"""
+    run_pytest(redirecting, tests)
+    assert not is_written(redirecting)
+
+
 def test_the_fixture_refuses_where_it_cannot_translate(redirecting, cluster):
     redirecting.write("conftest.py", "import sys\nsys.modules['ctypes'] = None\n")
     tests = "import pytest\ndef test(cluster): pass\n@pytest.mark.cluster(options=['--direct'])\ndef test_insists(cluster): pass\n"

@@ -19,7 +19,7 @@ def test_verbs(cluster):
         cluster.eventually(lambda: cluster.status()["nodes"][1]["state"] == state)
     answers = [True, False]
     assert cluster.eventually(lambda: answers.pop() or pytest.fail("not yet"))
-    cluster.kill(2)
+    cluster.kill(node)
     cluster.wait()
     assert cluster.status()["nodes"][1]["restarts"] == 1
     assert b'"node-2"' in urlopen(f"http://{node.address}/status").read()
@@ -80,14 +80,16 @@ def crash(cluster):
 
 def test_lenient(cluster): crash(cluster)
 
-@pytest.mark.cluster(fail_on_crash=True, options=["--output=artifacts"])
+@pytest.mark.cluster(fail_on_crash=True)
+@pytest.mark.cluster(1, options="--output artifacts")
 def test_strict(cluster): crash(cluster)
 
 @pytest.fixture(scope="module")
 def shared():
-    with mesh_supervisor.Cluster(fail_on_crash=True) as cluster:
+    with mesh_supervisor.Cluster() as cluster:
         yield cluster
 
+@pytest.mark.cluster(fail_on_crash=True)
 def test_guilty(shared): crash(shared)
 def test_innocent(shared): pass
 """

@@ -60,14 +60,31 @@ package enum StreamSocket {
     ///
     /// Such names belong to a network namespace as ports do, and the kernel releases them when the process exits.
     package static func claim(abstractName name: String) throws(SystemCallError) -> FileDescriptor? {
+        try claim(abstractName: name, type: SOCK_STREAM)
+    }
+
+    private static func claim(abstractName name: String, type: __socket_type) throws(SystemCallError) -> FileDescriptor?
+    {
         let address = SocketAddress.unix(path: "\0\(name)")
-        let socket = try make(for: address)
+        let socket = try make(for: address, flags: SOCK_NONBLOCK.rawValue, type: type)
         do {
             try socket.bind(to: address)
         } catch let error where error.isAddressInUse {
             return nil
         }
         return socket
+    }
+
+    /// The same for a name that ``isAnyMarked(abstractNames:)`` finds.
+    package static func mark(abstractName name: String) throws(SystemCallError) -> FileDescriptor? {
+        try claim(abstractName: name, type: SOCK_DGRAM)
+    }
+
+    /// Returns whether a socket holds one of these names. Connecting a socket for datagrams leaves no trace there.
+    package static func isAnyMarked(abstractNames names: [String]) throws(SystemCallError) -> Bool {
+        let socket = try make(for: .unix(path: ""), flags: 0, type: SOCK_DGRAM)
+        for name in names where (try? socket.connect(to: .unix(path: "\0\(name)"))) != nil { return true }
+        return false
     }
 
     /// Creates a nonblocking Unix listener that only this user can connect to.

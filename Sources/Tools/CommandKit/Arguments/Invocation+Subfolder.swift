@@ -23,9 +23,9 @@ extension Invocation {
             return console.note("\(unused) lies above this folder and is not used; it belongs to another user")
         }
         let way = verb.name == "up" ? "type `\(command(in: nil)) down`, then" : "type"
-        console.note(
-            "\(unused) lies above this folder and is not used; to use it, \(way): \(command(words, in: project))"
-        )
+        let isFixture = verb.options.contains { $0.name == "fixture" && arguments.has($0) }
+        let remedy = isFixture ? "name that folder as `directory`" : "\(way): \(command(words, in: project))"
+        console.note("\(unused) lies above this folder and is not used; to use it, \(remedy)")
     }
 
     /// Returns the failure with advice that leads to the project above, if there is one.

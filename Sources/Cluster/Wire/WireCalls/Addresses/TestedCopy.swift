@@ -38,6 +38,9 @@ package struct TestedCopy {
     /// Whether an address that a node gives to a client is also that of a running node of the user's.
     var sharesPortsWithRunningCluster: Bool { translatesPorts && Layout(directory: original).runningDaemon != nil }
 
+    /// Whether the user has a cluster, running or kept, that a hard-coded or translated address would lead to.
+    var hasOriginalAtSamePorts: Bool { loopback.copy != nil && Layout(directory: original).hasRecord }
+
     /// Returns whether the kernel has a socket of this copy at an address.
     func has(actual address: SocketAddress) -> Bool {
         loopback.node(at: address) != nil || address.port.flatMap { loopback.copy?.ports.port(at: $0) } != nil

@@ -12,7 +12,7 @@ import Posix
 /// | packet | means |
 /// |---|---|
 /// | with a descriptor | answer the calls that arrive there |
-/// | a ``TestedCopy`` | translate for this copy until the connection is closed |
+/// | a ``TestedCopy`` | translate for this copy until the connection is closed; then only keep the test from its original |
 package final class TestCalls {
     package static let kinds: [InterceptedCall.Kind] = [.socket, .duplicate, .renumber, .connect, .send, .peerAddress]
 
@@ -31,6 +31,9 @@ package final class TestCalls {
     private var calls: InterceptedCalls?
     /// The one whose copy the test has dialled last comes first.
     private var clients: [Client] = []
+    /// The last client that has left beside a cluster of the user's. A test may leave a program running that still knows
+    /// the addresses which the nodes have announced.
+    private var former: Client?
 
     /// - Parameter name: that of the ``OutsideStarter`` for the same test.
     package init(at name: String) throws(SystemCallError) {
@@ -82,6 +85,7 @@ package final class TestCalls {
 
     private func read(from client: Client) throws(SystemCallError) {
         guard let (packet, descriptor) = try client.service.receive() else {
+            if client.copy?.hasOriginalAtSamePorts == true { former = client }
             return clients.removeAll { $0 === client }
         }
         if let descriptor {
@@ -96,7 +100,8 @@ package final class TestCalls {
     private func answerNextCall() throws(SystemCallError) {
         if calls?.descriptor.isHungUp == true { return calls = nil }
         guard let call = try calls?.next() else { return }
-        guard let client = client(for: call), let copy = client.copy, let sockets = try sockets(of: client) else {
+        guard let client = client(for: call) ?? former, let copy = client.copy, let sockets = try sockets(of: client)
+        else {
             calls?.proceed(call.id)
             return
         }

@@ -74,8 +74,9 @@ final class MaelstromTest {
     /// Fills in the result, until the verdict stands or a node has made a mistake.
     private func play() throws(Failure) {
         guard try turn(until: { watch.areAllReady }) else { return }
+        let status = try cluster.status()
         (origin, result.start) = (MonotonicClock.now(), Timestamp.microsecondsNow())
-        let clients = makeClients()
+        let clients = makeClients(for: status)
         clients.begin(rate: setup.rate, for: setup.duration)
         var faults: Result<(history: History, leader: Int), Failure>?
         let story = setup.nemesis.story(nodes: cluster.nodes.count, until: setup.duration, seed: setup.seed)
@@ -113,10 +114,11 @@ final class MaelstromTest {
         }
     }
 
-    private func makeClients() -> TestClients {
+    private func makeClients(for status: ClusterStatus) -> TestClients {
         let mesh = cluster.mesh
         let nodes = cluster.nodes.map { number -> TestClients.Target in
-            let log = OpenLog(cluster.logPath(of: number))
+            let pid = status.nodes.first { $0.number == number }?.pid.map(Int32.init)
+            let log = NodeLog(at: cluster.logPath(of: number), writtenBy: pid)
             return (setup.plan.id(of: number), .loopbackIPv4(port: UInt16(mesh.node(number).port)), log)
         }
         let made = TestClients(

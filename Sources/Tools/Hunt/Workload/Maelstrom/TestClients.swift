@@ -1,5 +1,4 @@
 import Basics
-import ClusterFiles
 import EventLoop
 import HuntModel
 import MaelstromLines
@@ -9,7 +8,7 @@ import Posix
 /// The clients of `maelstrom test`. Each belongs to one node, and has at most one request open.
 package final class TestClients {
     /// A node as its clients know it.
-    package typealias Target = (name: String, address: SocketAddress, log: OpenLog?)
+    package typealias Target = (name: String, address: SocketAddress, log: NodeLog?)
 
     /// In seconds: longer than any test, and short enough for a `Duration`.
     private static let longestGap = 1e8
@@ -24,7 +23,7 @@ package final class TestClients {
     private let origin: Instant
     private let timeout: Duration
     private let nodeCount: Int
-    private let clients: [(node: String, link: MaelstromClient, log: OpenLog?)]
+    private let clients: [(node: String, link: MaelstromClient, log: NodeLog?)]
     private let concurrency: Int
     private var idle: [Int]
     private var random: SeededGenerator

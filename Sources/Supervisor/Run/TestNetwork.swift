@@ -116,8 +116,11 @@ final class TestNetwork {
 
     /// Nodes outlive a daemon that was killed.
     private var isOwnClusterRunning: Bool {
-        original.runningDaemon != nil
-            || original.hasRecord && !ports.allSatisfy { PortBlock.isFree(UInt16(clamping: $0)) }
+        if original.runningDaemon != nil { return true }
+        let addresses = original.hasRecord ? ports.flatMap { SocketAddress.loopbacks(port: UInt16(clamping: $0)) } : []
+        return addresses.contains { address in
+            [IPProtocol.tcp, .udp].contains { (try? TCPSocket.inode(serving: address, $0)) != nil }
+        }
     }
 
     /// How a test may learn of a port of the user's cluster; nil if nothing points to that.

@@ -126,5 +126,6 @@ class TestSeparateHosts:
         assert node["ETCD_ADVERTISE_CLIENT_URLS"] == "http://node-2:2379"
 
     def test_etcd_keeps_the_client_addresses_of_the_user(self, new_cluster):
-        cluster = new_cluster(example("etcd").replace("[etcd]", "[etcd, --listen-client-urls=http://0.0.0.0:9]"))
+        plain = "".join(line for line in example("etcd").splitlines(keepends=True) if "_CLIENT_URLS" not in line)
+        cluster = new_cluster(plain.replace("[etcd]", "[etcd, --listen-client-urls=http://0.0.0.0:9]"))
         assert "ETCD_LISTEN_CLIENT_URLS" not in services(cluster)["node-2"]["environment"]

@@ -104,12 +104,12 @@ assert socket.create_connection(("localhost", port)).getpeername() == ("127.0.0.
 
 def test_verbs_below_the_filter_intercept_their_own_nodes(redirecting, cluster):
     cluster.do("up")
-    script = """umask 027; ulimit -Sn 999; mkdir below; cd below
+    script = """umask 027; ulimit -Sn 1099; mkdir below; cd below
         echo input | supervisor -C .. run -- bash -c 'python3 ../client.py; cat; umask; ulimit -Sn; pwd >&7' 7>&1
         supervisor exec 1 sh -c 'exit 7' || echo $?; echo $SUPERVISOR_CLUSTER"""
     output, errors = redirecting.run(script)
     inner, _, *rest, outer = output.split()
-    assert rest == ["input", "0027", "999", str(redirecting.directory / "below"), "7"]
+    assert rest == ["input", "0027", "1099", str(redirecting.directory / "below"), "7"]
     assert not inner.startswith(outer) and errors == "" and not is_written(redirecting)
 
 

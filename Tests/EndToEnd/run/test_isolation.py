@@ -287,7 +287,7 @@ def test(cluster):
 
 
 def test_a_copy_that_never_gets_ready_names_the_translation(project, cluster):
-    wait = """until grep -q ":$(printf %04X $PORT) " /proc/net/tcp; do sleep 0.1; done"""
+    wait = """until grep -q ":$(printf %04X $PORT) 00000000:0000 0A" /proc/net/tcp; do sleep 0.1; done"""
     project.write("node.py", NODE)
     project.write("cluster.yaml", f"nodes: 1\nmesh: {{links: none}}\nworker: {{command: [python3, ../node.py]}}\nhealth: {{ready: [sh, -c, {json.dumps(wait)}]}}\n")
     assert "ss, lsof and /proc/net" in project.run("true", "--timeout=3s", code=5)[1]

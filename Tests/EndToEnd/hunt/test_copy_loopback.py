@@ -232,8 +232,12 @@ def test_a_service_of_the_machine_is_reached_and_named_once(project, hosts, verb
         output = result.stdout + result.stderr
         assert result.returncode == 0, output
         service.setblocking(False)
-        with service.accept()[0] as connection:
-            assert connection.recv(5) == b"hello"
+        # The hunt may kill a node between its connect and its send. If no connection has the text, `accept` raises.
+        received = b""
+        while not received:
+            with service.accept()[0] as connection:
+                received = connection.recv(5)
+        assert received == b"hello"
     assert " ".join(output.split()).count(f"the nodes use TCP port {port} of this machine") == 1, output
 
 

@@ -80,7 +80,7 @@ package enum StreamSocket {
         try claim(abstractName: name, type: SOCK_DGRAM)
     }
 
-    /// Returns whether a socket holds one of these names. Connecting a socket for datagrams leaves no trace there.
+    /// Returns whether a socket holds one of these names. The holder does not notice the check.
     package static func isAnyMarked(abstractNames names: [String]) throws(SystemCallError) -> Bool {
         let socket = try make(for: .unix(path: ""), flags: 0, type: SOCK_DGRAM)
         for name in names where (try? socket.connect(to: .unix(path: "\0\(name)"))) != nil { return true }

@@ -41,7 +41,7 @@ package enum PrintedID: Equatable, Sendable {
     ///
     /// Quoting it instead would take a parser for each language, and for each script that starts another.
     package static func objection(toScriptWith id: String) -> String? {
-        // A URL has these signs for its query and for IPv6, and as a pattern it matches no file.
+        // A URL may keep `?` and `[`: it needs them, and a shell finds no file that matches it as a pattern.
         let signs = #"$`'"\;&|<>(){}*"# + (id.contains("://") ? "" : "?[")
         let first = id.unicodeScalars.prefix(1).filter("#~".unicodeScalars.contains)
         guard let sign = first.first ?? id.unicodeScalars.first(where: signs.unicodeScalars.contains) else {

@@ -1,6 +1,6 @@
 import Posix
 
-/// The end of a log before a program starts, in case the program truncates or deletes that file by its name.
+/// A copy of a log's last lines, taken before a program starts, in case the program truncates or deletes the log.
 ///
 /// `server > node.log` and `rm *.log` in a start script would otherwise erase the reason of the last crash.
 package struct LogBackup {

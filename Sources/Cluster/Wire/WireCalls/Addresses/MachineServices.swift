@@ -15,7 +15,7 @@ struct MachineServices {
 
     private static let maxKnown = 1_024
     private static let maxAncestors = 16
-    /// Where Linux begins to choose the ports of clients. A datagram to such a port is an answer, not the use of a service.
+    /// The lowest port that Linux gives to clients. A datagram to such a port answers a client, so it gets no remark.
     private static let firstEphemeralPort: UInt16 = 32_768
 
     /// By the inode of the socket. Finding its process means reading the descriptors of all processes.

@@ -158,7 +158,7 @@ def test_a_parent_decides_when_its_detached_child_stops(wrapped: Start) -> None:
     assert diary(cluster) == ["started", "parent", "asked", "saved"]
 
 
-@pytest.mark.parametrize("script", [WRAPPERS["child"], WRAPPERS["own session, no marker"]])
+@pytest.mark.parametrize("script", [WRAPPERS[name] for name in ["child", "own session, no marker", "no parent"]])
 def test_a_crash_of_the_script_takes_the_server_along_at_once(wrapped: Start, script: str) -> None:
     cluster = wrapped(script)
     cluster.do("up")

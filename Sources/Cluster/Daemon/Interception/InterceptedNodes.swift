@@ -22,6 +22,9 @@ final class InterceptedNodes {
 
     func contains(pid: Int32) -> Bool { calls[pid] != nil }
 
+    /// Whether any process is left that has inherited its filter from this one.
+    func hasProcesses(under pid: Int32) -> Bool { calls[pid]?.hasProcesses == true }
+
     subscript(pid pid: Int) -> NodeCalls? { Int32(exactly: pid).flatMap { calls[$0] } }
 
     /// What `status` says about single nodes that are not observed, or only in part.

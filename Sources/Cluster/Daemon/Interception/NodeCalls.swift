@@ -42,6 +42,8 @@ final class NodeCalls: EventSource {
         try cluster.loop.register(sockets.calls.descriptor.rawValue, source: self, interest: .readable)
     }
 
+    var hasProcesses: Bool { !sockets.calls.descriptor.isHungUp }
+
     /// Ends those of the connections that the node's processes hold, and returns how many there were.
     ///
     /// - Parameter sockets: the inodes of the sockets.

@@ -109,9 +109,10 @@ extension Node {
     /// Returns a watcher for all processes but the first.
     private func makeOrphans(of group: Int32, _ id: SpawnID, known descendants: [ProcessStat]) -> Orphans {
         var known = descendants + detached
-        // The search for markers reads all of /proc. A restart after a crash does without it, and a stop repeats it only
-        // while it finds processes.
-        var searches = isFirstProcessAlive || lost != nil
+        // The search for markers reads all of /proc. A restart after a crash does without it if the filter shows that no
+        // process is left, and a stop repeats it only while it finds processes.
+        let mayHaveOthers = !cluster.interception.isActive || cluster.interception.nodes.hasProcesses(under: group)
+        var searches = isFirstProcessAlive || lost != nil || mayHaveOthers && explanation != .wentIntoBackground
         return Orphans(
             loop: loop,
             find: { [unowned self] () throws(SystemCallError) in

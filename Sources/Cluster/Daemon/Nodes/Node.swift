@@ -31,7 +31,7 @@ final class Node {
     var orphans: Orphans?
     /// How the first process has exited, while the others still have time to stop.
     var pendingExit: ExitStatus?
-    /// The descendants that had left the group when the node got ready. A crash leaves no time to search for them.
+    /// The descendants that had left the group when the node got ready. After a crash, only their markers would identify them.
     var detached: [ProcessStat] = []
     /// A process that exited while no daemon was running, and whose group has to be cleared.
     var lost: NodeRecord.Process?

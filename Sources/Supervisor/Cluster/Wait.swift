@@ -105,7 +105,8 @@ enum Wait {
                 missing = ["\(uncompared.count) of the \(benchKeys.count) keys of the bench are not compared yet"]
                 pause = .zero
             } else if missing.isEmpty {
-                if !hasValues { invocation.console.note("the nodes agree, but no read shows a value") }
+                let doubt = hasValues ? cluster.doubtAboutAgreement : "the nodes agree, but no read shows a value"
+                if let doubt { invocation.console.note(doubt) }
                 status.mesh.isConverged = true
                 if invocation.wantsJSON { try invocation.console.print(status.json) }
                 return

@@ -87,7 +87,7 @@ enum Link {
         try change.show(
             faults,
             lines,
-            unreached: before.unreached + (needsDatagrams ? withoutDatagrams(ends, before) : [])
+            unreached: before.limitsOfFaults + (needsDatagrams ? withoutDatagrams(ends, before) : [])
         )
         if let doubt = invocation.arguments[drop].flatMap(doubt) { invocation.console.note(doubt) }
     }

@@ -46,7 +46,7 @@ enum Partition {
             let verbs = bridges.count == 1 ? "is in no group and stays" : "are in no group and stay"
             lines.append("\(ReadableText.list(bridges)) \(verbs) linked with all")
         }
-        try change.show(faults, lines, unreached: before.unreached)
+        try change.show(faults, lines, unreached: before.limitsOfFaults)
     }
 
     /// Returns the full names of the nodes of each group.

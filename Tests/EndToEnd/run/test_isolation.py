@@ -1,9 +1,11 @@
 """A test cannot reach the user's own cluster, whatever address its nodes give it."""
 
+import errno
 import json
 import os
 import shutil
 import signal
+import subprocess
 import sys
 
 import pytest
@@ -84,6 +86,16 @@ def test_a_node_that_only_the_users_cluster_has_is_refused(redirecting, cluster)
     port = cluster.status()["nodes"][1]["port"]
     errors = redirecting.run(f"! python3 -c 'import client; client.follow({port})'")[1]
     assert "ConnectionRefusedError" in errors and f"port {port} was refused" in errors
+
+
+def test_io_uring_is_refused_only_beside_the_users_cluster(redirecting, cluster):
+    # Without parameters, a kernel that has io_uring answers with EFAULT.
+    redirecting.write("ring.py", "import ctypes; ctypes.CDLL(None, use_errno=True).syscall(425, 1, 0); print(ctypes.get_errno())")
+    plain = subprocess.run([sys.executable, redirecting.directory / "ring.py"], capture_output=True, text=True).stdout
+    assert redirecting.run("python3 ring.py") == (plain, "")
+    cluster.do("up")
+    output, errors = redirecting.run("python3 ring.py")
+    assert int(output) == errno.ENOSYS and "gets no io_uring beside your running cluster" in errors
 
 
 def test_the_command_keeps_its_own_ports_and_the_machines(redirecting, cluster):

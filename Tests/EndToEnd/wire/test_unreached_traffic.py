@@ -216,6 +216,22 @@ def test_an_outsider_on_all_addresses_is_named_when_a_node_needs_its_port(new_cl
         assert "Address already in use" in cluster.logs()
 
 
+def test_a_partition_of_nodes_that_have_never_talked_says_so(tmp_path):
+    with running(tmp_path, 2) as hosts:
+        assert "no TCP or UDP between the nodes has been seen" in hosts.do("partition 1")
+
+
+def test_a_32_bit_program_is_named(new_cluster, tmp_path):
+    # Calls pause(2) as an i386 program does.
+    source = 'void _start(void) { for (;;) __asm__ volatile("int $0x80" :: "a"(29)); }'
+    built = subprocess.run(["cc", "-m32", "-nostdlib", "-static", "-xc", "-", "-o", tmp_path / "old"], input=source, text=True)
+    if built.returncode != 0:
+        pytest.skip("this machine has no 32-bit mode")
+    cluster = new_cluster(f"{LINKLESS}\nworker: {{command: [{tmp_path}/old]}}\nhealth: {{check: none}}")
+    cluster.do("up", 2)
+    assert "node-1 runs a 32-bit program" in cluster.run("partition", 1).stderr
+
+
 def test_separate_hosts_are_refused_where_the_wire_cannot_run(new_cluster):
     cluster = new_cluster("hosts: separate")
     command = [sys.executable, SUPPORT / "programs/refuse.py", "pidfd_getfd", *cluster.command("up")]

@@ -80,6 +80,9 @@ package struct InterceptedCall {
     /// The path of the caller's executable; nil if it cannot be read.
     package var executable: String? { try? Directory.linkTarget("/proc/\(thread)/exe") }
 
+    /// Whether the caller of `io_uring_setup` may depend on a ring. Some releases of Node ask at every start, and do without.
+    package var mayNeedRing: Bool { executable.map { !["node", "nodejs"].contains(File.split($0).name) } ?? true }
+
     // MARK: Descriptors
 
     /// The lowest number that a duplicate may have.

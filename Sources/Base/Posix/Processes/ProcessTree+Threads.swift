@@ -11,6 +11,13 @@ extension ProcessTree {
         }
     }
 
+    /// Returns whether a process runs a 32-bit executable, by the class in its header (elf(5)); false if that is unreadable.
+    package static func is32Bit(_ pid: Int32) -> Bool {
+        withUnsafeTemporaryAllocation(byteCount: 5, alignment: 1) { header in
+            (try? File.open("/proc/\(pid)/exe", .reading).read(into: header, at: 0)) == 5 && header[4] == 1
+        }
+    }
+
     /// Returns whether a program waits for clients, in whichever thread.
     package static func awaitsClients(under pid: Int32) -> Bool {
         if isIdle(under: pid) { return true }

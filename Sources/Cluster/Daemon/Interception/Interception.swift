@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import ControlAPI
+import Posix
 import Supervision
 import WireCalls
 import WireModel
@@ -91,9 +92,22 @@ final class Interception {
         switch node.lifecycle.state {
         case .starting, .unready, .paused: break
         // On a busy machine, `listen` may take longer than the attempts that follow the call.
-        case .ready: connector.retryHeldConnections(to: node.name)
+        case .ready:
+            connector.retryHeldConnections(to: node.name)
+            if book.sockets(of: node.number).isEmpty { remarkIf32Bit(node) }
         case .created, .stopping, .stopped, .backoff, .failed: connector.cancelHeldConnections(to: node.name)
         }
+    }
+
+    /// Tells the user of a program whose calls pass the filter, which knows only those of 64-bit programs.
+    private func remarkIf32Bit(_ node: Node) {
+        guard let pid = node.process?.pid, ProcessTree.members(under: pid).contains(where: ProcessTree.is32Bit) else {
+            return
+        }
+        book.remark(
+            "\(node.name) runs a 32-bit program; its traffic is not seen, and faults do not reach it",
+            on: [node.number]
+        )
     }
 
     /// Sends the cluster's faults to the wire process, and ends the attempts to connect that hang on a healed link, so

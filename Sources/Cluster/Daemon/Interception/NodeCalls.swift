@@ -71,7 +71,7 @@ final class NodeCalls: EventSource {
     func answer(_ call: InterceptedCall) {
         if call.kind == .sync, let disk = cluster.node(node)?.disk, disk.isSlow { return hold(call, on: disk) }
         if call.kind == .sync || call.kind == .file { return proceed(call) }
-        if call.kind == .ringSetup { noteRingSetup(call) }
+        if call.kind == .ringSetup, call.mayNeedRing { cluster.node(node)?.wasRefusedRing = true }
         do {
             try sockets.answer(call)
         } catch {
@@ -81,13 +81,6 @@ final class NodeCalls: EventSource {
                 cluster.interception.nodes.markUnobserved(node, because: error)
             }
         }
-    }
-
-    /// Notes that io_uring is refused, which may explain the exit of the process.
-    private func noteRingSetup(_ call: InterceptedCall) {
-        // Some releases of Node ask at every start, and do without.
-        let isNodeJS = call.executable.map { ["node", "nodejs"].contains(File.split($0).name) } ?? false
-        if !isNodeJS { cluster.node(node)?.wasRefusedRing = true }
     }
 
     // MARK: The disk

@@ -33,6 +33,11 @@ enum Trace {
             let messages = ReadableText.count(spread.missed, "message")
             invocation.console.note("\(messages) could not be read one by one; some ways may be missing")
         }
+        if spread.hasComparedBeginnings {
+            invocation.console.note(
+                "only the first 4 KiB were compared, so a transaction that begins alike counts as this one"
+            )
+        }
         let report = SpreadReport(spread, reach, isDuplicate: receipt.isDuplicate)
         if invocation.wantsJSON {
             try invocation.console.print(report.json)

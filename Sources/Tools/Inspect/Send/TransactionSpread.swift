@@ -30,6 +30,8 @@ struct TransactionSpread {
     private(set) var doubted: Set<String> = []
     /// Messages that nobody could read in time. The transaction may have been in one of them.
     private(set) var missed = 0
+    /// Whether a message was recognised only by its beginning, which another transaction may share.
+    private(set) var hasComparedBeginnings = false
 
     /// The transaction's text as it was submitted, and in canonical form; both without white space.
     private let texts: [[UInt8]]
@@ -83,6 +85,7 @@ struct TransactionSpread {
         if message.count > 1 { missed += message.count }
         guard let isCatchingUp = carries(message), let sent = Timestamp.microseconds(in: message.time) else { return }
         start = min(start, sent)
+        if message.text?.utf8.count != message.bytes { hasComparedBeginnings = true }
         let arrived = sent + Int64(((message.latencySeconds ?? message.delaySeconds) * 1e6).rounded())
         guard !message.isLost, message.to != origin, arrived < steps[message.to]?.arrived ?? .max else { return }
         steps[message.to] = Step(

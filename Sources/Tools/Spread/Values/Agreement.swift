@@ -46,6 +46,13 @@ package struct Agreement {
 }
 
 extension LiveCluster {
+    /// Why equal reads may not mean equal data; nil if a redirect would have been noticed.
+    package var doubtAboutAgreement: String? {
+        plan.dialect.valueTraits.readsByCommand
+            ? "the reads agree; if their command asks other nodes, as `redis-cli -c` does, the data may still differ"
+            : nil
+    }
+
     /// Reads the keys of hunt.yaml and some others at all ready nodes; returns nil if the deadline comes first.
     package func agreement(in status: ClusterStatus, alsoOn others: [String], until deadline: Instant) throws(Failure)
         -> Agreement?

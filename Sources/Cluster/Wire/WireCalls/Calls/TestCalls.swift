@@ -14,7 +14,9 @@ import Posix
 /// | with a descriptor | answer the calls that arrive there |
 /// | a ``TestedCopy`` | translate for this copy until the connection is closed; then only keep the test from its original |
 package final class TestCalls {
-    package static let kinds: [InterceptedCall.Kind] = [.socket, .duplicate, .renumber, .connect, .send, .peerAddress]
+    package static let kinds: [InterceptedCall.Kind] = [
+        .socket, .duplicate, .renumber, .connect, .send, .peerAddress, .ringSetup,
+    ]
 
     private final class Client {
         let service: LocalService
@@ -105,6 +107,7 @@ package final class TestCalls {
             calls?.proceed(call.id)
             return
         }
+        if call.kind == .ringSetup { return answerRingSetup(call, beside: copy, sockets) }
         do {
             try sockets.answer(call)
         } catch {
@@ -120,6 +123,18 @@ package final class TestCalls {
             }
             sockets.calls.end(call.id, .failure(code: error.code))
         }
+    }
+
+    /// Refuses io_uring while the user's cluster runs, because a ring dials without translation.
+    private func answerRingSetup(_ call: InterceptedCall, beside copy: TestedCopy, _ sockets: SocketCalls) {
+        guard copy.sharesPortsWithRunningCluster else { return sockets.calls.proceed(call.id) }
+        if call.mayNeedRing {
+            let text =
+                "\(call.executable ?? "a program") gets no io_uring beside your running cluster, "
+                + "because the supervisor cannot see where a ring connects; to allow it, add --direct"
+            sockets.book.remark(text, on: [], limitsFaults: false)
+        }
+        sockets.calls.end(call.id, .unsupported)
     }
 
     /// Returns the client whose copy a call is about. The copies of one cluster name the same ports, so a redirect counts

@@ -226,7 +226,8 @@ struct TestReport {
 
     private var agreement: String? {
         isValid == true && !result.ending.hasReadStaleState && result.ending.settling >= .milliseconds(100)
-            ? "\(ReadableText.span(result.ending.settling)) after the last request" : nil
+            ? "\(ReadableText.span(result.ending.settling)) after the last request, by repeated reads (Maelstrom reads once, after 10 s)"
+            : nil
     }
 
     /// The words that went to the program. The user may have meant them for the test, as in `--nemesis partition kill`.

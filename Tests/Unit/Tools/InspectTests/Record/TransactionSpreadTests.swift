@@ -91,6 +91,7 @@ import Testing
             let whole = #"{"type":"TRANSACTION","missed":true,"data":\#(text)}"#
             spread.add(message(1, 2, after: 0, String(whole.prefix(4_096)), bytes: whole.utf8.count))
             #expect(spread.steps["node-2"]?.isCatchingUp == (isKnown ? true : nil))
+            #expect(spread.hasComparedBeginnings == isKnown)
         }
     }
 

@@ -8,7 +8,7 @@ let executables: [Target] = [
     // `supervisor` depends on `node-worker` only so that running one builds both.
     .executable(
         "Sources/Supervisor",
-        on: ["CExamples", "Check", "Daemon", "NodeWorker", "Simulate", "Spread", "WireProcess"],
+        on: ["BenchRunner", "CExamples", "Check", "Daemon", "NodeWorker", "Send", "Simulate", "Wait", "WireProcess"],
         .unoptimised
     ),
     .executable("Sources/NodeWorker", on: ["BuiltInNode"]),
@@ -18,7 +18,10 @@ let executables: [Target] = [
 
 /// What a person does with a cluster.
 let tools: [Target] = [
-    .library("Tools/Spread", on: ["Bench", "HuntRunner"], .unoptimised),
+    .library("Tools/Send", on: ["LiveValues"]),
+    .library("Tools/Wait", on: ["LiveValues"], .unoptimised),
+    .library("Tools/Bench/BenchRunner", on: ["BenchLoad", "LiveValues"], .unoptimised),
+    .library("Tools/LiveValues", on: ["HuntRunner"], .unoptimised),
     .library("Tools/Hunt/HuntRunner", on: ["Copies", "HuntSearch", "Inspect", "Workload"], .unoptimised),
     .library("Tools/Hunt/HuntSearch", on: ["HuntModel"], .unoptimised),
     .library("Tools/Hunt/Workload", on: ["HuntModel", "MaelstromLines", "Transport", "WireCalls"]),
@@ -26,8 +29,8 @@ let tools: [Target] = [
     // The optimiser of Swift 6.3.1 has crashed here, when it inlined `Fault.Kind.direction` into `FaultLedger`.
     .library("Tools/Hunt/HuntStories", on: ["ClusterConfig", "ControlAPI"], .unoptimised),
     // `check` sends the transactions of `bench`.
-    .library("Tools/Check", on: ["Bench", "Copies"], .unoptimised),
-    .library("Tools/Bench", on: ["CommandKit", "Transport"]),
+    .library("Tools/Check", on: ["BenchLoad", "Copies"], .unoptimised),
+    .library("Tools/Bench/BenchLoad", on: ["CommandKit", "Transport"]),
     .library("Tools/Simulate", on: ["Inspect"], .unoptimised),
     .library("Tools/Inspect", on: ["CommandKit", "PageFiles", "Simulation"]),
     .library("Tools/Copies", on: ["CommandKit"], .unoptimised),
@@ -38,8 +41,9 @@ let tools: [Target] = [
 let cluster: [Target] = [
     .library(
         "Cluster/Daemon",
-        on: ["APIDescription", "Gossip", "MaelstromLines", "PageFiles", "Transport", "WireCalls"]
+        on: ["APIDescription", "DaemonNetwork", "Gossip", "MaelstromLines", "PageFiles", "Transport"]
     ),
+    .library("Cluster/DaemonNetwork", on: ["WireCalls"]),
     .library("Cluster/Wire/WireProcess", on: ["MaelstromLines", "WireCalls"]),
     .library("Cluster/Wire/WireCalls", on: ["ClusterFiles", "EventLoop", "WireModel"]),
     .library("Cluster/Wire/WireModel", on: ["ControlAPI", "WebSocket"]),
@@ -83,8 +87,9 @@ let tests: [Target] =
     [
         "Supervisor",
         "Tools/Hunt/Workload", "Tools/Check", "Tools/Simulate", "Tools/Inspect",
-        "Tools/CommandKit", "Tools/Copies", "Tools/Spread",
-        "Cluster/Daemon", "Cluster/Wire/WireProcess", "Cluster/Wire/WireCalls", "Cluster/Wire/WireModel",
+        "Tools/CommandKit", "Tools/Copies", "Tools/Send", "Tools/Wait", "Tools/Bench/BenchRunner", "Tools/LiveValues",
+        "Cluster/Daemon", "Cluster/DaemonNetwork", "Cluster/Wire/WireProcess", "Cluster/Wire/WireCalls",
+        "Cluster/Wire/WireModel",
         "Cluster/Page/PageFiles", "Cluster/ClusterFiles", "Cluster/ClusterConfig",
         "Cluster/Supervision", "Cluster/Maelstrom/MaelstromLines", "Cluster/Maelstrom/MaelstromModel",
         "Mesh/BuiltInNode", "Mesh/Simulation", "Mesh/Gossip",
@@ -93,7 +98,7 @@ let tests: [Target] =
     ].map { .unitTests(of: $0) } + [
         .unitTests(of: "Tools/Hunt/HuntModel", with: ["HuntSearch"]),
         .unitTests(of: "Cluster/ControlAPI", with: ["APIDescription"]),
-        .unitTests(of: "Tools/Bench", with: ["Gossip"]),
+        .unitTests(of: "Tools/Bench/BenchLoad", with: ["Gossip"]),
         .tests("SmokeTests", in: "Tests/EndToEnd/smoke", on: ["Supervisor"]),
         .target(
             name: "TestSupport",

@@ -84,9 +84,13 @@ def test_no_caller_spells_a_route():
     assert {file.name for file in files_with(r'"/v1/')} == {"Route.swift", "PageRules.swift"}
 
 
-def test_only_a_node_chooses_its_driver():
+def test_one_place_chooses_a_driver():
     code = files_with(r"^(?!\s*//).*\b(ObservedNode|PipedNode|ReportingNode)\b")
-    assert {file.name for file in code if file.parent.name not in {"ObservedNodes", "ReportingNodes"}} == {"Node.swift"}
+    assert {file.name for file in code if file.parent.name not in {"ObservedNodes", "ReportingNodes"}} == {"Drivers.swift"}
+
+
+def test_only_the_server_stores_the_cluster():
+    assert {file.name for file in files_with(r"^(?!\s*//).*:\s*Cluster\b")} == {"ControlServer.swift"}
 
 
 def test_only_workloads_and_the_reader_of_hunt_yaml_name_a_checker():

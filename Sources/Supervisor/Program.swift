@@ -1,12 +1,14 @@
 import Basics
+import BenchRunner
 import Check
 import ClusterFiles
 import CommandKit
 import HuntRunner
 import Inspect
-import Simulate
-import Spread
 import Posix
+import Send
+import Simulate
+import Wait
 
 // The way of a command line: ArgumentParser finds the Verb in `Verb.all`, and Program calls it with an Invocation. A
 // verb that fails throws a Failure, which has the message and the exit code. These types are in CommandKit.

@@ -88,6 +88,19 @@ package final class EventLoop {
             let event = events[index]
             sources.source(for: Registration(token: event.data.u64))?.ready(Readiness(rawValue: event.events))
         }
+        finishTurn()
+    }
+
+    /// Makes a turn at a simulated time, without looking at descriptors: at the first timer, or else at `limit`.
+    package func simulateTurn(until limit: Instant) {
+        now = max(now, min(limit, timers.nextDeadline ?? limit))
+        finishTurn()
+    }
+
+    /// Ends a simulated process, so that the next one can use this loop.
+    package func cancelAllTimers() { timers = TimerQueue() }
+
+    private func finishTurn() {
         // Timers scheduled by these timers wait for the next turn, so that they cannot starve the events.
         let mark = timers.mark
         while let action = timers.takeDue(at: now, before: mark) { action() }

@@ -1,24 +1,21 @@
-import Basics
-import ClusterConfig
 import ClusterFiles
 import ControlAPI
-import EventLoop
 import Posix
-import Transport
-import WireCalls
 
-// The daemon is one thread with one event loop. A request or an exit becomes an event for a node's NodeLifecycle, the Node
-// carries out the actions that it returns, and the end of the turn answers the requests that waited for the change.
+// The daemon is one thread with one event loop. A part gets values and the few services that it uses, and reports events.
+// RunningDaemon builds the parts that touch the system; Cluster builds the others, and routes the events of all.
 //
-//     API, Page         ControlServer answers commands at the control socket, and browsers at the PageListener
-//     Cluster           Cluster owns the nodes and all the parts below; it adds nodes, resets them and shuts down
-//     StartChecks       Preflight refuses a start that cannot succeed
-//     Nodes             Node spawns, signals and restarts one node's processes, and knows its program through a NodeDriver
-//     ReportingNodes    the driver of programs that report to the daemon, such as the built-in node
-//     ObservedNodes     the driver of all other programs; OwnPrograms explains their exits
-//     Faults            faults of links, clocks and disks; Interception leads connections through the wire process
-//     NodeFolders, StateFiles, Logs    what the daemon writes
-//     Takeover          ends an earlier daemon, and adopts its nodes
+//     API, Page        ControlServer answers commands at the control socket, and browsers at the PageListener
+//     Operations       the Reconciler decides what `up` and `add` do; Reset and Shutdown are state machines
+//     Admission        decides who starts next, and which hook runs
+//     Mesh             decides whether the nodes are formed and converged
+//     Nodes            a Node carries out what its NodeLifecycle decides, with a Spawner and a NodeDriver
+//     Processes        the spawner for Linux; StartChecks refuses a start that cannot succeed there
+//     ReportingNodes   the driver of programs that report to the daemon, such as the built-in node
+//     ObservedNodes    the drivers of all other programs; OwnPrograms explains their exits
+//     Faults           faults of links, clocks and power; the target DaemonNetwork applies most of them
+//     Store, StateFiles, Logs    what the daemon writes
+//     Takeover         ends an earlier daemon, and migrates its state
 
 /// The long-lived process of a cluster: supervises its nodes and serves the control socket.
 package enum DaemonProcess {
@@ -64,96 +61,6 @@ package enum DaemonProcess {
         } catch {
             if !layout.hasRecord { DaemonFiles(layout: layout).remove(keepingState: false) }
             throw error
-        }
-    }
-}
-
-/// The parts of a running daemon.
-private struct RunningDaemon {
-    /// How long to wait at exit for clients that are slow to read the last events, logs and responses.
-    private static let readerTimeout: Duration = .seconds(2)
-
-    private let loop: EventLoop
-    private let cluster: Cluster
-    private let server: ControlServer
-    private let signals: SignalSource
-    private let hosts: HostClaim?
-    private let gateways: HostClaim?
-
-    /// - Parameter isForStopping: whether the daemon only stops the nodes of an earlier one.
-    init(_ layout: Layout, isForStopping: Bool) throws(APIError) {
-        var record = try StateMigration(layout: layout).load()
-        var setup = isForStopping ? try ClusterSetup.forStopping(layout) : try ClusterSetup.load(layout)
-        // The copy of `hunt` or `check` has a loopback of its own, so its addresses are in nobody's way.
-        let needsHosts =
-            setup.plan.hosts == .separate && setup.canStart && (try? TemporaryRoot(around: layout))?.isForRun != false
-        hosts = needsHosts ? try HostClaim(layout, recorded: record?.hosts) : nil
-        setup.plan.hostBlock = hosts?.block ?? record?.hosts ?? setup.plan.hostBlock
-        // Servers of the machine see the gateways, so even a copy needs addresses of its own for them.
-        let hasNAT = setup.canStart && setup.plan.overrides.values.contains { $0.nat != nil }
-        gateways = hasNAT ? try HostClaim(layout, recorded: nil) : nil
-        let need = record.map { DescriptorNeed($0.nodes.count, of: setup.plan) }
-        if let record, setup.canStart {
-            try need?.check()
-            try Preflight(layout, setup, Loopback(hosts: setup.plan.separateHosts)).checkRestart(of: record)
-        }
-        do throws(SystemCallError) {
-            var stopped: [String] = []
-            if isForStopping, need?.fits() == false, var known = record {
-                stopped = try LowDescriptorStop(layout: layout, policy: setup.plan.lifecycle.stop).perform(on: &known)
-                record = known
-            }
-            let socketPaths = try SocketPlace(layout).prepare()
-            loop = try EventLoop()
-            var limits = TransportLimits()
-            limits.acceptedConnections = setup.plan.nodeNumbers.count + ClientConnections.maxTotal
-            let transport = Transport(loop: loop, limits: limits)
-            for path in socketPaths { try transport.listen(privatelyAt: path) }
-            let cluster = try Cluster(layout, setup, transport, gateways: gateways?.block)
-            cluster.stoppedBefore = stopped
-            let server = ControlServer(cluster, transport)
-            signals = try SignalSource([.terminate, .interrupt], loop: loop) { signal in
-                DaemonLog.write("\(signal): stopping all nodes, keeping their data")
-                server.goDown(keepingData: true) { _ in }
-            }
-            if setup.canStart { server.page.open(setup.plan, last: record?.page, on: transport) }
-            cluster.page = server.page.address ?? record?.page
-            // Before any node is started or adopted: their connections may have to be intercepted.
-            cluster.wire.takeOverOrStart(after: record)
-            if let record { try Restoration(cluster, record).perform() }
-            cluster.wire.awaitHandover()
-            self.cluster = cluster
-            self.server = server
-        } catch {
-            throw APIError(.internalError, "\(error)")
-        }
-    }
-
-    func run() {
-        cluster.began()
-        var isOrphaned = false
-        DaemonLog.noting {
-            try whenOwnerExits {
-                isOrphaned = true
-                server.goDown(keepingData: false) { _ in }
-            }
-        }
-        DaemonLog.noting {
-            try withExtendedLifetime(hosts) { () throws(SystemCallError) in try loop.run() }
-            try server.transport.writeRest(until: MonotonicClock.now() + Self.readerTimeout)
-        }
-        signals.cancel()
-        if isOrphaned, let root = cluster.copy?.root { DaemonLog.noting(root.delete) }
-    }
-
-    /// Runs an action when the command that has made this temporary cluster is gone.
-    private func whenOwnerExits(_ action: @escaping () -> Void) throws(SystemCallError) {
-        guard let root = cluster.copy?.root else { return }
-        if let owner = try root.owner() {
-            // The loop keeps the source.
-            _ = try ChildExitSource(owner, loop: loop) { _ in action() }
-        } else {
-            loop.schedule(at: loop.now, action)
         }
     }
 }

@@ -172,31 +172,22 @@ struct Run {
     func form() throws(Failure) -> ClusterStatus {
         if let obstacle = mesh.obstacle, let refusal = network.refusal(because: obstacle) { throw refusal }
         for warning in mesh.warnings { invocation.console.note(warning) }
-        _ = try mesh.daemon(invocation.console).start()
-        let client = try ControlClient(mesh.layout, DaemonWaiter(invocation, mesh.layout, interruption))
-        let formation = try Formation(client, invocation.console)
-        _ = try client.addNodes(AddNodes(.configured))
-        do {
-            let progress = FormationProgress(wanted: mesh.plan.nodes)
-            let status = try formation.wait(from: progress, until: invocation.deadlineForNodes()).status
-            review.begin()
-            if mesh.plan.runsOwnPrograms, let note = mesh.noteOnOutsideData(status) { invocation.console.note(note) }
-            return status
-        } catch {
-            if error.exitCode == .interrupted { throw error }
+        let status = try mesh.form(invocation, interruption) { error, client in
             let isLate = error.exitCode == .timedOut
             let isStarting = isLate && (try? client.status())?.nodes.contains { $0.state == .starting } == true
             let findings = review.look(hasFailed: true)
             // The report of failed nodes has their last lines already.
             for note in (isLate ? findings.logs : []) + findings.notes { invocation.console.note(note) }
-            // The usual advice names verbs for a cluster that is about to be deleted.
             let advice = [isStarting ? mesh.noteOnPorts : nil, findings.evidence].compactMap(\.self)
-            throw Failure(
+            return Failure(
                 error.exitCode == .someOnly ? .failed : error.exitCode,
                 "the command has not run: \(error.message)",
                 advice: advice.joined(separator: "\n")
             )
         }
+        review.begin()
+        if mesh.plan.runsOwnPrograms, let note = mesh.noteOnOutsideData(status) { invocation.console.note(note) }
+        return status
     }
 
     func variables(_ status: ClusterStatus) -> [String: String] {

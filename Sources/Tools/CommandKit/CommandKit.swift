@@ -4,3 +4,4 @@
 //     Control/     finds or starts the daemon, sends requests, and subscribes to events
 //     Formation/   waits for the mesh, and explains what is missing
 //     Output/      the console, tables and output files
+//     Status/      the table of nodes that `status`, `up` and `top` print

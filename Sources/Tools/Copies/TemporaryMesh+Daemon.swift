@@ -1,10 +1,31 @@
 import ClusterFiles
 import CommandKit
+import ControlAPI
+import Posix
 
 extension TemporaryMesh {
     /// Starts and stops the daemon without a deadline or Ctrl-C, which would leave it running.
     package func daemon(_ console: Console) -> DaemonStart {
         DaemonStart(layout, console, DaemonWaiter(layout, console, until: nil))
+    }
+
+    /// Starts the daemon and the nodes, and waits for the mesh.
+    ///
+    /// - Parameter reword: returns what to say if it does not form. The usual advice names verbs for a cluster that is
+    ///   about to be deleted.
+    package func form(_ invocation: Invocation, _ signals: SignalWatch, reword: (Failure, ControlClient) -> Failure)
+        throws(Failure) -> ClusterStatus
+    {
+        _ = try daemon(invocation.console).start()
+        let client = try ControlClient(layout, DaemonWaiter(invocation, layout, signals))
+        let formation = try Formation(client, invocation.console)
+        _ = try client.addNodes(AddNodes(.configured))
+        do {
+            return try formation.wait(from: FormationProgress(wanted: plan.nodes), until: invocation.deadlineForNodes())
+                .status
+        } catch {
+            throw error.exitCode == .interrupted ? error : reword(error, client)
+        }
     }
 
     package func stopAndDelete(_ console: Console) throws(Failure) {

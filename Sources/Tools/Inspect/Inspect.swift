@@ -4,4 +4,3 @@
 //     Top/                             shows nodes, messages and logs together in a terminal
 //     UI                               prints or opens the address of the page
 //     Record/                          saves a run as a page
-//     Send/                            submits transactions, and traces how one spreads

@@ -120,7 +120,7 @@ extension Style.Tone {
     private static let ofNodes: [Style.Tone] = [.cyan, .good, .caution, .magenta, .blue]
 
     /// Returns the colour of a node, the same in all output.
-    static func of(node name: String) -> Style.Tone {
+    package static func of(node name: String) -> Style.Tone {
         ofNodes[(NodeName.number(in: name) ?? 0) % ofNodes.count]
     }
 }

@@ -228,6 +228,15 @@ extension FileDescriptor {
         }
     }
 
+    /// Whether a nonblocking `connect` has ended without an error. Reading this clears the error.
+    package var hasConnected: Bool {
+        do {
+            return try pendingError(about: "socket") == nil
+        } catch {
+            return false
+        }
+    }
+
     /// Returns and clears the pending error of the socket (SO_ERROR); nil if there is none.
     ///
     /// - Parameters:

@@ -68,8 +68,16 @@ package struct NodeProgram: Hashable, Sendable {
     package var isBuiltIn: Bool { command == Self.builtIn }
 }
 
-/// The settings of one node, derived from the plan.
+/// The specification of one node: all that the plan says about it, with its placeholders unfilled.
+///
+/// Sections of the plan are held whole, so that a new key in them is compared and recorded without further code.
 package struct NodeSettings: Equatable, Sendable {
+    /// How the daemon talks to the program.
+    package enum Driver: Equatable, Sendable {
+        case reporting, observed
+        case piped(MaelstromPlan)
+    }
+
     /// What the hook `init` prints in the node.
     package enum ID: Equatable, Sendable {
         /// The cluster has no such hook.
@@ -97,30 +105,41 @@ package struct NodeSettings: Equatable, Sendable {
     package var address: String
     package var place: NetworkPlace
     package var usesWebSocket: Bool
-    package var program = NodeProgram()
-    package var environment: [String: String]
-    /// The names of the additional ports, in the order of cluster.yaml.
-    var portNames: [String] = []
-    /// The numbers of those that are the same for all nodes.
-    var portNumbers: [String: Int] = [:]
+    /// The section `worker`, with the node's override applied.
+    package var worker: WorkerPlan
+    var commandKey: String
     /// The port that the node would have without its override; nil unless that sets ``port``.
     package var usualPort: Int?
     package var id = ID.unused
+    package var template: String
+    package var lifecycle: LifecyclePolicy
+    package var readiness: [String]?
+    package var hooks: HookPlan
+    package var mesh: MeshPolicy
+    package var maelstrom: MaelstromPlan?
 
     package static let sharedHost = "localhost"
 
+    package var program: NodeProgram {
+        get { NodeProgram(command: worker.command, key: commandKey) }
+        set { (worker.command, commandKey) = (newValue.command, newValue.key) }
+    }
+
+    package var driver: Driver { maelstrom.map(Driver.piped) ?? (isBuiltIn || worker.reports ? .reporting : .observed) }
+    package var isBuiltIn: Bool { worker.command == NodeProgram.builtIn }
+    package var environment: [String: String] { worker.environment }
     package var isPublic: Bool { place.isPublic }
     package var awaitsID: Bool { id == .awaited }
 
     /// The additional ports. A port without a configured number has a fixed offset from the node's default port.
     package var namedPorts: [NamedPort] {
-        portNames.enumerated().map {
-            NamedPort(name: $1, port: portNumbers[$1] ?? (usualPort ?? port) + ($0 + 1) * NamedPort.distance)
+        worker.ports.enumerated().map {
+            NamedPort(name: $1, port: worker.portNumbers[$1] ?? (usualPort ?? port) + ($0 + 1) * NamedPort.distance)
         }
     }
 
     /// All ports on which the node may listen. Only the built-in node is known not to listen when it is private.
-    package var listeningPorts: [Int] { (isPublic || !program.isBuiltIn ? [port] : []) + namedPorts.map(\.port) }
+    package var listeningPorts: [Int] { (isPublic || !isBuiltIn ? [port] : []) + namedPorts.map(\.port) }
 }
 
 extension ClusterPlan {
@@ -133,25 +152,39 @@ extension ClusterPlan {
     package var separateHosts: HostBlock? { hosts == .separate ? hostBlock : nil }
 
     /// - Parameter number: one of ``nodeNumbers``.
-    package func node(_ number: Int) -> NodeSettings {
+    package func node(_ number: Int) -> NodeSettings { node(number, createdWithPort: nil, isPrivate: false) }
+
+    /// Returns the settings of a node that keeps the port it was created with, unless cluster.yaml names one.
+    ///
+    /// - Parameter isPrivate: whether the node was added with `--private`.
+    package func node(_ number: Int, createdWithPort earlier: Int?, isPrivate: Bool) -> NodeSettings {
         let override = overrides[number] ?? NodeOverride()
         let host = separateHosts?.host(of: number) ?? NodeSettings.sharedHost
         let usualPort = worker.port ?? basePort + number
-        let port = override.port ?? usualPort
+        let port = override.port ?? worker.port ?? earlier ?? usualPort
+        var place = network.place(of: number, override)
+        if isPrivate { place.isPublic = false }
+        var own = worker
+        own.command = override.command ?? worker.command
+        own.environment.merge(override.environment) { _, overriding in overriding }
         return NodeSettings(
             number: number,
             name: NodeName.name(of: number),
             host: host,
             port: port,
             address: "\(override.usesWebSocket ? "ws" : "http")://\(host):\(port)",
-            place: network.place(of: number, override),
+            place: place,
             usesWebSocket: override.usesWebSocket,
-            program: program(of: number),
-            environment: worker.environment.merging(override.environment) { _, own in own },
-            portNames: worker.ports,
-            portNumbers: worker.portNumbers,
+            worker: own,
+            commandKey: override.command == nil ? "worker.command" : "overrides.\(NodeName.name(of: number)).command",
             usualPort: override.port == nil ? nil : usualPort,
-            id: hooks.givesIDs ? .awaited : .unused
+            id: hooks.givesIDs ? .awaited : .unused,
+            template: template,
+            lifecycle: lifecycle,
+            readiness: readiness,
+            hooks: hooks,
+            mesh: mesh,
+            maelstrom: maelstrom
         )
     }
 
@@ -171,16 +204,10 @@ extension ClusterPlan {
         return other.map { "\(setting), which \($0.name) needs too; choose another, or add: hosts: separate" }
     }
 
-    private func program(of number: Int) -> NodeProgram {
-        guard let command = overrides[number]?.command else {
-            return NodeProgram(command: worker.command, key: "worker.command")
-        }
-        return NodeProgram(command: command, key: "overrides.\(NodeName.name(of: number)).command")
-    }
-
     /// Whether any node, existing or not, is configured to run a program of the user's own.
     package var runsOwnPrograms: Bool {
-        worker.command != NodeProgram.builtIn || overrides.keys.contains { !program(of: $0).isBuiltIn }
+        worker.command != NodeProgram.builtIn
+            || overrides.values.contains { $0.command ?? NodeProgram.builtIn != NodeProgram.builtIn }
     }
 
     /// The links that the mesh should have; those of built-in nodes follow from the topology.
@@ -194,6 +221,10 @@ extension ClusterPlan {
             || (runsOwnPrograms && carrier.hasConnections || hosts == .separate || allowsPowerCuts || hasNetwork)
                 && wire == .on
     }
+
+    /// Whether the daemon finds the links and messages of all nodes itself. A node's report and an observation of the
+    /// same link could disagree, so one observed node is enough for that.
+    package var observesLinks: Bool { (runsOwnPrograms || observesConnections) && !worker.reports }
 
     /// Whether a wire process runs. A carrier may need one even with `wire: off`, and no interception.
     package var needsWireProcess: Bool { observesConnections || carrier.needsWireProcess }
@@ -226,5 +257,5 @@ extension WorkerPlan {
 
 extension NodeSettings {
     /// The `NODE_ID` that cluster.yaml gives to a program of the user's own, in place of the node's name.
-    package var ownID: String? { program.isBuiltIn ? nil : environment["NODE_ID"] }
+    package var ownID: String? { isBuiltIn ? nil : environment["NODE_ID"] }
 }

@@ -84,14 +84,6 @@ package struct TemplateValues: Equatable, Sendable {
         return !EnvironmentName.isValid(word) || NearestName.find(word, in: names.filter { $0 != "host" }) == nil
     }
 
-    /// Returns the node's settings with the placeholders of its command and its environment replaced.
-    fileprivate func settings() throws(TemplateError) -> NodeSettings {
-        var settings = node
-        settings.program.command = try fill(settings.program.command)
-        for (name, value) in settings.environment { settings.environment[name] = try fill(value, in: .variable) }
-        return settings
-    }
-
     /// Returns a command with its placeholders replaced.
     ///
     /// An argument that consists of a list without `join` becomes one argument for each node.
@@ -247,15 +239,20 @@ extension ClusterPlan {
         _ node: NodeSettings,
         among nodes: @autoclosure () -> [NodeSettings]
     ) throws(TemplateError) -> NodeSettings {
-        let texts = [node.program.command, Array(node.environment.values)].joined()
-        return texts.contains { $0.contains("{{") } ? try values(of: node, among: nodes()).settings() : node
+        let texts = [node.worker.command, Array(node.environment.values)].joined()
+        guard texts.contains(where: { $0.contains("{{") }) else { return node }
+        let values = values(of: node, among: nodes())
+        var filled = node
+        filled.worker.command = try values.fill(node.worker.command)
+        for (name, text) in node.environment { filled.worker.environment[name] = try values.fill(text, in: .variable) }
+        return filled
     }
 
     /// Returns the values of the placeholders in a node's texts.
     ///
     /// - Parameter nodes: all nodes of the cluster by number, including this one.
     package func values(of node: NodeSettings, among nodes: [NodeSettings]) -> TemplateValues {
-        let reachable = nodes.filter(\.isPublic).map(\.number)
+        let reachable = nodes.indices.compactMap { nodes[$0].isPublic ? nodes[$0].number : nil }
         return TemplateValues(
             node: node,
             nodes: nodes,

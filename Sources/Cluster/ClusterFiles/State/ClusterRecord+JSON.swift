@@ -8,11 +8,17 @@ import Supervision
 /// Writes `state.json`.
 extension ClusterRecord {
     package var json: JSONValue {
-        [
+        // Nodes rarely differ in their configuration, so each text is written once.
+        var configurations: [String] = []
+        for case let text? in nodes.lazy.map(\.configuration) where !configurations.contains(text) {
+            configurations.append(text)
+        }
+        return [
             "schema": .integer(Self.schema), "version": .string(version), "directory": .string(directory),
             "boot_id": .string(bootID), "name": .string(name),
-            "nodes": .array(nodes.map(\.json)), "faults": faults.json, "page": page?.json ?? .null,
-            "hosts": .optional(hosts?.base, JSONValue.integer),
+            "nodes": .array(nodes.map { $0.json(among: configurations) }), "faults": faults.json,
+            "page": page?.json ?? .null,
+            "hosts": .optional(hosts?.base, JSONValue.integer), "configurations": .strings(configurations),
         ]
     }
 }
@@ -22,7 +28,7 @@ extension PageRecord {
 }
 
 extension NodeRecord {
-    fileprivate var json: JSONValue {
+    fileprivate func json(among configurations: [String]) -> JSONValue {
         [
             "name": .string(name), "number": .integer(number), "port": .integer(port),
             "private": .bool(isPrivateByRequest), "folder": folder.json, "process": process?.json ?? .null,
@@ -30,6 +36,7 @@ extension NodeRecord {
             "last_spawn": .integer(lastSpawn.rawValue), "restarts": .integer(restarts),
             "last_exit": lastExit?.json ?? .null, "keeps_folder": .bool(keepsFolder),
             "membership": .string(membership.rawValue),
+            "configuration": .optional(configuration.flatMap(configurations.firstIndex), JSONValue.integer),
         ]
     }
 }
@@ -106,7 +113,8 @@ extension ClusterRecord {
         bootID = try reader.string("boot_id")
         name = try reader.string("name")
         nodes = []
-        for node in try reader.objects("nodes") { nodes.append(try NodeRecord(node)) }
+        let configurations = try reader.optional("configurations", reader.strings) ?? []
+        for node in try reader.objects("nodes") { nodes.append(try NodeRecord(node, configurations)) }
         if reader.has("faults") { faults = try Faults(try reader.object("faults")) }
         if reader.has("page") { page = try PageRecord(try reader.object("page")) }
         if reader.has("hosts") {
@@ -125,7 +133,7 @@ extension PageRecord {
 }
 
 extension NodeRecord {
-    fileprivate init(_ reader: FieldReader) throws(DocumentError) {
+    fileprivate init(_ reader: FieldReader, _ configurations: [String]) throws(DocumentError) {
         number = try reader.integer("number", in: 1...1_000)
         name = try reader.string("name")
         guard name == "node-\(number)" else { throw reader.bad("name", "node-\(number)") }
@@ -139,6 +147,9 @@ extension NodeRecord {
         lastExit = reader.has("last_exit") ? try RecordedExit(try reader.object("last_exit")) : nil
         keepsFolder = reader.has("keeps_folder") ? try reader.bool("keeps_folder") : false
         membership = try reader.optional("membership", reader.string).flatMap(Membership.init) ?? .member
+        configuration = try reader.optionalInteger("configuration").flatMap {
+            configurations.dropFirst(max(0, $0)).first
+        }
     }
 }
 

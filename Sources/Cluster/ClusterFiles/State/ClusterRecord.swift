@@ -119,6 +119,9 @@ package struct NodeRecord: Equatable, Sendable {
     /// Whether to keep the folder when the node is removed.
     package var keepsFolder = false
     package var membership = Membership.member
+    /// The cluster.yaml that specifies the node's process, with all defaults and variables filled in; nil if an earlier
+    /// release has written the record.
+    package var configuration: String?
 
     package init(
         number: Int,

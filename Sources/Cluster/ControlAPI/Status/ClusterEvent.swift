@@ -162,6 +162,12 @@ package struct MeshProgress: Equatable, Sendable {
 }
 
 extension MeshProgress {
+    /// Whether no hook runs, and every node that should run is ready, apart from so many that have failed.
+    package func isSettled(failed: Int) -> Bool { mesh.hook == nil && ready + failed >= nodes }
+
+    /// Whether every node that should run is ready and linked.
+    package var isUp: Bool { isSettled(failed: 0) && mesh.isFormed }
+
     /// `3 of 3 nodes ready, 3 of 3 links, formed and converged`.
     package var sentence: String {
         let formed = mesh.isSparse ? ", connected" : ", formed"

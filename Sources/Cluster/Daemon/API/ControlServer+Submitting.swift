@@ -40,12 +40,12 @@ extension ControlServer {
                     "\(node.name) is private, so nobody can connect to it; submit to another node"
                 )
             }
-            guard node.lifecycle.state == .ready else {
-                throw APIError(.unavailable, "\(node.name) is \(node.lifecycle.state.rawValue), not ready")
+            guard node.state == .ready else {
+                throw APIError(.unavailable, "\(node.name) is \(node.state.rawValue), not ready")
             }
             return node
         }
-        let able = cluster.nodes.filter { $0.lifecycle.state == .ready }
+        let able = parts.nodes.all.filter { $0.state == .ready }
         guard
             let node = able.first(where: { $0.driver.intake == .stores })
                 ?? able.first(where: { $0.driver.intake == .receives })

@@ -1,6 +1,8 @@
 import APIDescription
 import Basics
+import ClusterFiles
 import ControlAPI
+import DaemonNetwork
 import HTTP1
 import JSON
 import Posix
@@ -14,20 +16,24 @@ final class ControlServer: ConnectionDelegate {
     let eventStreams: EventStreams
     let logStreams: LogStreams
     let page: PageListener
+    let status: StatusReport
+    var parts: SharedParts { cluster.parts }
+    var network: Network { cluster.parts.network }
     private let memory: MemoryTrimmer
     private var clients = ClientConnections()
 
     init(_ cluster: Cluster, _ transport: Transport) {
         self.cluster = cluster
         self.transport = transport
-        eventStreams = EventStreams(cluster.loop)
-        logStreams = LogStreams(cluster.layout, cluster.loop)
-        memory = MemoryTrimmer(cluster.loop)
-        page = PageListener(directory: cluster.layout.directory)
+        let parts = cluster.parts
+        eventStreams = EventStreams(parts.loop)
+        logStreams = LogStreams(parts.layout, parts.loop)
+        memory = MemoryTrimmer(parts.loop)
+        status = StatusReport(parts, cluster.platform, cluster.hooks)
+        page = PageListener(directory: parts.layout.directory)
         page.moved = { [unowned cluster] address, note in
             cluster.page = address
-            cluster.events.record(.warning, message: "the page has moved, because \(note); see: supervisor ui")
-            cluster.stateChanged()
+            parts.events.record(.warning, message: "the page has moved, because \(note); see: supervisor ui")
         }
         transport.delegate = self
         transport.report = DaemonLog.write
@@ -36,7 +42,7 @@ final class ControlServer: ConnectionDelegate {
 
     private func turnEnded() {
         if cluster.turnEnded() { memory.trimWhenIdle() }
-        cluster.events.flush()
+        parts.events.flush()
         eventStreams.turnEnded()
     }
 
@@ -75,7 +81,7 @@ final class ControlServer: ConnectionDelegate {
         eventStreams.ended(connection)
         clients.remove(connection.id)
         logStreams.ended(connection)
-        cluster.interception.traps.clientLeft(connection.id)
+        network.traps.clientLeft(connection.id)
     }
 
     /// Refuses other users, web pages that reach the socket through a proxy, and processes with too many connections.
@@ -122,6 +128,8 @@ final class ControlServer: ConnectionDelegate {
         case .operation(let operation, let name):
             do throws(APIError) {
                 let request = try ControlRequest(request, for: operation)
+                // A refused `up` may have to end the daemon, so `Adding` checks the mode itself.
+                if operation != .addNodes { try parts.mode.check(operation) }
                 try perform(operation, name ?? "", request, from: client, on: connection, reply)
             } catch {
                 throw RequestRefusal(error)
@@ -138,21 +146,13 @@ final class ControlServer: ConnectionDelegate {
         _ reply: Reply
     ) throws(APIError) {
         switch operation {
-        case .status: try status(request, reply)
-        case .node:
-            let node = try findNode(name)
-            cluster.whenMeasured { [cluster] in
-                node.measureMemory(now: cluster.loop.now)
-                var status = node.status(now: cluster.loop.now)
-                status.traffic = cluster.traffic(of: node)
-                reply(.success(status.json))
-            }
-        case .nodes: withStatus { reply(.success(["nodes": .array($0.nodes.map(\.json))])) }
-        case .environment: reply(.success(try findNode(name).commandEnvironment().json))
-        case .addNodes: answerAddNodes(try request.addNodes(), updates: try request.flag("update"), reply)
+        case .status: try answerStatus(request, reply)
+        case .node: status.of(try findNode(name)) { reply(.success($0.json)) }
+        case .nodes: status.ofCluster { reply(.success(["nodes": .array($0.nodes.map(\.json))])) }
+        case .environment: reply(.success(try findNode(name).spawner.surroundings().json))
+        case .addNodes: try addNodes(request, reply)
         case .removeNode: try remove(try findNode(name), request, reply)
-        case .start, .stop, .restart, .kill, .pause, .resume:
-            try change(try findNode(name), operation, request, reply)
+        case .start, .stop, .restart, .kill, .pause, .resume: try change(try findNode(name), operation, request, reply)
         case .rebind: try rebind(try findNode(name), reply)
         case .clock: try setClock(of: try findNode(name), request, reply)
         case .disk: try setDisk(of: try findNode(name), request, reply)
@@ -168,22 +168,22 @@ final class ControlServer: ConnectionDelegate {
         case .logs: try logStreams.begin(request, of: request.head.query("node").map(findNode)?.name, on: connection)
         case .submit: submit(request.body, to: request.head.query("node")) { reply($0.map(\.json)) }
         case .submitBatch: try submitBatch(request, reply)
-        case .reportWave: reply(.success(["watched": .bool(cluster.events.record(try request.wave()))]))
-        case .faults: reply(.success(cluster.faults.json))
+        case .reportWave: reply(.success(["watched": .bool(parts.events.record(try request.wave()))]))
+        case .faults: reply(.success(cluster.faults.current.json))
         case .setFaults: try answerSetFaults(request, reply)
         case .heal: try answerHeal(reply)
         case .setTrap: try setTrap(name, request, on: connection, reply)
-        case .releaseTrap: releaseTrap(name, reply)
+        case .releaseTrap: reply(.success(["released": .bool(network.traps.release(name))]))
         case .down: goDown(keepingData: try request.keeps()) { reply(.success($0.json)) }
         case .metrics:
-            withStatus { [self] status in
-                let text = Metrics.text(of: status, events: cluster.events.count, logReaders: logStreams.count)
+            status.ofCluster { [self] status in
+                let text = Metrics.text(of: status, events: parts.events.count, logReaders: logStreams.count)
                 reply.send(text, type: Metrics.contentType)
             }
         case .openAPI: reply(.success(OpenAPI.document))
         case .page: reply(.success(page.document.json))
         case .link:
-            if let client { connection.owner = NodeLink(connection, from: client, cluster) }
+            if let client { cluster.platform.accept(link: connection, from: client) }
             connection.upgrade()
         }
     }
@@ -196,31 +196,27 @@ final class ControlServer: ConnectionDelegate {
     ) throws(APIError) -> [EventStreams.Start] {
         let cursor = try request.cursor()
         if operation == .messages { return [(try messageLog(), cursor)] }
-        guard let messageCursor = try request.messageCursor() else { return [(cluster.events, cursor)] }
-        return [(cluster.events, cursor), (try messageLog(), messageCursor)]
+        guard let messageCursor = try request.messageCursor() else { return [(parts.events, cursor)] }
+        return [(parts.events, cursor), (try messageLog(), messageCursor)]
     }
 
     private func messageLog() throws(APIError) -> MessageLog {
-        if !cluster.messages.isFedOnDemand { try cluster.wire.require(for: "messages") }
-        return cluster.messages
+        if !parts.messages.isFedOnDemand { try network.require(for: "messages") }
+        return parts.messages
     }
 
     /// With `sync`, answers only when every worker has reported its current pool or the time is up.
-    private func status(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
+    private func answerStatus(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
         let isMinimal = request.head.fields["Prefer"] == "return=minimal"
-        let measures = try request.flag("measure", default: !isMinimal && cluster.isMeasuredByDefault)
-        let answer = { [self] sync in withStatus(since: sync, measuring: measures) { reply(.success($0.json)) } }
+        let measures = try request.flag("measure", default: !isMinimal && status.measuresByDefault)
+        let answer = { [status] sync in status.ofCluster(since: sync, measuring: measures) { reply(.success($0.json)) }
+        }
         guard let timeout = try request.seconds("sync") else { return answer(0) }
-        cluster.whenSynced(within: timeout, answer)
-    }
-
-    private func withStatus(since sync: Int = 0, measuring: Bool? = nil, _ use: @escaping (ClusterStatus) -> Void) {
-        guard measuring ?? cluster.isMeasuredByDefault else { return use(cluster.status(since: sync)) }
-        cluster.whenMeasured { [cluster] in use(cluster.status(since: sync, isMeasured: true)) }
+        parts.syncs.request(within: timeout, done: answer)
     }
 
     func findNode(_ name: String) throws(APIError) -> Node {
-        guard let node = cluster.node(name) else { throw APIError.noNode(name) }
+        guard let node = parts.nodes[name] else { throw APIError.noNode(name) }
         return node
     }
 }

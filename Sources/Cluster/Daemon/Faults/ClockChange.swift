@@ -1,5 +1,6 @@
 import Basics
 import ControlAPI
+import DaemonNetwork
 import Glibc
 import Posix
 import Supervision
@@ -15,6 +16,7 @@ final class ClockChange {
     private static let headerBytes = 64
 
     private let node: Node
+    private let disk: SlowDisk?
     private let seconds: Int32
     private let patch: ClockPatch
     private let deadline: Instant
@@ -23,8 +25,8 @@ final class ClockChange {
     /// Whether the kernel has refused to change code through `/proc/PID/mem`, as `proc_mem.force_override` may demand.
     private var needsTracer = false
 
-    init(of node: Node, to seconds: Int32, done: @escaping (APIError?) -> Void) throws(APIError) {
-        guard node.lifecycle.process != nil, let process = node.process?.identity else {
+    init(of node: Node, with disk: SlowDisk?, to seconds: Int32, done: @escaping (APIError?) -> Void) throws(APIError) {
+        guard node.lifecycle.process != nil, let process = try? node.spawner.record?.identity() else {
             throw Self.refusal(node, "it is not running")
         }
         let patch: ClockPatch?
@@ -36,6 +38,7 @@ final class ClockChange {
         }
         guard let patch else { throw Self.refusal(node, "that needs an x86-64 processor and Linux's usual vDSO") }
         self.node = node
+        self.disk = disk
         self.seconds = seconds
         self.patch = patch
         self.done = done
@@ -69,19 +72,19 @@ final class ClockChange {
     /// Returns whether the process is dealt with. One that is still stopping is not resumed before the last attempt.
     private func attempt(_ identity: ProcessIdentity, isLast: Bool) throws(SystemCallError) -> Bool {
         guard let handle = try ProcessHandle.adopt(identity), try handle.send(.pause) else { return true }
-        node.disk.completeStop { $0 == identity.pid }
+        disk?.completeStop { $0 == identity.pid }
         let process = InspectedProcess(pid: identity.pid)
         let outcome: Result<Bool, SystemCallError>
         do throws(SystemCallError) {
             // Waiting for the slow disk would keep the other threads stopped, but a tracer needs one that has stopped.
             let canWrite = needsTracer ? try process.stoppedThread() != nil : true
-            let isStopped = try process.isStopped(apartFrom: node.disk.waitingThreads) && canWrite
+            let isStopped = try process.isStopped(apartFrom: disk?.waitingThreads ?? []) && canWrite
             guard isStopped || isLast else { return false }
             outcome = .success(isStopped ? try change(process) : false)
         } catch {
             outcome = .failure(error)
         }
-        if node.lifecycle.state != .paused { try handle.send(.resume) }
+        if node.state != .paused { try handle.send(.resume) }
         return try outcome.get()
     }
 

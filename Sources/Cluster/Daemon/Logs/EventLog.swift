@@ -10,7 +10,7 @@ final class EventLog: FollowedLog {
 
     private let path: () -> String
     private var kept: RecentEvents
-    private var unwritten: [ClusterEvent] = []
+    private(set) var unwritten: [ClusterEvent] = []
     /// The events that were last written to the file.
     private var newest: [ClusterEvent] = []
     /// The cursor of the last event in the file.
@@ -70,6 +70,12 @@ final class EventLog: FollowedLog {
                 wave: wave
             )
         )
+    }
+
+    /// Reports a problem of the whole cluster, as an event and in the daemon's log.
+    func warn(_ message: String) {
+        DaemonLog.write(message)
+        record(.warning, message: message)
     }
 
     /// Adds an event if the report has news, and returns whether further reports on its value are of use.

@@ -48,8 +48,11 @@ final class MessageLog: FollowedLog {
     private(set) var isWatched = false
     /// Whether messages are reported only while somebody watches, as workers do; the wire process always reports.
     var isFedOnDemand = true
-    /// Called when ``isWatched`` or ``perSecond`` changes: tells everybody who reports messages.
-    var watchChanged: () -> Void = {}
+    /// How many nodes share ``perSecond``.
+    var reporterCount = 0 { didSet { shareRate() } }
+    /// How many messages a second each node may report one by one; nil while nobody watches.
+    private(set) var rateOfEachNode: Int?
+    var rateChanged: () -> Void = {}
     /// Calls its argument once everybody who reports messages has reported those that are sent already.
     var catchUp: (@escaping () -> Void) -> Void = { $0() }
 
@@ -176,10 +179,13 @@ final class MessageLog: FollowedLog {
     }
 
     private func ratesChanged() {
-        let rate = min(rates.max() ?? .max, MessageRecorder.messagesPerSecond)
-        guard rate != perSecond else { return }
-        perSecond = rate
-        watchChanged()
+        perSecond = min(rates.max() ?? .max, MessageRecorder.messagesPerSecond)
+        shareRate()
+    }
+
+    private func shareRate() {
+        let rate = isWatched ? max(1, perSecond / max(1, reporterCount)) : nil
+        if rate != exchange(&rateOfEachNode, with: rate) { rateChanged() }
     }
 
     /// Ends the reports, because nobody has watched for a while.
@@ -190,7 +196,7 @@ final class MessageLog: FollowedLog {
         self.isWatched = isWatched
         let now = Timestamp.microsecondsNow()
         if isWatched { noteUnwatchedTime(until: now) } else { unwatchedSince = isFedOnDemand ? now : nil }
-        watchChanged()
+        shareRate()
     }
 
     /// Tells later readers that messages are missing between those before and after this moment.

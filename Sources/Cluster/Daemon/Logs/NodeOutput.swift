@@ -1,4 +1,5 @@
 import Basics
+import ClusterFiles
 import EventLoop
 import Posix
 
@@ -78,7 +79,7 @@ package final class NodeOutput {
         channel = nil
     }
 
-    /// Waits until the copier has closed the log. FUSE and NFS cannot delete its folder before that.
+    /// Waits until the copier has closed the log.
     func awaitCopier(until deadline: Instant) {
         release()
         guard let copier else { return }

@@ -7,66 +7,65 @@ import Posix
 import Supervision
 import WireCalls
 
-/// Carries out what a node's ``NodeLifecycle`` decides, and tells it what happens.
+/// Carries out what a node's ``NodeLifecycle`` decides: with a ``Spawner`` for its processes, and a ``NodeDriver`` for
+/// its program. It knows no other node.
 final class Node {
-    unowned let cluster: Cluster
-    var random = SystemRandomNumberGenerator()
-    /// Constant except for the id, which ``InitHook`` sets.
-    var settings: NodeSettings
+    enum Event {
+        /// The node waits until ``spawn(_:)`` or ``spawnFailed(_:_:)`` is called.
+        case wantsProcess(SpawnID)
+        /// A process was spawned or adopted.
+        case launched
+        case settingsChanged
+        /// The state may have changed.
+        case changed
+        /// The driver has news for somebody who waits.
+        case answered
+        case exited
+        /// The node is removed, and its last process has exited.
+        case removed
+    }
+
+    enum StopPurpose {
+        case request, reset, shutdown
+    }
+
+    /// What all nodes of a cluster share.
+    struct Services {
+        let loop: EventLoop
+        let layout: Layout
+        let loopback: Loopback
+        let events: EventLog
+        unowned let platform: any Platform
+        /// The text of the plan, for the records; nil if the daemon only stops nodes.
+        let configuration: String?
+        let report: (Node, Event) -> Void
+    }
+
+    private static let healthGrain: Duration = .milliseconds(100)
+
+    let services: Services
+    /// The specification of the node's next process. It is constant, except for the id that the hook `init` gives.
+    var planned: NodeSettings { didSet { settings.id = planned.id } }
+    /// The specification of the present process. It differs from ``planned`` only for one that was adopted.
+    private(set) var settings: NodeSettings
+    /// The text from which ``settings`` derive.
+    private(set) var configuration: String?
     /// Whether the node was added with `--private`, whatever the configuration says.
     let isPrivateByRequest: Bool
     let folder: FolderIdentity
-    /// The program of new processes; searched again when `up` or `add` selects the node.
-    lazy var program = WorkerProgram.asConfigured(
-        (try? cluster.setup.plan.filled(settings, among: cluster.nodes(visibleTo: self))) ?? settings,
-        in: cluster.setup.template
-    )
+    private(set) var options: SupervisionOptions
     private(set) var lifecycle: NodeLifecycle
-    /// The running process, or the exited one whose group is being cleared.
-    var process: NodeProcess?
-    private(set) lazy var output = NodeOutput({ [unowned self] in logPath }, loop: loop)
-    /// The end of the log before the latest process, while that is starting.
-    var logBackup: LogBackup?
-    /// The node's other processes, from the stop signal or the kill until all have exited.
-    var orphans: Orphans?
-    /// How the first process has exited, while the others still have time to stop.
-    var pendingExit: ExitStatus?
-    /// The descendants that had left the group when the node got ready. After a crash, only their markers would identify them.
-    var detached: [ProcessStat] = []
-    /// A process that exited while no daemon was running, and whose group has to be cleared.
-    var lost: NodeRecord.Process?
-    private(set) lazy var driver = cluster.observer?.makeDriver(for: self) ?? ReportingNode(self)
+    private(set) lazy var spawner = services.platform.makeSpawner(for: self)
+    private(set) lazy var driver = services.platform.makeDriver(for: self)
     private lazy var timer = DeadlineTimer(loop) { [unowned self] in deadlineReached() }
-    /// Nil for the built-in node.
-    private(set) lazy var hangWatch = settings.program.isBuiltIn ? nil : HangWatch(self)
-    private(set) lazy var disk = SlowDisk(loop)
+    private var random = SystemRandomNumberGenerator()
+
+    private(set) var stopPurpose = StopPurpose.request
+    var history = ExitHistory()
     /// How many power cuts are in progress. Until they have put its files back, the node gets no process.
     var powerCuts = 0
-    /// When the latest process exited.
-    var exitedAt: Timestamp?
-    /// What the process was doing when it was killed for being silent, and the same for its predecessor.
-    private(set) var hung: String?
-    /// The deadline that the latest process missed, for which the supervisor has killed it.
-    private(set) var missedDeadline: String?
-    var lastHung: String?
-    /// Whether a client has asked to kill the latest process.
-    private var isKilledByRequest = false
-    /// Whether the latest process has been sent the stop signal.
-    var wasAskedToStop = false
-    /// What the process was doing when it last missed a deadline.
-    var place: String?
-    /// Whether a signal had stopped the program at that time.
-    private(set) var wasStopped = false
-    /// Why the latest process has ended, if its driver has found out.
-    var explanation: LastExit.Explanation?
-    /// Whether the latest process has asked for io_uring, which the wire refuses.
-    var wasRefusedRing = false
-    /// The port that the latest process has not got, unless it has got one since.
-    var refusedPort: RefusedPort?
-    /// The files that the latest requested start has taken over from the template.
-    var updated: [String] = []
-    /// The files that had changed in the template at that start, and that the node has kept as they were.
-    var outdated: [String] = []
+    /// The files that had changed in the template at the latest requested start: those taken over, and those not.
+    var templateChanges: (updated: [String], outdated: [String]) = ([], [])
     /// How far the node has joined the cluster, according to the hooks.
     var membership = Membership.new
     /// How far the hook `removed` has come, if it was begun ahead of the removal.
@@ -75,33 +74,47 @@ final class Node {
     var keepsFolder = false
     /// Set if the folder of the removed node could not be deleted: its path and the reason.
     var leftBehind: String?
-    /// The latest measurement of the process's memory.
-    var memory: (bytes: Int?, at: Instant)?
 
     init(
-        _ cluster: Cluster,
         _ settings: NodeSettings,
         isPrivateByRequest: Bool,
         folder: FolderIdentity,
-        _ lifecycle: NodeLifecycle
+        past: LifecycleRecord,
+        _ options: SupervisionOptions,
+        _ services: Services
     ) {
-        self.cluster = cluster
+        planned = settings
         self.settings = settings
         self.isPrivateByRequest = isPrivateByRequest
         self.folder = folder
-        self.lifecycle = lifecycle
+        self.options = options
+        self.services = services
+        configuration = services.configuration
+        lifecycle = NodeLifecycle(policy: options.policy(of: settings), record: past)
     }
 
-    var name: String { settings.name }
-    var number: Int { settings.number }
-    var loop: EventLoop { cluster.loop }
-    var folderPath: String { cluster.layout.nodePath(name) }
-    var logPath: String { cluster.layout.logPath(of: name) }
+    var name: String { planned.name }
+    var number: Int { planned.number }
+    var state: NodeState { lifecycle.state }
+    var process: LatestProcess? { spawner.process }
+    var loop: EventLoop { services.loop }
+    var folderPath: String { services.layout.nodePath(name) }
+    var logPath: String { services.layout.logPath(of: name) }
+    var stored: StoredNode { StoredNode(settings: planned, folder: folder) }
 
     /// Returns where the daemon finds one of the node's ports, in the order in which it should try.
     func addresses(of port: Int) -> [SocketAddress] {
-        cluster.loopback.actualAddresses(of: number, port: UInt16(clamping: port))
+        services.loopback.actualAddresses(of: number, port: UInt16(clamping: port))
     }
+
+    func report(_ event: Event) { services.report(self, event) }
+
+    /// Records an event that commands print while they wait.
+    func warn(_ problem: String, advice: String) {
+        services.events.record(.warning, node: name, message: "\(name): \(problem). \(advice)")
+    }
+
+    // MARK: Requests
 
     /// Passes an event to the lifecycle and carries out the actions it returns.
     ///
@@ -111,34 +124,124 @@ final class Node {
         carryOut(event(&lifecycle))
     }
 
-    /// Actions cause further events, and inlining that recursion takes a sixth of the time to optimise this module.
-    @inline(never)
-    private func carryOut(_ actions: [LifecycleAction]) -> Refusal? {
-        var refusal: Refusal?
-        for action in actions {
-            if case .refuse(let reason) = action { refusal = reason } else { carryOut(action) }
-        }
-        if lifecycle.isAtRest { output.release() }
-        cluster.changed(self)
-        return refusal
+    func start() { handle { $0.startRequested(at: loop.now) } }
+    func remove() { handle { $0.removeRequested(at: loop.now) } }
+
+    func stop(for purpose: StopPurpose) {
+        stopPurpose = purpose
+        history.stopMishaps = []
+        handle { $0.stopRequested(at: loop.now) }
+    }
+
+    /// Replaces a process that can no longer work, unless the node is to stop anyway.
+    func restartIfWanted(warning: String) {
+        guard isWanted else { return }
+        services.events.record(.warning, node: name, message: "\(name): \(warning)")
+        handle { $0.restartRequested(at: loop.now) }
     }
 
     /// Forgets the restarts, exits and membership of a stopped node, as if it had never run.
-    func resetHistory() {
-        lifecycle = NodeLifecycle(
-            policy: cluster.lifecyclePolicy,
-            record: LifecycleRecord(lastSpawn: lifecycle.record.lastSpawn)
-        )
-        (exitedAt, hung, lastHung, missedDeadline, explanation) = (nil, nil, nil, nil, nil)
-        (updated, outdated, membership) = ([], [], .new)
+    func forgetPast(continuingWith options: SupervisionOptions) {
+        self.options = options
+        let past = LifecycleRecord(lastSpawn: lifecycle.record.lastSpawn)
+        lifecycle = NodeLifecycle(policy: options.policy(of: settings), record: past)
+        history = ExitHistory()
+        templateChanges = ([], [])
+        membership = .new
         departure = nil
-        disk.reset()
+    }
+
+    // MARK: Processes
+
+    /// Creates the process that the node has asked for.
+    func spawn(_ id: SpawnID) {
+        do {
+            try spawner.spawn(id)
+        } catch {
+            return spawnFailed(id, error)
+        }
+        report(.launched)
+        handle { $0.spawned(id, at: loop.now) }
+        if let process { driver.attach(to: process) }
+    }
+
+    func spawnFailed(_ id: SpawnID, _ failure: SpawnFailure) {
+        history.explanation = nil
+        handle { $0.spawnFailed(id, failure, at: loop.now, using: &random) }
+    }
+
+    /// Takes over the processes that an earlier daemon has left, and returns whether there are any.
+    ///
+    /// - Parameter earlier: what they were started with; nil if that is not recorded.
+    func adopt(_ recorded: NodeRecord, in record: ClusterRecord, startedWith earlier: NodeSettings?)
+        throws(SystemCallError) -> Bool
+    {
+        if let earlier { use(earlier, from: recorded.configuration) }
+        guard let survivor = try spawner.adopt(recorded, in: record) else {
+            use(planned, from: services.configuration)
+            return false
+        }
+        let (now, isPaused) = (loop.now, recorded.intent == .paused && process != nil)
+        if process != nil { report(.launched) }
+        handle {
+            $0.adopted(survivor.spawn, startedAt: Instant(of: survivor.startedAt, now: now), paused: isPaused, at: now)
+        }
+        if let process { driver.attach(to: process) }
+        history.wasAskedToStop = recorded.isStopping && survivor.kind != .unrecorded
+        switch recorded.intent {
+        case .stopped, .failed: stop(for: .request)
+        case .removed: remove()
+        case .created, .running, .paused: break
+        }
+        if case .lost(let hasLeftOthers) = survivor.kind {
+            if hasLeftOthers { handle { $0.survivorsFound(at: now) } }
+            spawner.firstProcessEnded(survivor.spawn, .unknown)
+        }
+        return true
+    }
+
+    /// Changes the ``settings``. The node must have no process.
+    private func use(_ specification: NodeSettings, from text: String?) {
+        configuration = text
+        var new = specification
+        new.id = planned.id
+        // The place is the network's, and changes at once. Only the built-in node is told whether it is public.
+        new.place = planned.place
+        if new.isBuiltIn { new.place.isPublic = specification.isPublic }
+        guard new != settings else { return }
+        settings = new
+        lifecycle.policy.stop = new.lifecycle.stop
+        lifecycle.policy.health = options.policy(of: new).health
+        driver = services.platform.makeDriver(for: self)
+        report(.settingsChanged)
+    }
+
+    func processEnded(_ id: SpawnID, _ status: ExitStatus) {
+        // A process that was lost has never had a driver.
+        if process != nil {
+            // Many programs exit once the hook `removed` has told the others, and must not start again.
+            if departure != nil, state != .stopping { stop(for: .request) }
+            if let reason = history.crashWhileStopping(status) { reportCrashWhileStopping(reason) }
+            driver.exited(status)
+            report(.exited)
+        }
+        history.exited(at: Timestamp.now())
+        handle { $0.exited(id, status: status, at: loop.now, using: &random) }
+    }
+
+    /// Tells the lifecycle whether all processes have exited after the first.
+    func checkGroup(of id: SpawnID) {
+        guard spawner.releaseGroup() else {
+            handle { $0.groupNotEmpty(id, at: loop.now) }
+            return
+        }
+        if configuration != services.configuration { use(planned, from: services.configuration) }
+        handle { $0.groupEmptied(id, at: loop.now) }
     }
 
     /// Passes on a heartbeat of the process. This is the most frequent event and causes no actions.
     func heartbeat() {
-        guard let process else { return }
-        lifecycle.heartbeat(process.spawn, at: loop.now)
+        if let id = lifecycle.process { lifecycle.heartbeat(id, at: loop.now) }
     }
 
     func readinessChanged(_ isReady: Bool) {
@@ -146,137 +249,83 @@ final class Node {
         handle { isReady ? $0.becameReady(id, at: loop.now) : $0.becameUnready(id, at: loop.now) }
     }
 
-    /// - Parameter pool: nil if it is unknown.
-    func poolChanged(_ pool: PoolReport?) {
-        cluster.formation.poolReported(by: name, pool)
-        cluster.meshChanged()
-    }
+    // MARK: Actions
 
-    private func carryOut(_ action: LifecycleAction) {
-        switch action {
-        case .spawn(let id): cluster.startGate.admit(self, id)
-        case .signal(let signal, let id): signalGroup(signal, id)
-        case .killGroup(let id): signalGroup(.kill, id)
-        case .verifyGroupEmpty(let id): verifyGroupEmpty(id)
-        case .arm(let deadline): arm(deadline)
-        case .disarm: timer.cancel()
-        // The process has already exited; the lifecycle adopts it only to handle that.
-        case .report(.adopted) where lost != nil: break
-        case .report(let report):
-            note(report)
-            cluster.report(report, of: self)
-        case .refuse: break
-        case .removed: cluster.finishRemoval(of: self)
+    /// Actions cause further events, and inlining that recursion takes a sixth of the time to optimise this module.
+    @inline(never)
+    private func carryOut(_ actions: [LifecycleAction]) -> Refusal? {
+        var refusal: Refusal?
+        for action in actions {
+            switch action {
+            case .spawn(let id): report(.wantsProcess(id))
+            case .signal(let signal, let id): spawner.send(signal, to: id)
+            case .killGroup(let id): spawner.send(.kill, to: id)
+            case .verifyGroupEmpty(let id): checkGroup(of: id)
+            case .arm(let deadline): arm(deadline)
+            case .disarm: timer.cancel()
+            // The process has already exited; the lifecycle adopts it only to handle that.
+            case .report(.adopted) where process == nil: break
+            case .report(let news): record(news)
+            case .refuse(let reason): refusal = reason
+            case .removed: report(.removed)
+            }
         }
+        if lifecycle.isAtRest { spawner.cameToRest() }
+        // The name of a removed node may belong to another one already.
+        if !lifecycle.isRemoved { report(.changed) }
+        return refusal
     }
 
-    /// Remembers what a silent process was doing, which cannot be found out after its exit.
-    private func note(_ report: LifecycleReport) {
-        switch report {
+    private func record(_ news: LifecycleReport) {
+        history.note(news)
+        switch news {
         case .killing(_, let reason) where reason.missedDeadline != nil:
-            (hung, missedDeadline) = (driver.complaint ?? placeText, reason.missedDeadline)
-            if let complaint = driver.complaint { missedDeadline?.append("; \(complaint)") }
+            // What a silent process was doing cannot be found out after its exit.
+            history.hung(reason, complaint: driver.complaint, activity: spawner.hangWatch?.activityAndLastLine)
             driver.hung(reason)
-        case .killing(_, .requested): isKilledByRequest = true
-        case .killing(_, .stopTimedOut) where cluster.shutdown != nil: cluster.shutdown?.killed.append(name)
-        case .killing(_, .stopTimedOut(let time)) where !cluster.hasLives && !lifecycle.isRemoved:
+        case .killing(_, .stopTimedOut(let time)) where stopPurpose != .shutdown && options.warnsOfKills:
             warn(
                 "did not exit within \(time.brief) and was killed, so it may not have saved its data",
                 advice: "If it needs longer, raise stop.timeout"
             )
-        case .stopping: wasAskedToStop = true
-        case .started, .adopted:
-            (hung, missedDeadline, isKilledByRequest) = (nil, nil, false)
-            wasAskedToStop = false
-        case .ready:
-            cluster.pageCache?.hasStarted(name)
-            output.flush()
-            checkLog()
-            detached = descendants().filter { $0.group != process?.pid }
-        case .unready, .paused, .resumed, .killing, .exited, .spawnFailed, .groupLingers, .stopped,
-            .gaveUp:
-            break
+        case .started, .adopted: stopPurpose = .request
+        case .ready: spawner.becameReady()
+        default: break
         }
+        var message = news.message(about: name, at: loop.now, after: history.missedDeadline)
+        if case .killing = news, let hung = history.hung { message += "; \(hung)" }
+        // The answer to `down` names the nodes that crash meanwhile.
+        let crash = history.crash(in: news, countingStops: stopPurpose != .shutdown)
+        services.events.record(.nodeState, node: name, message: message, state: state, crash: crash)
     }
 
-    /// Returns the reason for a crash; nil if the report is about anything else, or a client requested the exit.
-    func crash(in report: LifecycleReport) -> String? {
-        if case .stopped(.signal(let signal)?) = report, wasAskedToStop, signal.isProgramError, cluster.shutdown == nil
-        {
-            return "\(signal) while stopping"
-        }
-        guard case .exited(let status, _) = report else { return nil }
-        // With another status, the process had already exited by itself when the kill came.
-        if isKilledByRequest, [.signal(.kill), .unknown].contains(status) { return nil }
-        return explanation?.summary ?? "\(status)"
-    }
-
-    /// Tells whoever has asked for a stop that the program has crashed instead.
-    func warnIfCrashedWhileStopping(_ status: ExitStatus) {
-        guard case .signal(let signal) = status, wasAskedToStop, signal.isProgramError else { return }
-        guard cluster.shutdown == nil else {
-            cluster.shutdown?.crashed.append(name)
-            return
-        }
-        let reason = "\(signal) while stopping"
+    private func reportCrashWhileStopping(_ reason: String) {
+        guard stopPurpose != .shutdown else { return }
         let message =
             "\(name): \(reason), so it may not have saved its data. Find out why with: supervisor logs \(name)"
         // A restart has no report of the stop, which would otherwise carry the crash.
-        cluster.events.record(
-            .warning,
-            node: name,
-            message: message,
-            crash: lifecycle.record.intent == .running ? reason : nil
-        )
+        services.events.record(.warning, node: name, message: message, crash: isWanted ? reason : nil)
     }
-
-    /// Records an event that commands print while they wait.
-    func warn(_ problem: String, advice: String) {
-        cluster.events.record(.warning, node: name, message: "\(name): \(problem). \(advice)")
-    }
-
-    private var placeText: String? {
-        guard let place else { return nil }
-        output.flush()
-        let said = LogFile(of: name, at: logPath).tail(lines: 1).first
-        return place + (said.map { "; its last log line: \($0.text.prefix(Self.maxQuoteLength))" } ?? "")
-    }
-
-    private static let maxQuoteLength = 200
 
     // MARK: Time
 
     private func arm(_ deadline: Deadline) {
-        // The members' pidfds tell when the group is empty; the timer is only a fallback.
         let instant =
             switch deadline.purpose {
-            case .groupCheck where orphans != nil: max(deadline.at, loop.now + Self.groupCheckInterval)
+            // The spawner tells when the group is empty; the timer is only a fallback.
+            case .groupCheck: max(deadline.at, loop.now + .seconds(1))
             // Workers send heartbeats at the same time, so their deadlines can share one turn of the loop.
             case .health: deadline.at.roundedUp(to: Self.healthGrain)
-            case .restart, .stop, .groupCheck, .startup: deadline.at
+            case .restart, .stop, .startup: deadline.at
             }
-        timer.set(to: min(instant, hangWatch?.nextSample?.roundedUp(to: Self.healthGrain) ?? instant))
+        timer.set(to: min(instant, spawner.hangWatch?.nextSample?.roundedUp(to: Self.healthGrain) ?? instant))
     }
-
-    private static let healthGrain: Duration = .milliseconds(100)
-    private static let groupCheckInterval: Duration = .seconds(1)
 
     private func deadlineReached() {
         if !driver.isHealthChecked { heartbeat() }
-        hangWatch?.sampleIfDue()
+        spawner.hangWatch?.sampleIfDue()
         if let deadline = lifecycle.deadline, loop.now < deadline.at { return arm(deadline) }
-        var hungTime = hangWatch?.hungTime
-        if let silence = lifecycle.silence, loop.now >= silence.overdueFrom, let process {
-            place = ProcessTree.activity(under: process.pid)
-            wasStopped = ThreadState(of: ProcessTree.mainProcess(under: process.pid)) == .stopped
-            // The silence of the built-in node is evidence enough, unless a debugger holds it.
-            if ProcessActivity.of(pid: process.pid)?.state == "t" { hungTime = .zero }
-        }
+        let hungTime = spawner.hangWatch?.hungTimeAtDeadline()
         handle { $0.deadlineReached(at: loop.now, hungTime: hungTime) }
     }
-}
-
-extension Signal {
-    /// Whether a program gets this signal for a bug of its own, such as a failed assertion.
-    fileprivate var isProgramError: Bool { ["ILL", "TRAP", "ABRT", "BUS", "FPE", "SEGV"].contains(name) }
 }

@@ -1,5 +1,6 @@
 import Basics
 import ControlAPI
+import DaemonNetwork
 import JSON
 import Posix
 import Supervision
@@ -10,9 +11,8 @@ import Supervision
 /// and the files. A ``PipedNode`` has the wire talk to the program on its standard input and output. The node, the
 /// cluster and the API do not know which of them they talk to.
 ///
-/// A node keeps its driver through all of its processes. It announces readiness with
-/// ``Node/readinessChanged(_:)``, pools with ``Node/poolChanged(_:)``, links in ``Cluster/formation`` and messages in
-/// ``Cluster/messages``.
+/// A node keeps its driver for as long as its settings stay the same. The driver announces readiness with
+/// ``Node/readinessChanged(_:)``, pools and links to the ``MeshWatch``, and messages to the ``MessageLog``.
 protocol NodeDriver: AnyObject {
     typealias Answer = (Result<Receipt, APIError>) -> Void
 
@@ -26,7 +26,7 @@ protocol NodeDriver: AnyObject {
     /// A process is about to be spawned. The driver may connect its standard streams.
     func willSpawn(_ request: inout SpawnRequest) throws(SpawnError)
     /// A process was spawned or adopted.
-    func attach(to process: NodeProcess)
+    func attach(to process: LatestProcess)
     /// The process has missed a deadline and is being killed.
     func hung(_ reason: KillReason)
     func exited(_ status: ExitStatus)
@@ -55,9 +55,9 @@ protocol NodeDriver: AnyObject {
     func submit(_ submission: Submission, answer: @escaping Answer) throws(APIError)
     /// Whether the process reports no messages and knows only cuts, delay and loss, as in the first release.
     var isOutdated: Bool { get }
-    /// Sends ``Cluster/faults`` to a program that applies them itself.
+    /// Sends the network's faults to a program that applies them itself.
     func applyFaults()
-    /// ``Cluster/reportRate`` has changed.
+    /// ``MessageLog/rateOfEachNode`` has changed.
     func reportRateChanged()
 }
 
@@ -93,13 +93,6 @@ struct Submission {
     var transactionMessage: String {
         object["type"] == "TRANSACTION" && object["data"] != nil ? text : "{\"type\":\"TRANSACTION\",\"data\":\(text)}"
     }
-}
-
-enum StartCondition {
-    /// Closed connections block one of the node's ports.
-    case freePort
-    /// The program may dial only once, so one of its known peers should listen by then.
-    case knownPeer
 }
 
 /// How a node takes transactions.

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import ControlAPI
+import DaemonNetwork
 import Posix
 import Supervision
 import WireCalls
@@ -11,33 +12,31 @@ import WireCalls
 //     WrongListener   says where a program listens instead; ProbeHarm, whether the probe has broken the program
 //     ProgramPool     reads the pool from the program's transactions.json
 //     ProgramClient   submits transactions as any client would
-//     MeshObserver    gets the links and messages of all nodes from the wire, or only the links from KernelLinks
 //
 // ObservedNode puts these behind the NodeDriver protocol. A HangWatch examines a program that fails the check, and
 // OwnProgram explains why a process has ended.
 //
 // A program that speaks Maelstrom's protocol has no port and no pool. Its driver is a PipedNode.
-//
-// ObservedNodes and PipedNodes hold what the drivers of each kind share, behind the DriverGroup protocol.
 
 /// Drives a program that knows nothing of the supervisor. Readiness comes from its port, its pool from its folder, and
-/// links and messages from the ``MeshObserver``.
+/// links and messages from the network.
 final class ObservedNode: NodeDriver {
     /// How long a program may go on loading after it has begun to listen.
     private static let loadingTime: Duration = .seconds(2)
 
     private unowned let node: Node
-    private unowned let observer: MeshObserver
-    private unowned let pools: ProgramPools
+    private unowned let drivers: Drivers
+    private var network: Network { drivers.network }
     private let program: OwnProgram
     private lazy var client = ProgramClient(
         node.name,
         at: node.settings.address,
         via: node.addresses(of: node.settings.port),
-        node.cluster.transport
+        drivers.transport
     )
     private(set) var probe: (any Probe)?
     private(set) var pool: ProgramPool?
+    private var lastSync = 0
     /// Where the program listens instead of on its port, until it is ready or exits by itself.
     private var wrongListener: WrongListener?
     /// Whether the program has shown that ``wrongListener`` is all that it will open. Advice waits for that.
@@ -59,23 +58,24 @@ final class ObservedNode: NodeDriver {
     /// the node.
     private var isHarmedByProbe = false
 
-    init(_ node: Node, _ observer: MeshObserver, _ pools: ProgramPools) {
-        (self.node, self.observer, self.pools) = (node, observer, pools)
-        program = OwnProgram(node)
+    init(_ node: Node, _ drivers: Drivers) {
+        self.node = node
+        self.drivers = drivers
+        program = OwnProgram(node, drivers.network)
     }
 
     // MARK: Processes
 
     var startCondition: StartCondition? { program.startCondition }
-    var environment: NodeEnvironment.Additions { program.environment }
-    var usesTerminal: Bool { node.cluster.setup.plan.worker.usesTerminal }
+    var environment: NodeEnvironment.Additions { .init(fromFolderOf: node) }
+    var usesTerminal: Bool { node.settings.worker.usesTerminal }
 
     func willSpawn(_: inout SpawnRequest) { program.forgetLastProcess() }
 
-    func attach(to process: NodeProcess) {
-        node.watchLog(notingGrowth: true)
-        pool = pools.follow(node.folderPath, sync: node.cluster.lastSync) {
-            [unowned node] in node.poolChanged($0)
+    func attach(to process: LatestProcess) {
+        pool = drivers.pools?.follow(node.folderPath, sync: lastSync) {
+            [mesh = drivers.mesh, name = node.name] report in
+            mesh.change { $0.formation.poolReported(by: name, report) }
         }
         harm = ProbeHarm()
         probe = makeProbe(of: process.pid)
@@ -84,7 +84,7 @@ final class ObservedNode: NodeDriver {
     }
 
     func hung(_ reason: KillReason) {
-        let isHarmed = reason.missedDeadline != nil && !node.wasStopped && harm.explainsHang
+        let isHarmed = reason.missedDeadline != nil && node.spawner.hangWatch?.wasStopped != true && harm.explainsHang
         if isHarmed, harm.error != nil { isHarmedByProbe = true }
         program.hung(
             reason,
@@ -98,8 +98,8 @@ final class ObservedNode: NodeDriver {
         pool.take()?.cancel()
         (hasRefusedDial, refusedPeer) = (false, nil)
         (hasFoundDatagramPort, servesOnlyDatagrams, refusal) = (false, false, nil)
-        if node.missedDeadline == nil { (wrongListener, isListenerFinal) = (nil, false) }
-        let isOwnDoing = node.lifecycle.state != .stopping && ![.signal(.kill), .signal(.terminate)].contains(status)
+        if node.history.missedDeadline == nil { (wrongListener, isListenerFinal) = (nil, false) }
+        let isOwnDoing = node.state != .stopping && ![.signal(.kill), .signal(.terminate)].contains(status)
         let isHarmed = isOwnDoing && harm.explainsExit(at: node.loop.now)
         program.exited(status, suspect: isHarmed ? .emptyConnection : nil)
         if isHarmed { isHarmedByProbe = true }
@@ -111,7 +111,7 @@ final class ObservedNode: NodeDriver {
     var isHealthChecked: Bool { probe != nil && !mayOnlyDial }
 
     func describe(in status: inout NodeStatus) {
-        status.peers = observer.peers(of: node)
+        status.peers = drivers.mesh.peers(of: node)
         status.transactions = pool?.report?.transactions
         status.hasStoredNothing = pool?.hasStoredNothing ?? false
         let listener = refusedPeer.map(hasNoLink) == true ? ipv6Only : wrongListener
@@ -119,7 +119,13 @@ final class ObservedNode: NodeDriver {
         if status.reason == nil, probe != nil, harm.explainsHang { status.reason = harmText }
     }
 
-    func sync(request: Int) { pool?.sync(request: request) }
+    var earlierPool: [UInt8]? { pool?.history.earlier(now: node.loop.now) }
+
+    func sync(request: Int) {
+        lastSync = request
+        pool?.sync(request: request)
+    }
+
     func hasSynced(_ request: Int) -> Bool { pool?.lastSynced ?? request >= request }
 
     // MARK: Requests
@@ -142,23 +148,24 @@ final class ObservedNode: NodeDriver {
 
     /// Returns nil for a program that is ready as soon as it runs.
     private func makeProbe(of pid: Int32) -> (any Probe)? {
-        let plan = node.cluster.setup.plan
+        let settings = node.settings
         let report = { [unowned self] in probed(isServing: $0) }
-        if let command = plan.readiness {
-            let health = plan.lifecycle.health ?? HealthPolicy()
+        if let command = settings.readiness {
+            let health = settings.lifecycle.health ?? HealthPolicy()
             return ReadinessCheck(
                 interval: health.interval,
                 loop: node.loop,
                 attempt: { [unowned node] done in
                     // A command that is slow, or lacks a processor, gets more time with each attempt.
                     let waited = health.isTimeoutStrict ? nil : node.lifecycle.silence.map { node.loop.now - $0.since }
-                    return node.run(command, timeout: max(health.timeout, (waited ?? .zero) * 2), done: done)
+                    let timeout = max(health.timeout, (waited ?? .zero) * 2)
+                    return node.spawner.run(command, timeout: timeout, splitsOutput: false, done: done)
                 },
                 report: report
             )
         }
-        guard let health = plan.lifecycle.health else { return nil }
-        let isIdle = { [waitsForIdle = node.cluster.options.probeWaitsForIdle] in
+        guard let health = settings.lifecycle.health else { return nil }
+        let isIdle = { [waitsForIdle = node.options.probeWaitsForIdle] in
             !waitsForIdle || ProcessTree.awaitsClients(under: pid)
         }
         let addresses = node.addresses(of: node.settings.port)
@@ -175,7 +182,7 @@ final class ObservedNode: NodeDriver {
         }
         probe.mayConnect = health.isTimeoutStrict && !isHarmedByProbe
         probe.isLoading = { [unowned node] time in
-            node.lifecycle.state == .starting && time < min(Self.loadingTime, health.startup / 4)
+            node.state == .starting && time < min(Self.loadingTime, health.startup / 4)
                 && ProcessTree.threads(under: pid).allSatisfy(\.isOccupied)
         }
         probe.reportContact = { [unowned self] in probeMade($0) }
@@ -184,7 +191,7 @@ final class ObservedNode: NodeDriver {
 
     /// The kernel's table takes too long to read at each attempt of each node, so it only confirms what is known.
     private func takesDatagrams(at addresses: [SocketAddress]) -> Bool {
-        let book = node.cluster.interception.book
+        let book = network.book
         return addresses.contains { address in
             guard hasFoundDatagramPort || book.socket(.udp, at: address)?.node == node.number else { return false }
             // Looking up one socket is cheap, but misses a connected one, and some kernels cannot do it.
@@ -217,10 +224,10 @@ final class ObservedNode: NodeDriver {
             harm.served()
             mayOnlyDial = false
         } else if mayOnlyDial {
-            if node.lifecycle.state != .ready, hasLoaded { node.readinessChanged(true) }
+            if node.state != .ready, hasLoaded { node.readinessChanged(true) }
             return
         }
-        switch (isServing, node.lifecycle.state == .ready) {
+        switch (isServing, node.state == .ready) {
         case (true, true): if !isStuckBehindOpenPort { node.heartbeat() }
         case (false, false): lookForWrongListener()
         case (true, false), (false, true): node.readinessChanged(isServing)
@@ -229,7 +236,7 @@ final class ObservedNode: NodeDriver {
 
     /// Whether a program that wanted its port would probably have opened it by now.
     private var hasLoaded: Bool {
-        guard let pid = node.process?.pid, let health = node.cluster.setup.plan.lifecycle.health else { return false }
+        guard let pid = node.process?.pid, let health = node.settings.lifecycle.health else { return false }
         return node.lifecycle.uptime(at: node.loop.now) ?? .zero >= min(Self.loadingTime, health.startup / 4)
             || ProcessTree.isIdle(under: pid)
     }
@@ -254,12 +261,12 @@ final class ObservedNode: NodeDriver {
             node.warn(found.summary, advice: found.advice ?? "")
         }
         // A program that has been ready knows its port.
-        guard node.lifecycle.state == .starting else { return }
-        let others = node.cluster.nodes.filter { $0 !== node }
-        let isOutlier = others.count(where: { $0.lifecycle.state == .ready }) > others.count / 2
+        guard node.state == .starting else { return }
+        let others = drivers.nodes.all.filter { $0 !== node }
+        let isOutlier = others.count(where: { $0.state == .ready }) > others.count / 2
         let found = WrongListener(
             sockets,
-            host: node.cluster.loopback.hosts == nil ? nil : node.settings.host,
+            host: node.services.loopback.hosts == nil ? nil : node.settings.host,
             port: port,
             allowed: node.settings.listeningPorts,
             outlier: isOutlier ? node.name : nil
@@ -286,10 +293,9 @@ final class ObservedNode: NodeDriver {
     private func sockets(under pid: Int32) -> [SocketAddress]? {
         let members = ProcessTree.members(under: pid)
         let owners = ProcessTree.isIdle(under: pid) ? members : [ProcessTree.mainProcess(under: pid)]
-        if node.cluster.interception.isActive {
+        if network.intercepts {
             let held = Set(owners.flatMap(TCPSocket.inodes))
-            var open = OpenSockets(node.cluster.interception.book)
-            return open.of(node.number).filter { $0.transport == .tcp || $0.origin == .program }
+            return network.openSockets(of: node.number).filter { $0.transport == .tcp || $0.origin == .program }
                 .filter { $0.asked.port == port || held.contains($0.inode) }.map(\.asked)
         }
         guard let (tcp, udp) = try? TCPSocket.addressesServed(by: members),
@@ -317,5 +323,5 @@ final class ObservedNode: NodeDriver {
     private var port: UInt16 { UInt16(clamping: node.settings.port) }
     private var ipv6Only: WrongListener { .address(.loopbackIPv6(port: port)) }
 
-    private func hasNoLink(with peer: String) -> Bool { observer.peers(of: node)?.contains(peer) != true }
+    private func hasNoLink(with peer: String) -> Bool { drivers.mesh.peers(of: node)?.contains(peer) != true }
 }

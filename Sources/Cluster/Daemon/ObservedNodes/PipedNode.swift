@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
 import ControlAPI
 import EventLoop
 import JSON
@@ -24,27 +25,31 @@ final class PipedNode: NodeDriver {
     }
 
     private unowned let node: Node
-    private unowned let observer: MeshObserver
-    private unowned let all: PipedNodes
+    private unowned let drivers: Drivers
+    private let plan: MaelstromPlan
     private let program: OwnProgram
     private var streams: Streams?
     private var pid: Int32?
+    /// The numbers of the nodes that `init` has named; nil unless the wire process holds the pipes.
+    private(set) var members: [Int]?
+    private var hasAnsweredInit = false
     private lazy var client = MaelstromClient(of: address, node.loop)
     private lazy var timer = DeadlineTimer(node.loop) { [unowned self] in tick() }
-    private var cluster: Cluster { node.cluster }
     private var address: SocketAddress { node.addresses(of: node.settings.port)[0] }
     private(set) var complaint: String?
     private(set) var cannotGetReady = false
 
-    init(_ node: Node, _ observer: MeshObserver, among all: PipedNodes) {
-        (self.node, self.observer, self.all) = (node, observer, all)
-        program = OwnProgram(node)
+    init(_ node: Node, _ plan: MaelstromPlan, _ drivers: Drivers) {
+        self.node = node
+        self.plan = plan
+        self.drivers = drivers
+        program = OwnProgram(node, drivers.network)
     }
 
     // MARK: Processes
 
     var startCondition: StartCondition? { nil }
-    var environment: NodeEnvironment.Additions { program.environment }
+    var environment: NodeEnvironment.Additions { .init(fromFolderOf: node) }
     var usesTerminal: Bool { false }
 
     func willSpawn(_ request: inout SpawnRequest) throws(SpawnError) {
@@ -62,8 +67,7 @@ final class PipedNode: NodeDriver {
         }
     }
 
-    func attach(to process: NodeProcess) {
-        node.watchLog(notingGrowth: true)
+    func attach(to process: LatestProcess) {
         (pid, complaint, cannotGetReady) = (process.pid, nil, false)
         if let streams = streams.take() {
             DaemonLog.noting { try handOver(streams, of: process.pid) }
@@ -72,56 +76,70 @@ final class PipedNode: NodeDriver {
     }
 
     private func handOver(_ streams: Streams, of pid: Int32) throws(SystemCallError) {
-        let members = cluster.nodes(visibleTo: node).map(\.number)
+        let members = drivers.nodes.visible(to: node).map(\.number)
         let order = PipeOrder(
             node: node.number,
             pid: Int(pid),
             members: members,
             address: "\(address)",
-            plan: all.plan.json
+            plan: plan.json
         )
         let (input, output) = (
             try streams.input.writer.duplicate().take(), try streams.output.reader.duplicate().take()
         )
-        cluster.wire.process.send(.pipes(order), owning: [input, output])
-        all.processes[pid] = PipedNodes.Process(members: members)
+        drivers.network.handOver(order, input: input, output: output)
+        self.members = members
     }
 
-    func becameReady() {
+    /// Takes a report about the pipes of any node.
+    func received(_ report: PipeReport) {
+        switch report {
+        case .piped(let pid, let members, let isReady) where pid == self.pid.map(Int.init):
+            (self.members, hasAnsweredInit) = (members, isReady)
+            if isReady { becameReady() }
+        case .mistake(let pid, let problem, let advice, let isCertain) where pid == node.process.map { Int($0.pid) }:
+            made(.init(problem, advice: advice), isCertain: isCertain)
+        case .piped, .mistake, .carried: break
+        }
+    }
+
+    func pipesClosed() { (members, hasAnsweredInit) = (nil, false) }
+
+    private func becameReady() {
         if !cannotGetReady { complaint = nil }
         cannotGetReady = false
         node.readinessChanged(true)
     }
 
-    func made(_ mistake: ClusterEvent.Mistake, isCertain: Bool) {
+    private func made(_ mistake: ClusterEvent.Mistake, isCertain: Bool) {
         complaint = mistake.problem
-        cannotGetReady = isCertain && node.lifecycle.state == .starting
+        cannotGetReady = isCertain && node.state == .starting
         let message = "\(node.name) \(mistake.problem). \(mistake.advice)"
-        cluster.events.record(.warning, node: node.name, message: message, mistake: isCertain ? mistake : nil)
-        cluster.meshChanged()
+        node.services.events.record(.warning, node: node.name, message: message, mistake: isCertain ? mistake : nil)
+        node.report(.answered)
     }
 
     /// The protocol has no message that asks whether a node is alive, so it counts as alive while its pipes are open.
     private func tick() {
-        guard let pid else { return }
-        timer.set(after: (cluster.setup.plan.lifecycle.health ?? HealthPolicy()).interval)
-        guard let process = all.processes[pid] else { return restartWithoutPipes() }
-        if process.isReady, node.lifecycle.state == .starting { becameReady() } else { node.heartbeat() }
+        guard pid != nil else { return }
+        timer.set(after: (node.settings.lifecycle.health ?? HealthPolicy()).interval)
+        guard members != nil else { return restartWithoutPipes() }
+        if hasAnsweredInit, node.state == .starting { becameReady() } else { node.heartbeat() }
     }
 
     private func restartWithoutPipes() {
-        guard cluster.wire.isActive, !cluster.wire.hasTakenOver, cluster.shutdown == nil,
-            [.starting, .ready].contains(node.lifecycle.state)
-        else { return }
-        node.warn("its standard input and output have ended with the wire process", advice: "It is restarted")
-        node.handle { $0.restartRequested(at: node.loop.now) }
+        guard drivers.network.hasWire, !drivers.network.isTakingOver, [.starting, .ready].contains(node.state) else {
+            return
+        }
+        node.restartIfWanted(warning: "its standard input and output have ended with the wire process. It is restarted")
     }
 
     func hung(_ reason: KillReason) { program.hung(reason) }
 
     func exited(_ status: ExitStatus) {
         timer.cancel()
-        if let pid = pid.take() { all.processes[pid] = nil }
+        pid = nil
+        pipesClosed()
         (complaint, cannotGetReady) = (nil, false)
         program.exited(status, hasOwnPort: false)
     }
@@ -129,9 +147,9 @@ final class PipedNode: NodeDriver {
     // MARK: Questions
 
     func describe(in status: inout NodeStatus) {
-        status.peers = observer.peers(of: node)
+        status.peers = drivers.mesh.peers(of: node)
         status.address = "tcp://localhost:\(node.settings.port)"
-        (status.protocolID, status.reason) = (all.plan.id(of: node.number), complaint)
+        (status.protocolID, status.reason) = (plan.id(of: node.number), complaint)
     }
 
     // The node has no pool, and the wire process answers for its messages.
@@ -146,12 +164,12 @@ final class PipedNode: NodeDriver {
         guard submission.object["type"]?.string != nil else {
             throw APIError(
                 .badRequest,
-                "\(node.name) takes the body of a request with its type, such as \(all.sample.text())"
+                "\(node.name) takes the body of a request with its type, such as \(plan.workload.sample(drivers.pipedRequests + 1).text())"
             )
         }
-        all.submissions += 1
+        drivers.pipedRequests += 1
         client.ask(submission.object, within: MaelstromLimits.replyTime) {
-            [name = node.name, id = String(all.submissions)] in
+            [name = node.name, id = String(drivers.pipedRequests)] in
             switch $0 {
             case .reply(let body) where body["type"] == "error":
                 answer(

@@ -1,4 +1,5 @@
 import Basics
+import ClusterFiles
 import EventLoop
 import Glibc
 import Gossip
@@ -30,7 +31,7 @@ final class ProgramPool {
     /// Whether the file holds `[]` although the program has received a transaction.
     private(set) var hasStoredNothing = false
     private(set) var history = PoolHistory()
-    /// The latest sync request (see ``Cluster/syncNodes()``) that was made before the last reading began; 0 while a
+    /// The latest sync request (see ``Syncs``) that was made before the last reading began; 0 while a
     /// received transaction may still appear in the file.
     var lastSynced: Int { unusedTimer.isSet ? 0 : syncOfReport }
     private var syncOfReport = 0

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import DaemonNetwork
 import EventLoop
 import Posix
 import Supervision
@@ -19,7 +20,7 @@ final class OwnProgram {
     private static let portCheckInterval: Duration = .milliseconds(250)
 
     private unowned let node: Node
-    private var cluster: Cluster { node.cluster }
+    private let network: Network
     /// The position in the log at which the latest process began to write; 0 if it was adopted.
     private var logStart: Int64 = 0
     /// The port for which the next process has to wait.
@@ -27,8 +28,9 @@ final class OwnProgram {
     /// Whether such a wait has timed out since a ready process has last exited.
     private var hasAwaitedPortInVain = false
 
-    init(_ node: Node) {
+    init(_ node: Node, _ network: Network) {
         self.node = node
+        self.network = network
     }
 
     // MARK: Start
@@ -36,38 +38,30 @@ final class OwnProgram {
     /// With the wire, a program need not wait for its known peers: the wire holds a dial that comes too early.
     var startCondition: StartCondition? {
         if blockedPort != nil { return .freePort }
-        return cluster.wire.isActive || cluster.setup.plan.mesh.start == .independent ? nil : .knownPeer
+        return network.hasWire || node.settings.mesh.start == .independent ? nil : .knownPeer
     }
 
-    /// Read before each start, because users edit `.env`. A node that the user has made need not have that file.
-    var environment: NodeEnvironment.Additions {
-        var additions = NodeEnvironment.Additions(defaults: ["PORT": String(node.settings.port)])
-        do {
-            additions.dotEnv = try DotEnv.load(from: node.folderPath).environment
-        } catch {
-            DaemonLog.write("\(node.name) gets no variables from its .env: \(error)")
-        }
-        return additions
-    }
-
-    /// Keeps the log lines and the refusals of the last process out of the explanation for the next one.
-    func forgetLastProcess() {
-        logStart = log.end
-        (node.wasRefusedRing, node.refusedPort) = (false, nil)
-    }
+    /// Keeps the log lines of the last process out of the explanation for the next one.
+    func forgetLastProcess() { logStart = log.end }
 
     // MARK: End
 
     /// - Parameter suspect: what the driver has done to the process that may have made it hang.
     func hung(_ reason: KillReason, listener: WrongListener? = nil, suspect: Interference? = nil) {
-        let before = node.explanation?.advice
-        node.explanation = .init(reason, activity: node.driver.complaint ?? node.place, listener: listener)
+        let before = node.history.explanation?.advice
+        node.history.explanation = .init(
+            reason,
+            activity: node.driver.complaint ?? node.spawner.hangWatch?.activity,
+            listener: listener
+        )
         if listener == nil {
             let isEarly = if case .startupTimedOut = reason { true } else { false }
             blame(suspect, log: lines(from: logStart), isEarly: isEarly)
         }
         // Warns only when the advice has changed. A wrong listener was reported when it was found.
-        guard let found = node.explanation, let advice = found.advice, advice != before, listener == nil else { return }
+        guard let found = node.history.explanation, let advice = found.advice, advice != before, listener == nil else {
+            return
+        }
         node.warn(found.summary, advice: advice)
     }
 
@@ -77,16 +71,16 @@ final class OwnProgram {
     ///   - suspect: what the driver has done to the process that may have ended it.
     ///   - hasOwnPort: false if the wire process serves the node's port.
     func exited(_ status: ExitStatus, suspect: Interference? = nil, hasOwnPort: Bool = true) {
-        let state = node.lifecycle.state
+        let state = node.state
         if state == .ready { hasAwaitedPortInVain = false }
-        guard node.missedDeadline == nil else { return }
-        let before = exchange(&node.explanation, with: nil)?.advice
+        guard node.history.missedDeadline == nil else { return }
+        let before = exchange(&node.history.explanation, with: nil)?.advice
         // The log cannot explain an exit that a stop or a signal from outside has caused.
         guard state != .stopping, ![.unknown, .signal(.kill), .signal(.terminate)].contains(status) else { return }
         // Without health checks a program is ready from its start.
         let isEarly = state == .starting || node.lifecycle.uptime(at: node.loop.now) ?? .zero < Self.timeToListen
         if status.isSuccess, isEarly, endBackgroundProcesses() {
-            node.explanation = .wentIntoBackground
+            node.history.explanation = .wentIntoBackground
             return
         }
         if isEarly, hasOwnPort { awaitPortIfBlocked() }
@@ -94,17 +88,17 @@ final class OwnProgram {
         guard blockedPort == nil || suspect != nil else { return }
         let log = lines(from: logStart)
         if !status.isSuccess {
-            node.explanation = .init(log: log)
+            node.history.explanation = .init(log: log)
         } else {
-            node.explanation =
+            node.history.explanation =
                 state == .starting && hasOwnPort ? .finished(beforeServing: node.settings.port) : .finished
         }
-        if hasOwnPort, !cluster.setup.plan.worker.takesInput {
-            node.explanation = .allowingForEmptyInput(node.explanation, log: log, status: status)
+        if hasOwnPort, !node.settings.worker.takesInput {
+            node.history.explanation = .allowingForEmptyInput(node.history.explanation, log: log, status: status)
         }
         guard isEarly, let refusal else { return blame(suspect, log: log, isEarly: isEarly) }
-        let logged = status.isSuccess ? nil : node.explanation?.summary
-        node.explanation = .init(
+        let logged = status.isSuccess ? nil : node.history.explanation?.summary
+        node.history.explanation = .init(
             [logged, refusal.summary].compactMap(\.self).joined(separator: "; "),
             advice: refusal.advice
         )
@@ -113,26 +107,24 @@ final class OwnProgram {
     }
 
     /// Why the process has not got the port that it has last asked for; nil if it has, or if nobody knows.
-    var refusal: LastExit.Explanation? { node.refusedPort?.explanation(for: node.number, cluster.interception.book) }
+    var refusal: LastExit.Explanation? { network.refusalOfPort(to: node.settings) }
 
     /// Adds to the explanation what the driver or the wire has done to the process.
     private func blame(_ suspect: Interference?, log: [String], isEarly: Bool) {
         let last = Array(log.suffix(Self.searchedLineCount))
-        let ofWire = Interference(ofWireIn: last, wasRefusedRing: node.wasRefusedRing, isEarly: isEarly)
-        guard let interference = suspect ?? (cluster.interception.isActive ? ofWire : nil) else { return }
-        node.explanation = .blaming(interference, besides: node.explanation, log: last)
+        let ofWire = Interference(ofWireIn: last, wasRefusedRing: network.wasRefusedRing(node.name), isEarly: isEarly)
+        guard let interference = suspect ?? (network.intercepts ? ofWire : nil) else { return }
+        node.history.explanation = .blaming(interference, besides: node.history.explanation, log: last)
     }
 
     /// Returns whether the exited process has left others outside its group. Kills them if the node will be restarted:
     /// they would hold its port, and each restart would add more.
     private func endBackgroundProcesses() -> Bool {
         do throws(SystemCallError) {
-            let marked = try ProcessMarker.processes(of: cluster.layout)[cluster.layout.marker(of: node.name)] ?? []
+            let layout = node.services.layout
+            let marked = try ProcessMarker.processes(of: layout)[layout.marker(of: node.name)] ?? []
             let escaped = marked.filter { $0.group != node.process?.pid }
-            for process in escaped where node.lifecycle.policy.restart == .always {
-                let identity = ProcessIdentity(pid: process.pid, startTicks: process.startTicks, bootID: cluster.bootID)
-                try ProcessHandle.adopt(identity)?.send(.kill)
-            }
+            for process in escaped where node.lifecycle.policy.restart == .always { try process.send(.kill) }
             return !escaped.isEmpty
         } catch {
             DaemonLog.write("cannot tell whether \(node.name) has gone into the background: \(error)")
@@ -174,7 +166,7 @@ final class OwnProgram {
             guard let self else { return }
             hasAwaitedPortInVain = node.loop.now >= end
             blockedPort = hasAwaitedPortInVain ? nil : firstBlockedPort()
-            if blockedPort == nil { cluster.startGate.releaseWaiting() } else { checkPortLater(until: end) }
+            if blockedPort == nil { node.report(.changed) } else { checkPortLater(until: end) }
         }
     }
 

@@ -1,6 +1,8 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
 import ControlAPI
+import DaemonNetwork
 import EventLoop
 import Transport
 import WebSocket
@@ -15,7 +17,8 @@ final class NodeLink: ConnectionOwner {
     /// How long a ready program may take to answer its first `sync`, for which commands wait.
     private static let syncTimeout: Duration = .seconds(5)
 
-    private unowned let cluster: Cluster
+    private unowned let drivers: Drivers
+    private var loop: EventLoop { drivers.transport.loop }
     private let connection: Connection
     private let pid: Int32
     private var registration: WorkerRegistration?
@@ -25,8 +28,8 @@ final class NodeLink: ConnectionOwner {
     private var submissions: [Int: NodeDriver.Answer] = [:]
     private var nextRequest = 1
     private(set) var traffic = TrafficPoll<PeerTraffic>()
-    private(set) var lastSynced = 0 { didSet { cluster.meshChanged() } }
-    private lazy var syncTimer = DeadlineTimer(cluster.loop) { [unowned self] in
+    private(set) var lastSynced = 0 { didSet { driver?.answered() } }
+    private lazy var syncTimer = DeadlineTimer(loop) { [unowned self] in
         if lastSynced == 0, driver?.mayIgnoreSync == true { refuse("sync was not answered with synced") }
     }
     /// Whether the node is of the first release, and has outlived an upgrade. Such a node does not answer `sync`, and
@@ -34,11 +37,11 @@ final class NodeLink: ConnectionOwner {
     private(set) var isOfFirstRelease = false
 
     /// - Parameter pid: the process at the other end, according to the kernel.
-    init(_ connection: Connection, from pid: Int32, _ cluster: Cluster) {
-        self.cluster = cluster
+    init(_ connection: Connection, from pid: Int32, _ drivers: Drivers) {
+        self.drivers = drivers
         self.connection = connection
         self.pid = pid
-        cluster.loop.schedule(after: Self.registrationTimeout) { [weak self] in
+        loop.schedule(after: Self.registrationTimeout) { [weak self] in
             guard let self, registration == nil else { return }
             refuse("no registration within \(Self.registrationTimeout)")
         }
@@ -62,9 +65,9 @@ final class NodeLink: ConnectionOwner {
 
     private func register(_ message: WorkerMessage?) {
         guard case .register(let found) = message else { return refuse("the first message is a registration") }
-        guard let node = cluster.node(found.node), node.name == found.node,
-            let driver = node.driver as? ReportingNode, driver.owns(pid)
-        else { return refuse("process \(pid) is not that node's") }
+        guard let driver = drivers.reporting[found.node], driver.owns(pid) else {
+            return refuse("process \(pid) is not that node's")
+        }
         (self.driver, registration) = (driver, found)
         driver.registered(found, on: self)
     }
@@ -82,7 +85,7 @@ final class NodeLink: ConnectionOwner {
             lastSynced = max(lastSynced, revision)
             guard !isOfFirstRelease else { return }
             isOfFirstRelease = true
-            sync(request: cluster.lastSync)
+            sync(request: driver?.lastSync ?? 0)
         case .submitted(let request, .stored(let id, let isDuplicate)):
             submissions.removeValue(forKey: request)?(.success(Receipt(id: id, node: name, isDuplicate: isDuplicate)))
         case .submitted(let request, .failed(let code, let message)):
@@ -96,17 +99,17 @@ final class NodeLink: ConnectionOwner {
         var named = PeerTraffic()
         for peer in counts.peers {
             // A removed node has no entry in `names`, but the bytes that it has exchanged still count.
-            guard let name = cluster.names[peer] ?? (NodeName.number(ofName: peer) == nil ? nil : peer) else {
+            guard let name = drivers.nodes.names[peer] ?? (NodeName.number(ofName: peer) == nil ? nil : peer) else {
                 continue
             }
             named[name].add(counts[peer])
         }
         traffic.answered(named)
-        cluster.meshChanged()
+        driver?.answered()
     }
 
     private func refuse(_ reason: String, _ code: CloseCode = .policyViolation, detail: String? = nil) {
-        let sender = driver ?? cluster.nodes.compactMap { $0.driver as? ReportingNode }.first { $0.owns(pid) }
+        let sender = driver ?? drivers.reporting.values.first { $0.owns(pid) }
         sender?.violatedProtocol("the supervisor has closed its link: \(detail ?? reason)", on: self)
         DaemonLog.write("closed the link of process \(pid): \(detail ?? reason)")
         connection.close(code, reason: reason)
@@ -129,9 +132,8 @@ final class NodeLink: ConnectionOwner {
 
     // MARK: To the program
 
-    func welcome(_ faults: WorkerFaults, reportRate: Int?) {
-        let interval = cluster.setup.plan.lifecycle.health?.interval.seconds
-        send(.welcome(heartbeatSeconds: interval, faults: numbered(faults, 0), messagesPerSecond: reportRate))
+    func welcome(_ faults: WorkerFaults, heartbeats interval: Duration?, reportRate: Int?) {
+        send(.welcome(heartbeatSeconds: interval?.seconds, faults: numbered(faults, 0), messagesPerSecond: reportRate))
     }
 
     func submit(_ message: String, answer: @escaping NodeDriver.Answer) throws(APIError) {
@@ -149,13 +151,13 @@ final class NodeLink: ConnectionOwner {
         if lastSynced == 0, !syncTimer.isSet { syncTimer.set(after: Self.syncTimeout) }
         guard isOfFirstRelease else { return send(.sync(request: request)) }
         // The node confirms unchanged faults, too, so their revision can carry the number of the request.
-        cluster.loop.schedule(after: Self.poolReportDelay) { [weak self] in
+        loop.schedule(after: Self.poolReportDelay) { [weak self] in
             if let self, let driver { send(driver.faults, revision: request) }
         }
     }
 
     func requestTraffic() {
-        if registration?.countsBytes == true { traffic.request(now: cluster.loop.now) { send(.reportTraffic) } }
+        if registration?.countsBytes == true { traffic.request(now: loop.now) { send(.reportTraffic) } }
     }
 
     func send(_ faults: WorkerFaults, revision: Int = 0) { send(.faults(numbered(faults, revision))) }

@@ -1,5 +1,6 @@
 import Basics
 import ControlAPI
+import DaemonNetwork
 import EventLoop
 import JSON
 import Posix
@@ -12,17 +13,20 @@ final class ReportingNode: NodeDriver {
     private static let memoryTuning = ["GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"]
 
     private unowned let node: Node
-    private var cluster: Cluster { node.cluster }
+    private unowned let drivers: Drivers
+    private var isObserved: Bool { drivers.mesh.current.isObserved }
     /// Nil for the built-in node, which reads its own `.env`, dates its own log and says why it exits.
     private let program: OwnProgram?
     private var link: NodeLink?
     private var peers = SortedSet<PeerName>()
     private var pool: PoolReport?
     private(set) var complaint: String?
+    private(set) var lastSync = 0
 
-    init(_ node: Node) {
+    init(_ node: Node, _ drivers: Drivers) {
         self.node = node
-        program = node.settings.program.isBuiltIn ? nil : OwnProgram(node)
+        self.drivers = drivers
+        program = node.settings.isBuiltIn ? nil : OwnProgram(node, drivers.network)
     }
 
     // MARK: Processes
@@ -30,19 +34,19 @@ final class ReportingNode: NodeDriver {
     var startCondition: StartCondition? { program?.startCondition }
 
     var environment: NodeEnvironment.Additions {
-        var additions = program?.environment ?? NodeEnvironment.Additions(defaults: Self.memoryTuning)
-        additions.fixed["SUPERVISOR_SOCKET"] = cluster.socketPathInNodes
+        var additions: NodeEnvironment.Additions =
+            program == nil ? .init(defaults: Self.memoryTuning) : .init(fromFolderOf: node)
+        additions.fixed["SUPERVISOR_SOCKET"] = drivers.socketPath
         // Links that were opened before the welcome would escape faults and reports.
-        if cluster.messages.isWatched || !faults.peers.isEmpty { additions.fixed["SUPERVISOR_FAULTS"] = "wait" }
+        if drivers.messages.isWatched || !faults.peers.isEmpty { additions.fixed["SUPERVISOR_FAULTS"] = "wait" }
         return additions
     }
 
-    var usesTerminal: Bool { program != nil && cluster.setup.plan.worker.usesTerminal }
+    var usesTerminal: Bool { program != nil && node.settings.worker.usesTerminal }
 
     func willSpawn(_: inout SpawnRequest) { program?.forgetLastProcess() }
 
-    func attach(to process: NodeProcess) {
-        node.watchLog(notingGrowth: program != nil)
+    func attach(to process: LatestProcess) {
         if program != nil { complaint = "has not registered at SUPERVISOR_SOCKET, as worker.reports says it will" }
     }
 
@@ -58,14 +62,18 @@ final class ReportingNode: NodeDriver {
 
     func describe(in status: inout NodeStatus) {
         if link != nil { (status.peers, status.transactions) = (peers.elements.map(\.text), pool?.transactions) }
-        if let observer = cluster.observer { status.peers = observer.peers(of: node) }
+        if isObserved { status.peers = drivers.mesh.peers(of: node) }
         status.reason = program?.portProblem ?? complaint
     }
 
     var traffic: TrafficPoll<PeerTraffic>? { link?.traffic }
     func requestTraffic() { link?.requestTraffic() }
 
-    func sync(request: Int) { link?.sync(request: request) }
+    func sync(request: Int) {
+        lastSync = request
+        link?.sync(request: request)
+    }
+
     func hasSynced(_ request: Int) -> Bool { link?.lastSynced ?? request >= request }
 
     // MARK: Requests
@@ -87,12 +95,14 @@ final class ReportingNode: NodeDriver {
 
     /// The faults that the program has to apply. The wire applies them to all links, also between built-in nodes.
     var faults: WorkerFaults {
-        guard !cluster.faults.isEmpty, !cluster.wire.isNeeded else { return WorkerFaults() }
-        let addresses = cluster.nodes.map { (name: $0.name, address: $0.settings.isPublic ? $0.settings.address : nil) }
-        return cluster.faults.faults(of: node.name, among: addresses)
+        guard !drivers.network.faults.isEmpty, !drivers.network.needsWire else { return WorkerFaults() }
+        let addresses = drivers.nodes.all.map {
+            (name: $0.name, address: $0.settings.isPublic ? $0.settings.address : nil)
+        }
+        return drivers.network.faults.faults(of: node.name, among: addresses)
     }
 
-    private var reportRate: Int? { cluster.observer == nil ? cluster.reportRate : nil }
+    private var reportRate: Int? { isObserved ? nil : drivers.messages.rateOfEachNode }
 
     // MARK: Reports
 
@@ -106,31 +116,33 @@ final class ReportingNode: NodeDriver {
     func registered(_ registration: WorkerRegistration, on new: NodeLink) {
         link?.retire(reason: "registered on another link")
         (link, complaint) = (new, nil)
-        new.welcome(faults, reportRate: reportRate)
-        if cluster.lastSync > 0 { new.sync(request: cluster.lastSync) }
+        new.welcome(faults, heartbeats: node.settings.lifecycle.health?.interval, reportRate: reportRate)
+        if lastSync > 0 { new.sync(request: lastSync) }
         reported(joined: registration.peers, left: peers.elements.map(\.text))
         reported(registration.pool)
         node.readinessChanged(true)
     }
 
     func heartbeat() { node.heartbeat() }
+    func answered() { node.report(.answered) }
 
     func reported(_ pool: PoolReport) {
         self.pool = pool
-        node.poolChanged(pool)
+        drivers.mesh.change { $0.formation.poolReported(by: node.name, pool) }
     }
 
     func reported(joined: [String], left: [String]) {
-        if let observer = cluster.observer { return observer.checkLinksSoon() }
-        for peer in left {
-            peers.remove(PeerName(text: peer))
-            cluster.formation.linkClosed(from: node.name, to: peer)
+        if isObserved { return drivers.mesh.checkLinksSoon() }
+        drivers.mesh.change { mesh in
+            for peer in left {
+                peers.remove(PeerName(text: peer))
+                mesh.formation.linkClosed(from: node.name, to: peer)
+            }
+            for peer in joined {
+                peers.insert(PeerName(text: peer))
+                mesh.formation.linkOpened(from: node.name, to: peer)
+            }
         }
-        for peer in joined {
-            peers.insert(PeerName(text: peer))
-            cluster.formation.linkOpened(from: node.name, to: peer)
-        }
-        cluster.meshChanged()
     }
 
     /// Records the messages that the program has sent, except those to peers outside the cluster. A node knows only the
@@ -139,10 +151,10 @@ final class ReportingNode: NodeDriver {
         var reader = MessageBatchReader(messages)
         var batch = MessageBatch()
         while let entry = try reader.next() {
-            guard let receiver = cluster.names[String(decoding: entry.to, as: UTF8.self)] else { continue }
+            guard let receiver = drivers.nodes.names[String(decoding: entry.to, as: UTF8.self)] else { continue }
             batch.append(entry.header, from: node.name, to: receiver, type: entry.type, text: entry.text)
         }
-        try batch.bytes.span.withUnsafeBytes(cluster.messages.append)
+        try batch.bytes.span.withUnsafeBytes(drivers.messages.append)
     }
 
     func reported(message: String, kind: String?, to peer: String) throws(DamagedMessageBatch) {
@@ -156,7 +168,7 @@ final class ReportingNode: NodeDriver {
     }
 
     /// Whether silence after `sync` is a mistake of the program. A built-in or paused node is only late.
-    var mayIgnoreSync: Bool { program != nil && node.lifecycle.state == .ready }
+    var mayIgnoreSync: Bool { program != nil && node.state == .ready }
 
     /// The program has broken the rules of the link.
     func violatedProtocol(_ mistake: String, on sender: NodeLink) {

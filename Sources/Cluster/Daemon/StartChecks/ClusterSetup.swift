@@ -27,20 +27,4 @@ struct ClusterSetup: Sendable {
         plan.lifecycle.health = nil
         return ClusterSetup(plan: plan, template: try TemplateFolder.builtIn(), canStart: false)
     }
-
-    /// Returns the settings of a recorded node.
-    func settings(_ node: NodeRecord) -> NodeSettings {
-        settings(node.number, port: node.port, isPrivateByRequest: node.isPrivateByRequest)
-    }
-
-    /// Returns a node's settings, with the port it was created with, unless cluster.yaml names one.
-    func settings(_ number: Int, port: Int? = nil, isPrivateByRequest: Bool) -> NodeSettings {
-        var settings = plan.node(number)
-        if let port, port != settings.port, plan.worker.port == nil, settings.usualPort == nil {
-            settings.port = port
-            settings.address = "\(settings.usesWebSocket ? "ws" : "http")://\(settings.host):\(port)"
-        }
-        if isPrivateByRequest { settings.place.isPublic = false }
-        return settings
-    }
 }

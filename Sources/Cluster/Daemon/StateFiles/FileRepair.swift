@@ -8,18 +8,25 @@ import Transport
 /// Without the socket no command reaches the daemon, without the lock a second daemon could start, and without the state
 /// the next daemon would not know the nodes.
 final class FileRepair {
-    private unowned let cluster: Cluster
-    private var layout: Layout { cluster.layout }
+    private let layout: Layout
+    private let events: EventLog
+    private let nodes: NodeRegistry
+    private let saver: StateSaver
+    private let platform: LinuxPlatform
     private var socketPaths: [String]
     /// Whether the daemon writes to `daemon.log`. One that was started by hand writes to its terminal.
     private let hasLog: Bool
     /// The lock on the file that has replaced a deleted one.
     private var lock: LockFile?
 
-    init(_ cluster: Cluster) {
-        self.cluster = cluster
-        socketPaths = SocketPlace(cluster.layout).existingPaths
-        hasLog = Self.isStandardError(cluster.layout.daemonLogPath)
+    init(_ parts: SharedParts, _ saver: StateSaver, _ platform: LinuxPlatform) {
+        layout = parts.layout
+        events = parts.events
+        nodes = parts.nodes
+        self.saver = saver
+        self.platform = platform
+        socketPaths = SocketPlace(layout).existingPaths
+        hasLog = Self.isStandardError(layout.daemonLogPath)
     }
 
     /// Makes every missing file, the lock first: only its holder may write the others.
@@ -31,9 +38,9 @@ final class FileRepair {
             report(layout.lockPath)
         }
         if hasLog, !Self.isStandardError(layout.daemonLogPath) { DaemonLog.noting(reopenLog) }
-        if isMissing(layout.eventsPath) { cluster.events.restore() }
-        if isMissing(layout.statePath), !cluster.nodes.isEmpty {
-            cluster.stateSaver.restore()
+        if isMissing(layout.eventsPath) { events.restore() }
+        if isMissing(layout.statePath), !nodes.all.isEmpty {
+            saver.restore()
             report(layout.statePath)
         }
         if let path = socketPaths.map(layout.path).first(where: isMissing) {
@@ -45,21 +52,21 @@ final class FileRepair {
     }
 
     private func listenAgain() throws(SystemCallError) {
-        let (place, transport) = (SocketPlace(layout), cluster.transport)
+        let (place, transport) = (SocketPlace(layout), platform.drivers.transport)
         let paths = try place.prepare()
         transport.stopListening(at: transport.mainListener)
         for path in paths { try transport.listen(privatelyAt: path) }
         socketPaths = place.existingPaths
-        cluster.socketPathInNodes = place.pathInNodes
+        platform.drivers.socketPath = place.pathInNodes
     }
 
     private func reopenLog() throws(SystemCallError) {
         try File.open(layout.daemonLogPath, .appending).replaceStandardOutputs()
-        cluster.logRotator.startWatching(layout.daemonLogPath)
+        platform.logRotator.startWatching(layout.daemonLogPath)
     }
 
     private func report(_ path: String) {
-        cluster.warn("\(path) was deleted; the daemon has made it again")
+        events.warn("\(path) was deleted; the daemon has made it again")
     }
 
     private func isMissing(_ path: String) -> Bool { (try? FileInfo(at: path)) == nil }

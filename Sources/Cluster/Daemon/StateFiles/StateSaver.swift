@@ -13,21 +13,28 @@ final class StateSaver {
     /// The pause before retrying a failed write: the disk may be full.
     private static let pause: Duration = .seconds(1)
 
-    private let layout: Layout
     private let loop: EventLoop
     private let record: () -> ClusterRecord
+    private let write: (ClusterRecord) throws(SystemCallError) -> Void
     private let report: (String) -> Void
     private lazy var timer = DeadlineTimer(loop) { [weak self] in self?.saveOrRetry() }
     /// The state on the disk; nil if unknown.
     private var saved: ClusterRecord?
     /// Whether the last write failed; a series of failures is reported only once.
     private var hasFailed = false
+    /// Whether ``changed()`` has any effect.
+    var followsChanges = true
 
     /// - Parameters:
     ///   - record: returns the current state.
     ///   - report: called once for a series of failures.
-    init(_ layout: Layout, loop: EventLoop, record: @escaping () -> ClusterRecord, report: @escaping (String) -> Void) {
-        self.layout = layout
+    init(
+        loop: EventLoop,
+        record: @escaping () -> ClusterRecord,
+        write: @escaping (ClusterRecord) throws(SystemCallError) -> Void,
+        report: @escaping (String) -> Void
+    ) {
+        self.write = write
         self.loop = loop
         self.record = record
         self.report = report
@@ -44,7 +51,11 @@ final class StateSaver {
         saveOrRetry()
     }
 
-    func scheduleSave() {
+    func changed() {
+        if followsChanges { scheduleSave() }
+    }
+
+    private func scheduleSave() {
         if !timer.isSet { timer.set(after: Self.delay) }
     }
 
@@ -83,7 +94,7 @@ final class StateSaver {
         guard present != saved else { return }
         // A failed write may still have replaced the file, so its contents are unknown.
         saved = nil
-        try StateFile.save(present, layout)
+        try write(present)
         saved = present
         hasFailed = false
     }

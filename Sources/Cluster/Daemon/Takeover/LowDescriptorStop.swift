@@ -19,13 +19,11 @@ struct LowDescriptorStop {
     /// - Returns: the names of the nodes that were running.
     func perform(on record: inout ClusterRecord) throws(SystemCallError) -> [String] {
         let marked = try ProcessMarker.processes(of: layout)
-        let boot = try ProcessIdentity.currentBootID()
         var running: [(name: String, process: ProcessIdentity)] = []
         for index in record.nodes.indices {
             let node = record.nodes[index]
-            var processes = ProcessMarker.leaders(among: marked[layout.marker(of: node.name)] ?? []).map { leader in
-                ProcessIdentity(pid: leader.pid, startTicks: leader.startTicks, bootID: boot)
-            }
+            let leaders = ProcessMarker.leaders(among: marked[layout.marker(of: node.name)] ?? [])
+            var processes = try leaders.map { leader throws(SystemCallError) in try leader.identity() }
             // A cluster that was moved has markers of its old directory.
             if let recorded = record.identity(of: node, in: layout), !processes.contains(recorded),
                 try recorded.isAlive()
@@ -46,13 +44,12 @@ struct LowDescriptorStop {
         for leader in leaders where try leader.isAlive() { groups.insert(leader.pid) }
         let descendants = Set(groups.flatMap { ProcessTree.members(under: $0) })
         let all = try ProcessStat.all().filter { groups.contains($0.group) || descendants.contains($0.pid) }
-        let boot = try ProcessIdentity.currentBootID()
         // All groups exit at the same time, so the wait is no longer than for one.
         for leader in leaders { try signal(leader, [policy.signal, .resume]) }
         let deadline = MonotonicClock.now() + policy.timeout
         // Those outside the groups come last, because their parents may stop them.
         for stat in all.filter({ groups.contains($0.group) }) + all.filter({ !groups.contains($0.group) }) {
-            let process = ProcessIdentity(pid: stat.pid, startTicks: stat.startTicks, bootID: boot)
+            let process = try stat.identity()
             guard let handle = try ProcessHandle.adopt(process) else { continue }
             if !groups.contains(stat.group) { for signal in [policy.signal, .resume] { try handle.send(signal) } }
             let exit = [handle.descriptor.rawValue]

@@ -18,9 +18,7 @@ struct Takeover {
     /// - Throws: if this daemon could not run the cluster. The old one then goes on.
     func end(_ pid: Int32) throws(APIError) {
         let record = try StateFile.load(layout)
-        let setup = try ClusterSetup.load(layout)
-        try DescriptorNeed(record?.nodes.count ?? 0, of: setup.plan).check()
-        if let record { try Preflight(layout, setup).checkRestart(of: record) }
+        try Preflight(plan: try ClusterSetup.load(layout).plan, layout: layout).checkRestart(of: record)
         do throws(SystemCallError) {
             try checkRoom(forNodes: record?.nodes.count ?? 0)
             guard let identity = try ProcessIdentity.of(pid: pid), layout.lockHolder == pid,

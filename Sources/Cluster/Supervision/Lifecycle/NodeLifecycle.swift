@@ -51,7 +51,8 @@ import Basics
 ///
 /// Users see spawning as `starting`, and cleanup as `backoff` if a restart follows, otherwise as `stopping`.
 package struct NodeLifecycle: Sendable {
-    package let policy: LifecyclePolicy
+    /// A change of `stop` or `health` applies from the next deadline on. The backoff and the limit stay as they were.
+    package var policy: LifecyclePolicy
     /// The number of restarts by policy; requests do not count.
     package internal(set) var restarts: Int
     /// How the latest process exited, nil if none has.

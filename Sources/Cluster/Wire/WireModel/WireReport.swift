@@ -4,7 +4,7 @@ import JSON
 /// What the wire process tells the daemon.
 package enum WireReport: Equatable, Sendable {
     /// The first message to every daemon. What the wire process has kept from an earlier one follows.
-    case hello(version: String, pid: Int, revision: Int = WireReport.revision)
+    case hello(version: String, pid: Int, revision: WireRevision = .current)
     /// Returned to a later daemon: the descriptor of ``WireOrder/keepCalls(node:pid:ports:isComplete:)``.
     case calls(node: String, pid: Int, isComplete: Bool = true)
     /// A call that the daemon is to answer, as the bytes of an `InterceptedCall`.
@@ -33,7 +33,7 @@ package enum WireReport: Equatable, Sendable {
     case closed(id: Int)
     /// The wire process has recognised the protocol of a connection.
     case speaks(id: Int, StreamProtocol)
-    /// A trap holds a message. Before revision 3, its ``TrappedMessage/summary`` is empty.
+    /// A trap holds a message. Before ``WireRevision/heldSyncs``, its ``TrappedMessage/summary`` is empty.
     case sprung(trap: Int, from: String, to: String, type: String, summary: String)
     /// What the faults had affected when those with this revision replaced them.
     case met(revision: Int, [FaultContact])
@@ -43,16 +43,9 @@ package enum WireReport: Equatable, Sendable {
     /// Messages between nodes: the bytes of a ``ControlAPI/MessageBatch``.
     case messages([UInt8])
 
-    /// The version in `hello`: the release that has last changed these messages. A daemon replaces only a wire process
-    /// with another one, because that closes all connections, and some programs never dial again. A further kind
-    /// of report needs no new version: a daemon skips those that it does not know.
+    /// The version in `hello`: the release that has last changed these messages. A daemon replaces a wire process with
+    /// another one. A further kind of report needs only a ``WireRevision``, because a daemon skips those that it does not know.
     package static let version = Version.first
-    /// Counts the additions within a ``version``. Revision 1 has traps, retransmissions, and drops lines of JSON.
-    /// Revision 2 has datagrams and the address book. Revision 3 reports what faults affected, summarises held messages,
-    /// and knows of delayed syncs. Revision 4 has traps that hold all matching messages. Revision 5 has pipes.
-    /// Revision 6 knows whether a client reads the messages. Revision 7 counts bytes.
-    /// Revision 8 has the network.
-    package static let revision = 8
 
     /// The first byte of a batch, which is binary. No JSON text begins with it.
     private static let messagesMark: UInt8 = 1
@@ -71,7 +64,7 @@ package enum WireReport: Equatable, Sendable {
         let fields = try FieldReader(parsing: bytes)
         switch try fields.string("type") {
         case "hello":
-            let revision = try fields.optionalInteger("revision") ?? 0
+            let revision = WireRevision(rawValue: try fields.optionalInteger("revision") ?? 0) ?? .current
             self = .hello(version: try fields.string("version"), pid: try fields.integer("pid"), revision: revision)
         case "calls":
             let (node, pid) = (try fields.string("node"), try fields.integer("pid"))
@@ -119,7 +112,8 @@ package enum WireReport: Equatable, Sendable {
         case .messages(let batch): return [Self.messagesMark] + batch
         case .hello(let version, let pid, let revision):
             document = [
-                "type": "hello", "version": .string(version), "pid": .integer(pid), "revision": .integer(revision),
+                "type": "hello", "version": .string(version), "pid": .integer(pid),
+                "revision": .integer(revision.rawValue),
             ]
         case .calls(let node, let pid, let isComplete):
             document = ["type": "calls", "node": .string(node), "pid": .integer(pid), "complete": .bool(isComplete)]

@@ -16,7 +16,7 @@ import WireModel
 //     Pipes/              the messages of nodes that speak Maelstrom's protocol; PipeCarrier has their map
 //     KeptCalls           answers a node's intercepted calls, once it sends datagrams and while no daemon runs
 //
-// This target makes the system calls. WireModel decides about the bytes, and Daemon/Interception supplies the sockets.
+// This target makes the system calls. WireModel decides about the bytes, and DaemonNetwork supplies the sockets.
 
 /// The wire process: carries the connections and datagrams between nodes that run programs of the user's own.
 ///

@@ -1,5 +1,5 @@
 import Basics
-import Bench
+import BenchLoad
 import CommandKit
 import Copies
 import EventLoop

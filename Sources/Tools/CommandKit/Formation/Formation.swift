@@ -248,9 +248,9 @@ package struct FormationProgress: Equatable, Sendable {
     var isSettled: Bool {
         // If all nodes fail again, the mesh stays as it was, and no event describes it.
         guard let progress else { return failures.count + halted.count >= wanted }
-        guard progress.nodes + halted.count >= wanted, progress.mesh.hook == nil else { return false }
-        let isComplete = progress.ready + failures.count + failedBefore.count >= progress.nodes
-        return isComplete && progress.mesh.isAsFormedAsCanBe
+        return progress.nodes + halted.count >= wanted
+            && progress.isSettled(failed: failures.count + failedBefore.count)
+            && progress.mesh.isAsFormedAsCanBe
     }
 
     /// Whether a restarted node may soon fail like others have, probably for the same reason.
@@ -272,6 +272,23 @@ package struct FormationProgress: Equatable, Sendable {
 
 extension ClusterStatus {
     package var hasUnknownPools: Bool { nodes.contains { $0.state == .ready && $0.transactions == nil } }
+
+    /// Returns `origin`, and the ready nodes to which links of ready nodes lead from there.
+    ///
+    /// - Parameter unknownPeers: what to assume for a node that does not report its peers.
+    package func readyNodes(reachableFrom origin: String, unknownPeers: [String]) -> Set<String> {
+        var rest = nodes.filter { $0.state == .ready }.map { ($0.name, Set($0.peers ?? unknownPeers)) }
+        var reached = [(origin, rest.first { $0.0 == origin }?.1 ?? [])]
+        var next = 0
+        while next < reached.count {
+            let (name, peers) = reached[next]
+            let isLinked = { (other: (String, Set<String>)) in peers.contains(other.0) || other.1.contains(name) }
+            reached += rest.filter(isLinked)
+            rest.removeAll(where: isLinked)
+            next += 1
+        }
+        return Set(reached.map(\.0))
+    }
 
     package var progress: MeshProgress {
         let ready = nodes.count { $0.state == .ready }

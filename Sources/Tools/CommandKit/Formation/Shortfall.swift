@@ -26,15 +26,7 @@ package struct Shortfall {
     package var isLinkless: Bool { status.progress.isLinkless && !isStarting }
 
     /// Whether a node is about to get ready. Nodes that were stopped or have failed do not count.
-    private var isStarting: Bool {
-        status.mesh.hook != nil
-            || status.nodes.contains { node in
-                switch node.state {
-                case .starting, .unready, .backoff, .stopping: true
-                case .created, .ready, .paused, .stopped, .failed: false
-                }
-            }
-    }
+    private var isStarting: Bool { !status.progress.isSettled(failed: status.nodes.count { $0.state == .failed }) }
 
     private var readyNodes: [NodeStatus] { status.nodes.filter { $0.state == .ready } }
 
@@ -140,19 +132,12 @@ package struct Shortfall {
 
     /// In a partial mesh, the parts that are not linked with each other.
     private var separateParts: [String] {
-        var rest = readyNodes.map { ($0.name, Set($0.peers ?? [])) }
+        var rest = readyNodes.map(\.name)
         var parts: [[String]] = []
-        while !rest.isEmpty {
-            var part = [rest.removeFirst()]
-            var next = 0
-            while next < part.count {
-                let (name, peers) = part[next]
-                let isLinked = { (other: (String, Set<String>)) in peers.contains(other.0) || other.1.contains(name) }
-                part += rest.filter(isLinked)
-                rest.removeAll(where: isLinked)
-                next += 1
-            }
-            parts.append(part.map(\.0))
+        while let first = rest.first {
+            let part = status.readyNodes(reachableFrom: first, unknownPeers: [])
+            parts.append(rest.filter(part.contains))
+            rest.removeAll(where: part.contains)
         }
         guard parts.count > 1 else { return [] }
         return parts.map { part in

@@ -40,6 +40,7 @@ import Testing
         record.nodes[1].process = nil
         record.nodes[1].lastExit = nil
         record.nodes[1].keepsFolder = true
+        record.nodes[0].configuration = "nodes: 2\n"
         #expect(try ClusterRecord(parsing: record.json.bytes(.pretty)) == record)
     }
 

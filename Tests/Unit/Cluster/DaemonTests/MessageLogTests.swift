@@ -104,7 +104,7 @@ import WireModel
 
     @Test func itIsWatchedFromTheFirstReaderOn() {
         var changes: [Bool] = []
-        log.watchChanged = { [log] in changes.append(log.isWatched) }
+        log.rateChanged = { [log] in changes.append(log.isWatched) }
         var begun = 0
         for _ in 0..<2 { log.readerJoined(rate: .max) { begun += 1 } }
         log.readerLeft(rate: .max)
@@ -114,7 +114,7 @@ import WireModel
 
     @Test func theFastestReaderDecidesHowManyAreReported() {
         var changes = 0
-        log.watchChanged = { changes += 1 }
+        log.rateChanged = { changes += 1 }
         log.readerJoined(rate: 100) {}
         #expect(log.perSecond == 100)
         log.readerJoined(rate: .max) {}

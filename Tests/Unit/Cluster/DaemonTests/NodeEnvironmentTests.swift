@@ -12,7 +12,7 @@ import Testing
     ) throws -> [String: String] {
         var plan = ClusterPlan()
         change(&plan)
-        return NodeEnvironment(inherited: inherited, plan: plan).variables(
+        return NodeEnvironment(inherited: inherited).variables(
             of: plan.node(2),
             with: .init(
                 defaults: ["TUNING": "default"],

@@ -18,7 +18,12 @@ import Testing
     }
 
     private func saver(_ layout: Layout, _ record: @escaping () -> ClusterRecord) -> StateSaver {
-        StateSaver(layout, loop: loop, record: record, report: { _ in })
+        StateSaver(
+            loop: loop,
+            record: record,
+            write: { record throws(SystemCallError) in try StateFile.save(record, layout) },
+            report: { _ in }
+        )
     }
 
     @Test func aWriteThatFailsIsTriedAgainByItself() throws {
@@ -28,7 +33,7 @@ import Testing
                 loop.schedule(at: loop.now) { loop.stop() }
                 return record("here")
             }
-            saver.scheduleSave()
+            saver.changed()
             try Tree.delete(layout.stateFolder)
             #expect(throws: SystemCallError.self) { try saver.saveNow() }
             try Directory.create(layout.stateFolder)

@@ -170,13 +170,7 @@ final class PortProbe: EventSource, Probe {
         finish(isServing: takesDatagrams())
     }
 
-    private var hasConnected: Bool {
-        do {
-            return try socket?.pendingError(about: "probe") == nil
-        } catch {
-            return false
-        }
-    }
+    private var hasConnected: Bool { socket?.hasConnected ?? true }
 
     // MARK: Being accepted
 

@@ -7,22 +7,22 @@ final class ReadinessCheck: Probe {
 
     private let loop: EventLoop
     private let interval: Duration
-    private let attempt: (_ done: @escaping (NodeCommand.Result) -> Void) -> NodeCommand
+    private let attempt: (_ done: @escaping (NodeCommand.Result) -> Void) -> () -> Void
     private let report: (_ isServing: Bool) -> Void
     private var pause = ReadinessCheck.firstPause
-    private var command: NodeCommand?
+    private var cancelCommand: (() -> Void)?
     private var hasSucceeded = false
     private lazy var timer = DeadlineTimer(loop) { [unowned self] in hasSucceeded ? reportHealthy() : runCommand() }
     private(set) var complaint: String?
 
     /// - Parameters:
     ///   - interval: the longest pause between two attempts, and that between two reports of health.
-    ///   - attempt: starts the command.
+    ///   - attempt: starts the command, and returns a function that kills it.
     ///   - report: called with true when the command has succeeded, and in each interval after that.
     init(
         interval: Duration,
         loop: EventLoop,
-        attempt: @escaping (_ done: @escaping (NodeCommand.Result) -> Void) -> NodeCommand,
+        attempt: @escaping (_ done: @escaping (NodeCommand.Result) -> Void) -> () -> Void,
         report: @escaping (_ isServing: Bool) -> Void
     ) {
         self.loop = loop
@@ -34,20 +34,20 @@ final class ReadinessCheck: Probe {
 
     func retrySoon() {
         // Only a failed command needs a retry. Otherwise its first run is due soon, or it has succeeded.
-        guard command == nil, complaint != nil else { return }
+        guard cancelCommand == nil, complaint != nil else { return }
         pause = Self.firstPause
         timer.set(after: .zero)
     }
 
     func cancel() {
-        command.take()?.cancel()
+        cancelCommand.take()?()
         timer.cancel()
     }
 
     private func runCommand() {
-        command = attempt { [weak self] result in
+        cancelCommand = attempt { [weak self] result in
             guard let self else { return }
-            command = nil
+            cancelCommand = nil
             if let problem = result.complaint {
                 complaint = "health.ready: \(problem)"
                 timer.set(after: pause)

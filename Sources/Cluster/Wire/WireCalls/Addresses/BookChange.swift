@@ -3,6 +3,7 @@ import ControlAPI
 import JSON
 import Posix
 import Supervision
+import WireModel
 
 /// A socket of a node. ``Loopback`` explains its addresses; none of them is in mapped form.
 package struct Binding: Equatable, Sendable {
@@ -84,6 +85,15 @@ package enum BookChange: Equatable {
     /// The node's sockets are closed.
     case exited(node: Int)
     case removed(node: Int)
+
+    /// The oldest wire process that understands this change.
+    package var revision: WireRevision {
+        switch self {
+        case .loopback, .added, .expected, .bound, .boundUnixSocket, .remark, .exited, .removed: .datagrams
+        case .connected: .byteCounts
+        case .placed, .rebound, .crossed, .unplugged: .places
+        }
+    }
 }
 
 extension BookChange {

@@ -1,7 +1,6 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
-import Hashing
 import HuntModel
 import JSON
 import Posix
@@ -17,7 +16,7 @@ final class GossipDialect: Dialect {
     private static let firstAnswerTime: Duration = .milliseconds(500)
 
     let traits: DialectTraits = DialectTraits()
-    private let timeStamp = Timestamp.now().milliseconds
+    private let time = Timestamp.now()
     /// The programs that have answered SUCCESS. Their files are no acknowledgement.
     private var answering: Set<[String]> = [[NodeProgram.builtInName]]
     /// The programs that have stored a transaction without answering.
@@ -72,11 +71,7 @@ final class GossipDialect: Dialect {
 
     /// Returns a transaction with the five members of the teaching network.
     private func transaction(_ value: String) -> String {
-        let receiver = Self.mark + value
-        let hash = SHA256.hash(Array("null\(receiver)1\(timeStamp)".utf8))
-        let data =
-            #""amount":1,"fromAddress":null,"hash":"\#(hash)","timeStamp":\#(timeStamp),"toAddress":"\#(receiver)""#
-        return "{\(data)}"
+        SampleTransaction(recipient: Self.mark + value, amount: 1, time: time).json.text()
     }
 
     private func received(_ text: String, from node: NodeSettings, for exchange: Exchange) {

@@ -360,7 +360,7 @@ private func frame(
         ]
         for report in reports { #expect(try WireReport(parsing: report.bytes) == report) }
         let old = try WireReport(parsing: Array(#"{"type":"hello","version":"1","pid":4}"#.utf8))
-        #expect(old == .hello(version: "1", pid: 4, revision: 0))
+        #expect(old == .hello(version: "1", pid: 4, revision: .connections))
         let oldCalls = try WireReport(parsing: Array(#"{"type":"calls","node":"a","pid":4}"#.utf8))
         #expect(oldCalls == .calls(node: "a", pid: 4, isComplete: false))
         let oldTrap = Array(#"{"type":"sprung","id":1,"from":"a","to":"b","message":""}"#.utf8)

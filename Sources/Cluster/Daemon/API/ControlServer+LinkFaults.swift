@@ -1,0 +1,76 @@
+import ControlAPI
+import HTTP1
+import JSON
+import Transport
+import WireModel
+
+/// Requests about the faults of links, answered when every worker or the wire has applied them.
+extension ControlServer {
+    func answerSetFaults(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
+        let wanted = try request.faults()
+        if let revision = wanted.revision, revision != cluster.faults.current.revision {
+            throw APIError(.conflict, "the faults have changed since they were read; read them again and retry")
+        }
+        for name in wanted.nodes.sorted(by: NodePair.isBefore) where parts.nodes[name]?.name != name {
+            throw APIError.noNode(name)
+        }
+        if !wanted.isEmpty { try network.require(for: "faults") }
+        if !wanted.areBasic, let note = status.noteOnOldWorkers { throw APIError(.conflict, note) }
+        try network.requireApplicable(wanted)
+        try replaceFaults(with: wanted, replyingWhenApplied: reply)
+    }
+
+    func answerHeal(_ reply: Reply) throws(APIError) {
+        network.traps.releaseAll()
+        try replaceFaults(with: Faults(), replyingWhenApplied: reply)
+    }
+
+    private func replaceFaults(with faults: Faults, replyingWhenApplied reply: Reply) throws(APIError) {
+        try withAPIError(.internalError, "the faults were not set, because they cannot be saved") {
+            try cluster.faults.set(faults)
+        }
+        let (present, contacts) = (cluster.faults.current, network.keepContacts())
+        parts.syncs.request(within: nil) { _ in reply(.success(present.json(met: contacts()))) }
+    }
+
+    /// Empties the tables of a node's NAT, and answers when the wire process has done so, too.
+    func rebind(_ node: Node, _ reply: Reply) throws(APIError) {
+        guard node.settings.place.nat != nil else {
+            throw APIError(
+                .conflict,
+                "cannot rebind \(node.name): it is behind no NAT; give it one in cluster.yaml: "
+                    + "overrides: {\(node.name): {nat: port-restricted}}"
+            )
+        }
+        try network.require(for: "NATs")
+        network.book.record(.rebound(node: node.number))
+        parts.events.record(.faults, node: node.name, message: "\(node.name): its NAT has forgotten all mappings")
+        let sync = parts.syncs.request()
+        parts.waiters.once({ [network] in network.hasSynced(sync) }) { reply(.success(node.status().json)) }
+    }
+
+    /// Has the wire hold a message, and answers when it does.
+    func setTrap(_ name: String, _ request: ControlRequest, on connection: Connection, _ reply: Reply) throws(APIError)
+    {
+        let trap = Trap(
+            id: network.traps.makeID(),
+            type: request.head.query("type"),
+            from: try request.head.query("from").map(findNode)?.name,
+            to: try request.head.query("to").map(findNode)?.name,
+            nth: try ordinal(request.head.query("nth") ?? "1"),
+            deliversHalf: try request.flag("half"),
+            holdsAll: try request.flag("all")
+        )
+        if let from = trap.from, from == trap.to { throw APIError(.badRequest, "\(FaultError.linkToItself(from))") }
+        try network.require(.traps, for: "traps")
+        if trap.holdsAll { try network.require(.trapsForAllMessages, for: "traps for all messages") }
+        try network.traps.set(trap, named: name, for: connection.id) { reply($0) }
+    }
+
+    private func ordinal(_ text: String) throws(APIError) -> Int {
+        guard let nth = Int(text), MessageDrop.counts.contains(nth) else {
+            throw APIError(.badRequest, "nth is \"\(text)\"; expected 1 to \(MessageDrop.counts.upperBound)")
+        }
+        return nth
+    }
+}

@@ -1,0 +1,82 @@
+import ClusterConfig
+import ControlAPI
+import DaemonNetwork
+import HTTP1
+import JSON
+import Supervision
+
+/// Requests about the faults of a node's machine: its clock, its disk and its power.
+extension ControlServer {
+    func setClock(of node: Node, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
+        let (text, limit) = (request.head.query("seconds") ?? "0", Route.maxClockOffsetSeconds)
+        guard let seconds = Int(text), (-limit...limit).contains(seconds) else {
+            throw APIError(.badRequest, "seconds is \"\(text)\"; expected a whole number from \(-limit) to \(limit)")
+        }
+        let answer = { reply(.success(node.status().json)) }
+        // The next process begins with the right time.
+        if seconds == 0, node.lifecycle.process == nil { return answer() }
+        let change = try ClockChange(of: node, with: network.disk(of: node.name), to: Int32(seconds)) { error in
+            if let error { reply(.failure(error)) } else { answer() }
+        }
+        change.proceed()
+    }
+
+    func setDisk(of node: Node, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
+        let delay = try request.seconds("delay") ?? .zero
+        if delay > .zero { try network.requireSlowDisks() }
+        let delayed = network.disk(of: node.name)?.setDelay(delay) ?? 0
+        reply(.success(node.status().json.adding("delayed", .integer(delayed))))
+    }
+
+    func cutPower(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
+        guard let list = request.head.query("nodes"), !list.isEmpty else {
+            throw APIError(.badRequest, "name the nodes, as in nodes=1,2 or nodes=all; nothing was changed")
+        }
+        let names =
+            list == "all"
+            ? parts.nodes.all.map(\.name)
+            : list.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+        let named = try names.map(findNode)
+        let text = request.head.query("torn") ?? "0"
+        guard let share = Double(text), (0..<1).contains(share) else {
+            throw APIError(.badRequest, "torn is \"\(text)\"; expected a share from 0 to below 1")
+        }
+        let nodes = parts.nodes.all.filter { node in named.contains { $0 === node } }
+        let downtime = try request.seconds("for")
+        let cut = PowerCut(
+            layout: parts.layout,
+            events: parts.events,
+            waiters: parts.waiters,
+            cache: try pageCache(),
+            nodes: nodes,
+            downtime: downtime,
+            tornShare: share
+        )
+        cut.begin { [self] in
+            for node in nodes {
+                if node.settings.place.uplinkBytesPerSecond != nil {
+                    network.book.record(.unplugged(node: node.number))
+                }
+                node.report(.changed)
+            }
+            cluster.saver.saveChanges()
+            reply($0.map(\.json))
+        }
+    }
+
+    func writeBack(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
+        let (cache, names) = (try pageCache(), parts.nodes.all.map(\.name))
+        let path = request.head.query("file").map { $0.hasPrefix("/") ? $0 : "\(parts.layout.directory)/\($0)" }
+        cache.synchronised(path, among: names)
+        reply(.success(NodeNames(names).json))
+    }
+
+    private func pageCache() throws(APIError) -> PageCache {
+        guard let cache = network.pageCache else {
+            let advice = "Add it, and start again with: supervisor down --keep && supervisor up"
+            throw APIError(.conflict, "a power cut needs `power_cuts: true` in cluster.yaml\n\(advice)")
+        }
+        try network.require(for: "power cuts")
+        return cache
+    }
+}

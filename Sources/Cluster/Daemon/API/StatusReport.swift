@@ -1,0 +1,131 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import DaemonNetwork
+import Posix
+import Supervision
+
+/// Asks all parts what they know, for `status`.
+final class StatusReport {
+    /// Without a wire each node has to be asked for its bytes, and the answers of a full mesh grow with the square of its size.
+    private static let maxNodesAskedByDefault = 32
+
+    private let parts: SharedParts
+    private let platform: any Platform
+    private let hooks: Hooks
+    private let startedAt: Instant
+    private var configurationCheck: ConfigurationCheck
+    private var nodes: [Node] { parts.nodes.all }
+    private var network: Network { parts.network }
+
+    init(_ parts: SharedParts, _ platform: any Platform, _ hooks: Hooks) {
+        self.parts = parts
+        self.platform = platform
+        self.hooks = hooks
+        startedAt = parts.loop.now
+        configurationCheck = ConfigurationCheck(parts.layout, parts.plan)
+    }
+
+    /// Whether the counts of bytes are cheap enough for every status. `up`, `add` and `down` do without them.
+    var measuresByDefault: Bool { network.hasWire || nodes.count <= Self.maxNodesAskedByDefault }
+
+    /// Makes the document of `status --json`.
+    ///
+    /// - Parameter sync: a request of ``Syncs``. The pools of nodes that have not answered it count as unknown.
+    func ofCluster(since sync: Int = 0, measuring: Bool? = nil, done: @escaping (ClusterStatus) -> Void) {
+        guard measuring ?? measuresByDefault else { return done(status(since: sync)) }
+        whenMeasured { [self] in
+            var status = status(since: sync)
+            for (index, node) in nodes.enumerated() { status.nodes[index].traffic = traffic(of: node) }
+            done(status)
+        }
+    }
+
+    func of(_ node: Node, done: @escaping (NodeStatus) -> Void) {
+        whenMeasured { [self] in
+            platform.measureMemory(of: [node])
+            var status = node.status()
+            status.traffic = traffic(of: node)
+            done(status)
+        }
+    }
+
+    /// Names what the built-in nodes of the first release cannot do; nil if none of them runs.
+    var noteOnOldWorkers: String? {
+        let names = nodes.filter(\.driver.isOutdated).map(\.name)
+        if names.isEmpty { return nil }
+        return "messages, --rate, --drop and --silent need a newer program than that of \(ReadableText.few(names)); "
+            + "start it with: supervisor restart all --rolling"
+    }
+
+    private func status(since sync: Int) -> ClusterStatus {
+        platform.measureMemory(of: nodes)
+        parts.mesh.refresh()
+        var status = ClusterStatus(
+            name: parts.plan.name,
+            directory: parts.layout.directory,
+            supervisor: ClusterStatus.Supervisor(
+                pid: Int(CurrentProcess.pid),
+                version: Version.current,
+                uptimeSeconds: (parts.loop.now - startedAt).seconds
+            ),
+            mesh: parts.mesh.progress(during: hooks.running).mesh,
+            nodes: nodes.map { $0.status() }
+        )
+        status.notes = parts.plan.warnings
+        network.describe(in: &status)
+        platform.describe(in: &status)
+        // In a partial mesh, other links may have replaced the lost ones.
+        let formation = parts.mesh.current.formation
+        if !formation.isPartial || !formation.isFormed { status.notes += network.notesOnLostLinks }
+        status.notes += hooks.notes + [noteOnOldWorkers].compactMap(\.self)
+        if parts.mesh.current.isObserved { describePools(in: &status) }
+        status.unappliedConfiguration = configurationCheck.unappliedFile()
+        for (index, node) in nodes.enumerated() where !node.hasSynced(sync) {
+            status.nodes[index].transactions = nil
+            status.mesh.isConverged = false
+        }
+        return status
+    }
+
+    /// Decides whether pools and `send` apply to the programs. The default template gives any program an empty pool file,
+    /// so the file alone counts only until the nodes are seen to speak a protocol without transactions.
+    private func describePools(in status: inout ClusterStatus) {
+        let mayGossip = status.takesTransactions && (network.hasSeenWebSocket || !network.hasSeenOtherProtocol)
+        status.hasPools = status.nodes.contains { node in
+            node.transactions ?? 0 > 0
+                || mayGossip && (node.transactions != nil || parts.layout.hasPoolFile(of: node.name))
+        }
+        status.takesSubmissions =
+            status.hasPools || status.sample != nil || network.hasSeenWebSocket
+            || status.nodes.contains { !$0.speaksWebSocket }
+    }
+
+    // MARK: Bytes
+
+    /// Looks for detached processes, requests the counts of bytes, and calls `done` when they have arrived or are late.
+    private func whenMeasured(_ done: @escaping () -> Void) {
+        platform.findDetachedProcesses()
+        if network.hasWire {
+            network.requestTraffic()
+        } else {
+            for node in nodes where node.state == .ready { node.driver.requestTraffic() }
+        }
+        guard awaitsTraffic else { return done() }
+        parts.waiters.once({ !self.awaitsTraffic }, orAfter: TrafficPoll<PeerTraffic>.timeout, then: done)
+    }
+
+    private var awaitsTraffic: Bool {
+        let now = parts.loop.now
+        return parts.mode.current != .goingDown
+            && (network.traffic.isAwaited(now: now)
+                || nodes.contains { $0.driver.traffic?.isAwaited(now: now) == true })
+    }
+
+    private func traffic(of node: Node) -> PeerTraffic? {
+        if network.hasWire { return network.traffic.counts.map { $0[node.name] ?? PeerTraffic() } }
+        // Among other programs, a built-in node cannot tell who has dialled it.
+        return parts.mesh.current.isObserved ? nil : node.driver.traffic?.counts
+    }
+}

@@ -1,0 +1,111 @@
+import ClusterConfig
+import ClusterFiles
+import Supervision
+
+// Admission decides who starts next, and which hook runs. The StartGate holds the nodes that wait, and Hooks runs the hooks.
+//
+// A node becomes a member of the cluster when its hook has succeeded. The first nodes share one run of the hook `ready`.
+// Each later node has its own run of `adding` before it starts, and of `added` when it is ready. If cluster.yaml lacks a
+// hook, that step takes no time.
+
+/// What ``Admission`` knows of a node.
+protocol Candidate {
+    var planned: NodeSettings { get }
+    var state: NodeState { get }
+    var membership: Membership { get }
+    var isWanted: Bool { get }
+    var hasProcess: Bool { get }
+    /// Whether this is a restart that does not wait for its turn.
+    var skipsTurn: Bool { get }
+    var startCondition: StartCondition? { get }
+}
+
+enum StartCondition {
+    /// Closed connections block one of the node's ports.
+    case freePort
+    /// A power cut has yet to put the node's files back.
+    case restoredFiles
+    /// The program may dial only once, so one of its known peers should listen by then.
+    case knownPeer
+}
+
+struct Admission<Node: Candidate> {
+    enum Verdict {
+        case start, wait
+        /// The node starts as soon as one of these listens. They may need it to get ready, as for a quorum.
+        case startIfListening([Node])
+    }
+
+    /// A hook, the node in which it runs, and the nodes that advance if it succeeds.
+    typealias Hook = (name: HookPlan.Name, node: Node, admitted: [Node])
+
+    /// Ordered by number.
+    let nodes: [Node]
+
+    var hasMembers: Bool { nodes.contains { $0.membership == .member } }
+
+    /// Whether a node is kept from starting because it has no id.
+    var awaitsIDs: Bool { nodes.contains { $0.planned.awaitsID && $0.state == .starting && !$0.hasProcess } }
+
+    /// Whether the node has to wait for the hook `adding` before it starts for the first time.
+    func holdsBack(_ node: Node) -> Bool {
+        node.membership == .new && node.planned.hooks.commands[.adding] != nil && hasMembers
+    }
+
+    /// Decides whether a node that wants a process gets it now.
+    func verdict(on node: Node) -> Verdict {
+        let condition = node.startCondition
+        if node.planned.awaitsID || holdsBack(node) || condition == .freePort || condition == .restoredFiles {
+            return .wait
+        }
+        let number = node.planned.number
+        if node.planned.mesh.start == .inTurn {
+            if node.skipsTurn { return .start }
+            let earlier = nodes.prefix { $0.planned.number != number }
+            return earlier.contains { isComing($0) || $0.state == .backoff } ? .wait : .start
+        }
+        guard condition == .knownPeer else { return .start }
+        let seeds = node.planned.mesh.knownPeers.compactMap { seed in
+            nodes.first { $0.planned.number == seed && $0.planned.place.canBeDialled }
+        }
+        if seeds.contains(where: { $0.planned.number != number && $0.state == .ready }) { return .start }
+        let coming = seeds.prefix { $0.planned.number != number }.filter(isComing)
+        if coming.isEmpty { return .start }
+        // Without `health.ready` or reports, a node that serves its port is ready.
+        return node.planned.readiness != nil || node.planned.worker.reports ? .startIfListening(coming) : .wait
+    }
+
+    /// Returns the hook that is due, apart from `init` and `removed`. No other may be running.
+    ///
+    /// - Parameter failed: the names of the nodes whose hooks have failed, and are not to be tried again yet.
+    func nextHook(failed: some Collection<String>) -> Hook? {
+        guard let first = nodes.first(where: { $0.membership != .member }) else { return nil }
+        guard hasMembers else {
+            return failed.isEmpty && nodes.allSatisfy { $0.state == .ready } ? (.ready, first, nodes) : nil
+        }
+        // The hooks of further nodes talk to the members, so they wait until those have started.
+        if nodes.contains(where: { $0.membership == .member && $0.state == .starting }) { return nil }
+        let new = nodes.filter { $0.membership != .member && !failed.contains($0.planned.name) }
+        let ready = new.filter { $0.state == .ready }
+        if let next = ready.first { return (.added, next, next.planned.hooks.commands[.added] == nil ? ready : [next]) }
+        // A consensus protocol takes one newcomer at a time.
+        if new.contains(where: { $0.membership == .prepared && [.starting, .unready, .backoff].contains($0.state) }) {
+            return nil
+        }
+        return new.first { holdsBack($0) && $0.state == .starting }.map { (.adding, $0, [$0]) }
+    }
+
+    private func isComing(_ node: Node) -> Bool {
+        switch node.state {
+        case .starting: !holdsBack(node) && node.startCondition != .freePort
+        case .stopping: node.isWanted
+        case .created, .ready, .unready, .paused, .stopped, .backoff, .failed: false
+        }
+    }
+}
+
+extension Node: Candidate {
+    var hasProcess: Bool { process != nil }
+    var skipsTurn: Bool { !options.restartsInTurn && history.exitedAt != nil }
+    var startCondition: StartCondition? { powerCuts > 0 ? .restoredFiles : driver.startCondition }
+}

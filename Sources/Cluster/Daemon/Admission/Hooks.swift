@@ -1,0 +1,218 @@
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import EventLoop
+import Supervision
+
+/// Runs the hooks of cluster.yaml, one at a time.
+final class Hooks {
+    enum Departure: Equatable {
+        case running, complete
+        case failed(String)
+    }
+
+    private struct Job {
+        let hook: HookPlan.Name
+        let node: Node
+        /// Receives what went wrong, or nil.
+        let done: (String?) -> Void
+    }
+
+    /// The limits on the output that is recorded as events.
+    private static let maxLines = 100
+    private static let maxLineLength = 1_000
+
+    private let nodes: NodeRegistry
+    private let events: EventLog
+    private let waiters: Waiters
+    private let gate: StartGate
+    private let ids: any IDStore
+    private let saver: StateSaver
+    /// The first job is the running one.
+    private var jobs: [Job] = []
+    private var cancelCommand: (() -> Void)?
+    /// Why nodes have not joined, by node. They are tried again when the user starts or adds nodes.
+    private var failures: [String: String] = [:]
+
+    init(_ parts: SharedParts, _ gate: StartGate, _ ids: any IDStore, _ saver: StateSaver) {
+        nodes = parts.nodes
+        events = parts.events
+        waiters = parts.waiters
+        self.gate = gate
+        self.ids = ids
+        self.saver = saver
+    }
+
+    /// The name of the running hook.
+    var running: String? { jobs.first?.hook.rawValue }
+
+    /// What `status` says about hooks that have failed.
+    var notes: [String] {
+        nodes.all.compactMap { failures[$0.name] }.map { "\($0); fix this, then type: supervisor up" }
+    }
+
+    /// Why a node has not joined; nil if no hook has failed.
+    var failure: String? { failures.values.min() }
+
+    /// Runs failed hooks again, at the end of this turn.
+    func retry() {
+        failures = [:]
+        waiters.hasChanged = true
+    }
+
+    /// Starts the next hook that is due. Called at the end of each turn in which anything has changed.
+    func runDue() {
+        guard jobs.isEmpty, gate.isOpen else { return }
+        if nodes.admission.awaitsIDs { initialise() }
+        guard jobs.isEmpty, let (hook, node, admitted) = nodes.admission.nextHook(failed: failures.keys) else { return }
+        run(hook, in: node) { [unowned self] problem in
+            if hook == .adding { return prepared(node, problem) }
+            failures[node.name] = problem
+            if problem == nil { for node in admitted { node.membership = .member } }
+            saver.changed()
+        }
+    }
+
+    private func prepared(_ node: Node, _ problem: String?) {
+        if let problem { return gate.refuse(node, problem) }
+        node.membership = .prepared
+        saver.changed()
+        // If this daemon is killed now, the next one must not run the hook again.
+        saver.saveChanges()
+        gate.releaseWaiting()
+    }
+
+    /// Runs the hook `removed`, then calls `done` with what went wrong, or nil.
+    func remove(_ node: Node, done: @escaping (String?) -> Void) { run(.removed, in: node, done) }
+
+    /// Stops the running hook. Everybody who waits for a hook is told the reason.
+    func cancel(because reason: String) {
+        cancelCommand.take()?()
+        for job in exchange(&jobs, with: []) { job.done(reason) }
+    }
+
+    // MARK: Ids
+
+    private var nodesWithoutID: [Node] { nodes.all.filter(\.planned.awaitsID) }
+
+    /// Takes the next step towards the ids. A node's files and command may name the ids of all others, so `init` runs in
+    /// each node before any gets its id.
+    private func initialise() {
+        let pending = nodesWithoutID
+        do {
+            if let next = try ids.firstUninitialised(among: pending.map(\.stored)) {
+                return run(.initialise, in: pending[next]) { [unowned self] problem in
+                    if let problem, gate.isOpen { refuseStarts(problem) }
+                }
+            }
+            let given = try ids.complete(
+                pending.map(\.stored),
+                among: nodes.planned,
+                isFirst: !nodes.admission.hasMembers
+            )
+            for (node, (id, isNew)) in zip(pending, given) {
+                if isNew, let twin = nodes.all.first(where: { $0.planned.id == .known(id) }) {
+                    node.warn("has the same id as \(twin.name)", advice: "Let the hook `init` make a key for each node")
+                }
+                node.planned.id = .known(id)
+            }
+            gate.releaseWaiting()
+        } catch {
+            events.record(.hookFailed, node: pending.first?.name, message: error.message)
+            refuseStarts(error.message)
+        }
+    }
+
+    private func refuseStarts(_ reason: String) {
+        for node in nodesWithoutID { gate.refuse(node, reason) }
+    }
+
+    /// Saves the id that the hook `init` has printed. Returns what went wrong, or nil.
+    private func acceptID(from result: NodeCommand.Result, of node: Node) -> String? {
+        if let complaint = result.complaint {
+            return complaint + ids.noteOnWithheldFiles(of: node.planned, among: nodes.planned)
+        }
+        switch PrintedID(lines: result.output) {
+        case .invalid(let reason): return reason
+        case .valid(let id): return ids.save(id, of: node.planned, among: nodes.planned)
+        }
+    }
+
+    // MARK: Hooks under faults
+
+    /// Returns how far an added node has come, and runs its failed hooks again.
+    func advanceJoin(of node: Node) -> HookProgress {
+        let failure = failures[node.name] ?? (node.history.exitedAt == nil ? node.failure : nil)
+        let progress = progress(of: node, isComplete: node.membership == .member, failure: failure)
+        if failure != nil { retry() }
+        if node.failure != nil { node.start() }
+        return progress
+    }
+
+    /// Starts the hook `removed`, or retries it after a failure. Returns its progress.
+    func advanceLeave(of node: Node) -> HookProgress {
+        let failure: String? = if case .failed(let problem) = node.departure { problem } else { nil }
+        if node.departure == nil || failure != nil {
+            node.departure = .running
+            remove(node) { node.departure = $0.map(Departure.failed) ?? .complete }
+        }
+        return progress(of: node, isComplete: node.departure == .complete, failure: failure)
+    }
+
+    private func progress(of node: Node, isComplete: Bool, failure: String?) -> HookProgress {
+        let hasStarted = node.hasProcess || node.history.exitedAt != nil
+        return HookProgress(
+            isComplete: isComplete,
+            hasStarted: hasStarted,
+            isHookRunning: running != nil,
+            failure: failure
+        )
+    }
+
+    // MARK: Running
+
+    private func run(_ hook: HookPlan.Name, in node: Node, _ done: @escaping (String?) -> Void) {
+        jobs.append(Job(hook: hook, node: node, done: done))
+        startNext()
+    }
+
+    private func startNext() {
+        while cancelCommand == nil, let job = jobs.first {
+            if let command = wantedCommand(of: job) {
+                let timeout = job.node.planned.hooks.timeout
+                cancelCommand = job.node.spawner.run(command, timeout: timeout, splitsOutput: job.hook == .initialise) {
+                    [unowned self] in ended($0)
+                }
+            } else {
+                jobs.removeFirst()
+                job.done(nil)
+            }
+            waiters.hasChanged = true
+        }
+    }
+
+    /// Returns nil if there is nothing to run. Decided only now, because an earlier job may have changed the node.
+    private func wantedCommand(of job: Job) -> [String]? {
+        // The other nodes have never heard of a new node. They do know a prepared one, even if it never got ready.
+        if job.hook == .removed, job.node.membership == .new || job.node.departure == .complete { return nil }
+        return job.node.planned.hooks.commands[job.hook]
+    }
+
+    private func ended(_ result: NodeCommand.Result) {
+        cancelCommand = nil
+        let job = jobs.removeFirst()
+        let omitted = result.lines.count - Self.maxLines
+        if omitted > 0 { record("(\(omitted) earlier lines omitted)", of: job) }
+        for line in result.lines.suffix(Self.maxLines) { record(line, of: job) }
+        let complaint = job.hook == .initialise ? acceptID(from: result, of: job.node) : result.complaint
+        let problem = complaint.map { "the hook `\(job.hook.rawValue)` failed in \(job.node.name): \($0)" }
+        if let problem { events.record(.hookFailed, node: job.node.name, message: problem) }
+        job.done(problem)
+        startNext()
+        waiters.hasChanged = true
+    }
+
+    private func record(_ line: String, of job: Job) {
+        events.record(.hook, node: job.node.name, message: "\(job.hook.rawValue): \(line.prefix(Self.maxLineLength))")
+    }
+}

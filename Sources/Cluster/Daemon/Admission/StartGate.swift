@@ -1,0 +1,66 @@
+import Basics
+import EventLoop
+import Posix
+import Supervision
+
+/// Holds the nodes that want a process, until ``Admission`` lets them start.
+final class StartGate {
+    /// How often to check whether a known peer listens. Without the wire, no event reports that.
+    private static let portCheckInterval: Duration = .milliseconds(20)
+    private static let portTimeout: Duration = .seconds(10)
+
+    private let nodes: NodeRegistry
+    private let loop: EventLoop
+    private var waiting: [(node: Node, id: SpawnID)] = []
+    private lazy var portCheck = DeadlineTimer(loop) { [unowned self] in releaseWaiting() }
+    /// False once the cluster is going down.
+    var isOpen = true
+
+    init(_ nodes: NodeRegistry, _ loop: EventLoop) {
+        self.nodes = nodes
+        self.loop = loop
+    }
+
+    /// Creates the node's next process now, or queues it for ``releaseWaiting()``.
+    ///
+    /// A restart that need not wait takes no timer and no turn of the loop.
+    func admit(_ node: Node, _ id: SpawnID) {
+        if mayStart(node) { node.spawn(id) } else { waiting.append((node, id)) }
+    }
+
+    /// Creates the processes that no longer have to wait.
+    func releaseWaiting() {
+        while let index = waiting.firstIndex(where: { !$0.node.isWanted || mayStart($0.node) }) {
+            let (node, id) = waiting.remove(at: index)
+            if node.isWanted {
+                node.spawn(id)
+            } else {
+                node.spawnFailed(id, .permanent("the request to start it was withdrawn"))
+            }
+        }
+    }
+
+    /// Gives up the start of a node that waits.
+    func refuse(_ node: Node, _ reason: String) {
+        guard let index = waiting.firstIndex(where: { $0.node === node }) else { return }
+        node.spawnFailed(waiting.remove(at: index).id, .permanent(reason))
+    }
+
+    private func mayStart(_ node: Node) -> Bool {
+        switch isOpen ? nodes.admission.verdict(on: node) : .wait {
+        case .start: return true
+        case .wait: return false
+        case .startIfListening(let peers):
+            if !portCheck.isSet { portCheck.set(after: Self.portCheckInterval) }
+            return peers.contains(where: seemsToListen)
+        }
+    }
+
+    /// Whether the node listens, or has had ``portTimeout`` to do so: a program may use no TCP port, and some kernels hide
+    /// their listeners.
+    private func seemsToListen(_ node: Node) -> Bool {
+        guard node.state == .starting, let uptime = node.lifecycle.uptime(at: loop.now) else { return false }
+        let addresses = node.addresses(of: node.settings.port)
+        return uptime >= Self.portTimeout || addresses.contains { (try? AcceptQueue.count(at: $0)) != nil }
+    }
+}

@@ -1,0 +1,220 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import DaemonNetwork
+import Posix
+import Supervision
+
+/// Builds the parts that decide and the operations, and routes the events between all parts. It decides nothing itself.
+final class Cluster {
+    /// How long a client that wants to read messages waits for nodes that do not answer.
+    private static let reporterTimeout: Duration = .seconds(1)
+
+    let parts: SharedParts
+    let platform: any Platform
+    let store: any NodeStore & IDStore
+    /// The address of the page, for the next daemon.
+    var page: PageRecord? { didSet { saver.changed() } }
+    /// Called when the cluster is down, with whether its state is kept.
+    var ended: (_ keepsState: Bool) -> Void = { _ in }
+
+    private let bootID: String
+    private let gate: StartGate
+    private var recordedProgress: MeshProgress?
+    private(set) lazy var saver = StateSaver(
+        loop: parts.loop,
+        record: { [unowned self] in record },
+        write: store.save,
+        report: parts.events.warn
+    )
+    private(set) lazy var hooks = Hooks(parts, gate, store, saver)
+    private(set) lazy var faults = ClusterFaults(nodes, parts.events, saver) { [unowned self] in handle($0) }
+    private(set) lazy var adding = Adding(parts, store, platform, hooks, saver)
+    private(set) lazy var shutdown = Shutdown(disposal, parts.waiters) { [unowned self] in handle($0) }
+    private var nodes: NodeRegistry { parts.nodes }
+    private var disposal: Disposal { Disposal(nodes: nodes, store: store, platform: platform, events: parts.events) }
+
+    init(_ parts: SharedParts, _ platform: any Platform, _ store: any NodeStore & IDStore, bootID: String) {
+        self.parts = parts
+        self.platform = platform
+        self.store = store
+        self.bootID = bootID
+        gate = StartGate(parts.nodes, parts.loop)
+        gate.isOpen = parts.mode.current == .running
+        nodes.services = Node.Services(
+            loop: parts.loop,
+            layout: parts.layout,
+            loopback: parts.network.book.loopback,
+            events: parts.events,
+            platform: platform,
+            configuration: gate.isOpen ? parts.plan.yaml : nil,
+            report: { [unowned self] in handle($1, of: $0) }
+        )
+        nodes.report = { [unowned self] in handle($1, of: $0) }
+        parts.network.report = { [unowned self] in handle($0) }
+        parts.messages.rateChanged = { [unowned self] in reportRateChanged() }
+        parts.messages.catchUp = { [syncs = parts.syncs] start in
+            syncs.request(within: Self.reporterTimeout) { _ in start() }
+        }
+    }
+
+    // MARK: Operations
+
+    var requests: NodeRequests {
+        let update = Update(plan: parts.plan, nodes: nodes, store: store, events: parts.events)
+        return NodeRequests(
+            nodes: nodes,
+            mode: parts.mode,
+            waiters: parts.waiters,
+            hooks: hooks,
+            saver: saver,
+            update: update
+        )
+    }
+
+    func reset(_ request: Reset.Request, done: @escaping (Result<ResetResult, APIError>) -> Void) throws(APIError) {
+        try Reset(
+            request: request,
+            parts: parts,
+            store: store,
+            platform: platform,
+            hooks: hooks,
+            faults: faults,
+            saver: saver,
+            done: done
+        ).begin()
+    }
+
+    func restore(_ record: ClusterRecord) throws(SystemCallError) {
+        saver.assumeSaved(record)
+        let hasMoved = !record.isFrom(parts.layout)
+        try Restoration(
+            record: record,
+            plan: parts.plan,
+            hasMoved: hasMoved,
+            mayStart: gate.isOpen,
+            disposal: disposal,
+            faults: faults
+        )
+        .perform(at: parts.loop.now)
+        saver.changed()
+    }
+
+    private var record: ClusterRecord {
+        ClusterRecord(
+            directory: parts.layout.directory,
+            bootID: bootID,
+            name: parts.plan.name,
+            nodes: nodes.all.map(\.record),
+            faults: faults.current,
+            page: page,
+            hosts: parts.plan.separateHosts
+        )
+    }
+
+    // MARK: Events
+
+    /// Called at the end of each turn of the loop. Returns whether anything had changed.
+    @discardableResult
+    func turnEnded() -> Bool {
+        guard exchange(&parts.waiters.hasChanged, with: false) else { return false }
+        hooks.runDue()
+        parts.mesh.advance()
+        parts.waiters.runDue()
+        recordProgress()
+        parts.messages.reporterCount = nodes.all.count
+        return true
+    }
+
+    private func recordProgress() {
+        let progress = parts.mesh.progress(during: hooks.running)
+        guard progress != exchange(&recordedProgress, with: progress) else { return }
+        parts.events.record(.mesh, message: progress.sentence, mesh: progress)
+    }
+
+    private func reportRateChanged() {
+        parts.network.setHasReaders(parts.messages.isWatched)
+        for node in nodes.all { node.driver.reportRateChanged() }
+    }
+
+    private func handle(_ event: NodeRegistry.Event, of node: Node) {
+        switch event {
+        case .added:
+            if node.planned.awaitsID, let id = store.id(of: node.planned) { node.planned.id = .known(id) }
+            handle(.settingsChanged, of: node)
+        case .removed:
+            parts.mesh.change { $0.remove(node.name) }
+            parts.network.remove(node.settings)
+            platform.forget(node)
+            faults.forget(node.name)
+            gate.releaseWaiting()
+            saver.changed()
+        }
+    }
+
+    private func handle(_ event: Node.Event, of node: Node) {
+        switch event {
+        case .wantsProcess(let id): gate.admit(node, id)
+        case .launched: nodes.hasRunNodes = true
+        case .settingsChanged:
+            nodes.name(node)
+            parts.mesh.change { $0.add(node.settings) }
+            parts.network.add(node.settings)
+            if parts.syncs.latest > 0 { node.driver.sync(request: parts.syncs.latest) }
+        case .changed:
+            parts.mesh.change { $0.update(node.name, state: node.state) }
+            parts.network.update(node.name, state: node.state, pid: node.process?.pid)
+            gate.releaseWaiting()
+            saver.changed()
+        case .answered: parts.waiters.hasChanged = true
+        case .exited:
+            parts.network.exited(node.number)
+            parts.mesh.change { $0.formation.processEnded(node.name) }
+        case .removed: disposal.finishRemoval(of: node)
+        }
+    }
+
+    private func handle(_ event: NetworkEvent) {
+        switch event {
+        case .link(let from, let to, let isOpen):
+            if parts.mesh.current.isObserved { parts.mesh.change { $0.observed(from: from, to: to, isOpen: isOpen) } }
+        case .messages(let batch):
+            if !parts.messages.isFedOnDemand { DaemonLog.noting { try batch.withUnsafeBytes(parts.messages.append) } }
+        case .answered: parts.waiters.hasChanged = true
+        case .warning(let text, let node):
+            parts.events.record(.warning, node: node, message: node.map { "\($0): \(text)" } ?? text)
+        case .hint(let text, let node): parts.events.record(.nodeState, node: node, message: "\(node): \(text)")
+        case .lostCalls(let node):
+            let reason = "the daemon and the wire process were killed, and since then it cannot connect"
+            nodes[node]?.restartIfWanted(warning: "restarting, because \(reason)")
+        case .listening, .refusedDial, .loop, .pipes, .wireExited: break
+        }
+        platform.notice(event)
+    }
+
+    private func handle(_ faults: Faults) {
+        parts.mesh.change { $0.faults = faults }
+        parts.network.apply(faults)
+        for node in nodes.all { node.driver.applyFaults() }
+    }
+
+    private func handle(_ event: Shutdown.Event) {
+        switch event {
+        case .began:
+            parts.events.record(.supervisor, message: "the cluster is going down")
+            parts.mode.current = .goingDown
+            gate.isOpen = false
+            parts.network.willStop()
+            hooks.cancel(because: APIError.goingDown.message)
+        case .ended(let keepsState):
+            recordProgress()
+            parts.events.record(.supervisor, message: "the cluster is down")
+            parts.network.stop()
+            // Faults do not outlive the mesh: users would not expect them in the next one.
+            faults.restore(Faults())
+            if keepsState { DaemonLog.noting(saver.saveNow) } else { saver.cancel() }
+            ended(keepsState)
+        }
+    }
+}

@@ -1,0 +1,90 @@
+import Basics
+import ClusterFiles
+import ControlAPI
+import DaemonNetwork
+import Posix
+import Supervision
+
+// A killed process loses nothing that it has written, because the kernel still has it. To imitate a power cut without
+// root, the daemon remembers what each file held when it was last synchronised, and puts that back after the kill.
+//
+//     NodeCalls     passes on each call that opens, sizes, renames or synchronises a file; CommandCalls, the syncs of
+//                   hooks and clients
+//     PageCache     decides which files are followed, and when their changes count as being on the disk
+//     WrittenFile   one of these files, with a FileImage of what the disk has
+//     PowerCut      kills nodes, waits for their last process, and has the PageCache lose their changes
+//
+// docs/reference/power.md describes the model.
+
+/// Cuts the power of some nodes.
+struct PowerCut {
+    private static let timeout: Duration = .seconds(10)
+
+    let layout: Layout
+    let events: EventLog
+    let waiters: Waiters
+    let cache: PageCache
+    let nodes: [Node]
+    /// How long the nodes stay dead; nil to let the restart policy decide.
+    let downtime: Duration?
+    /// How much of an unsynchronised append stays.
+    let tornShare: Double
+
+    func begin(done: @escaping (Result<PowerCutResult, APIError>) -> Void) {
+        let (others, now) = (watchProcesses(), waiters.loop.now)
+        let restartAt = downtime.map { now + $0 }
+        let spawns = nodes.map(\.process?.spawn)
+        for node in nodes {
+            node.powerCuts += 1
+            // The lifecycle refuses if the node has no process. Its files still have something to lose.
+            node.handle { $0.killRequested(at: now, restUntil: restartAt) }
+        }
+        let areGone = {
+            others.isEmpty() && zip(nodes, spawns).allSatisfy { $0.process == nil || $0.process?.spawn != $1 }
+        }
+        _ = others.isEmpty()
+        waiters.once(areGone, orAfter: Self.timeout) {
+            let result = Result { () throws(APIError) in
+                guard areGone() else {
+                    throw APIError(.conflict, "processes have not exited after SIGKILL; no file was changed")
+                }
+                return try loseChanges()
+            }
+            others.cancel()
+            for node in nodes { node.powerCuts -= 1 }
+            done(result)
+        }
+    }
+
+    /// Returns a watcher for the processes that the lifecycle does not kill, because they have left the node's group.
+    /// Some overwrite their environment too, as PostgreSQL's do, and are known only as long as their parent lives.
+    private func watchProcesses() -> Orphans {
+        let leaders = nodes.compactMap(\.process).filter { !$0.isReaped }.map(\.pid)
+        var descendants = leaders.flatMap { ProcessTree.members(under: $0).dropFirst() }.compactMap {
+            try? ProcessStat.read(pid: $0)
+        }
+        let markers = nodes.map { layout.marker(of: $0.name) }
+        return Orphans(
+            loop: waiters.loop,
+            find: { [layout] () throws(SystemCallError) in
+                let marked = try ProcessMarker.processes(of: layout)
+                return exchange(&descendants, with: [])
+                    + markers.flatMap { marked[$0] ?? [] }.filter { !leaders.contains($0.pid) }
+            },
+            emptied: { [waiters] in waiters.hasChanged = true }
+        )
+    }
+
+    private func loseChanges() throws(APIError) -> PowerCutResult {
+        var result = PowerCutResult(nodes: nodes.map(\.name))
+        for node in nodes {
+            try withAPIError(.internalError, "the nodes are killed, but not all files of \(node.name) were put back") {
+                try cache.lose(changesOf: node.name, keeping: tornShare, into: &result)
+            }
+            let lost = result.losses.filter { $0.node == node.name }.map(\.sentence)
+            let message = "\(node.name): power cut; " + (lost.isEmpty ? "nothing is lost" : ReadableText.few(lost))
+            events.record(.faults, node: node.name, message: message)
+        }
+        return result
+    }
+}

@@ -1,0 +1,143 @@
+import Basics
+import ClusterConfig
+import ControlAPI
+import Supervision
+
+// Mesh decides from reports and the time whether the nodes are formed and converged. MeshWatch is its shell, and has
+// KernelLinks look for links where there is no wire.
+
+/// The links and pools of the nodes, and how many links to expect.
+///
+/// With `mesh: {links: auto}`, every node should at first be linked to every other. Some programs make fewer links, for
+/// example in a star. If the links connect all nodes and have not changed for a while, the mesh counts as complete. But once
+/// all possible links have existed, all are expected again, until there are more nodes.
+struct Mesh {
+    /// How long the links have to stay the same, and how long ready programs may take to make their first one.
+    private static let timeout: Duration = .seconds(2)
+
+    private let policy: MeshPolicy
+    private let expected: MeshPolicy.Links
+    /// Whether the daemon finds the links. Otherwise the nodes report them.
+    let isObserved: Bool
+    var formation: ClusterFormation
+    var faults = Faults() { didSet { linksCut = nil } }
+    /// Whether any two observed nodes have ever been linked; some programs make no links.
+    private(set) var hasHadLinks = false
+    /// Whether the wait for the first link has timed out.
+    var isQuiet = false
+    private var reaches: [String: NodeReach] = [:]
+    private var meantToRun: Set<String> = []
+    /// How many expected links the faults cut. The count visits every pair of nodes, so it is kept until a change.
+    private var linksCut: Int?
+    private var seen = (links: 0, ready: 0)
+    /// The largest number of nodes that have had all possible links.
+    private var linkedCompletely = 0
+    private var settleAt: Instant?
+    private var quietAt: Instant?
+
+    init(_ plan: ClusterPlan) {
+        policy = plan.mesh
+        expected = plan.expectedLinks
+        isObserved = plan.observesLinks
+        formation = ClusterFormation(isPartial: policy.topology == .partial || expected == .connected)
+    }
+
+    /// When to call ``advance(to:hasDatagrams:)`` although nothing has changed.
+    var deadline: Instant { min(settleAt ?? .distantFuture, quietAt ?? .distantFuture) }
+
+    /// Adds a node, or replaces its settings.
+    mutating func add(_ node: NodeSettings) {
+        let reach: NodeReach = !node.place.canBeDialled ? .dialsOnly : node.usesWebSocket ? .webSocket : .http
+        if reaches.updateValue(reach, forKey: node.name) != reach { formation.nodeRemoved(node.name) }
+        formation.nodeAdded(node.name, reach: reach, isNative: !isObserved)
+    }
+
+    mutating func remove(_ name: String) {
+        update(name, state: .stopped)
+        reaches[name] = nil
+        formation.nodeRemoved(name)
+    }
+
+    mutating func update(_ name: String, state: NodeState) {
+        linksCut = nil
+        if state.isMeantToRun { meantToRun.insert(name) } else { meantToRun.remove(name) }
+        formation.readinessChanged(name, isReady: state == .ready)
+    }
+
+    mutating func observed(from: String, to: String, isOpen: Bool) {
+        hasHadLinks = true
+        if isOpen { formation.linkOpened(from: from, to: to) } else { formation.linkClosed(from: from, to: to) }
+    }
+
+    /// Replaces the links of these nodes.
+    mutating func observed(_ links: [String: Set<String>]) {
+        hasHadLinks = hasHadLinks || links.values.contains { !$0.isEmpty }
+        for (node, peers) in links { formation.peersReported(by: node, peers) }
+    }
+
+    /// Begins the wait for the first link, if nodes are ready that could make one.
+    mutating func awaitFirstLink(from now: Instant) {
+        if !hasHadLinks, quietAt == nil, formation.readyCount > 1 { quietAt = now + Self.timeout }
+    }
+
+    /// Decides which links to expect. Call this after changes, and at the ``deadline``.
+    mutating func advance(to now: Instant, hasDatagrams: Bool) {
+        if let end = quietAt, end <= now {
+            quietAt = nil
+            isQuiet = true
+        }
+        guard expected == .auto, policy.topology == .full else { return }
+        let before = exchange(&seen, with: (formation.links, formation.readyCount))
+        if seen != before {
+            // Programs that gossip in datagrams pick their partners at random, and find new ones for a long time.
+            let keepsGrowing = hasDatagrams && seen.ready == before.ready && seen.links > before.links
+            reconsider(settlingAt: keepsGrowing ? settleAt ?? now + Self.timeout : now + Self.timeout)
+        }
+        guard let end = settleAt, end <= now else { return }
+        // Faults may keep the programs from making their usual links, so wait until the user has healed them.
+        settleAt = faults.isEmpty ? nil : now + Self.timeout
+        if faults.isEmpty, formation.isConnected { formation.isPartial = true }
+    }
+
+    private mutating func reconsider(settlingAt end: Instant) {
+        settleAt = nil
+        // Wait for all nodes: the first few may be fully linked even if the whole mesh never will be.
+        if seen.ready > 2, seen.ready == meantToRun.count, seen.links == formation.pairsExpected {
+            linkedCompletely = seen.ready
+            formation.isPartial = false
+        } else if seen.links > 0, seen.ready > linkedCompletely, !formation.isPartial {
+            settleAt = end
+        }
+    }
+
+    /// Returns the progress. No links are expected of programs that have made none so far.
+    ///
+    /// - Parameter hook: the name of the running hook.
+    mutating func progress(during hook: String?) -> MeshProgress {
+        let isLinkless = expected == .none || isQuiet && !hasHadLinks
+        // Programs without links have nothing left to wait for, unless their pools are known to differ.
+        let isAtRest = formation.readyCount == 1 || isLinkless && formation.readyCount > 0
+        let mesh = MeshStatus(
+            isFormed: isAtRest || formation.isFormed,
+            isConverged: isAtRest ? !formation.hasDifferentPools : formation.isConverged,
+            links: isLinkless ? 0 : formation.links,
+            linksExpected: isLinkless ? 0 : formation.linksExpected,
+            degree: policy.topology == .partial ? policy.degree : nil,
+            linksCut: isLinkless ? 0 : countLinksCut(),
+            faults: faults,
+            isSparse: formation.isPartial && policy.topology == .full,
+            hook: hook
+        )
+        var progress = MeshProgress(ready: formation.readyCount, nodes: meantToRun.count, mesh: mesh)
+        if mesh.isSparse { progress.linksPossible = formation.pairsExpected }
+        return progress
+    }
+
+    private mutating func countLinksCut() -> Int {
+        if faults.isEmpty { return 0 }
+        let count = linksCut ?? formation.countExpected(where: faults.isCut)
+        linksCut = count
+        // In a partial mesh no particular links are expected, only their number.
+        return formation.isPartial ? min(count, formation.linksExpected - formation.links) : count
+    }
+}

@@ -1,0 +1,48 @@
+import ControlAPI
+import DaemonNetwork
+import EventLoop
+import Supervision
+
+/// Holds the ``Mesh``, gives it the time, and has the kernel's table read if no wire reports the links.
+final class MeshWatch {
+    private(set) var current: Mesh
+    private let nodes: NodeRegistry
+    private let network: Network
+    private let waiters: Waiters
+    private lazy var timer = DeadlineTimer(waiters.loop) { [waiters] in waiters.hasChanged = true }
+    private lazy var table = KernelLinks(self, nodes, network.book, waiters.loop)
+    private var kernel: KernelLinks? { current.isObserved && !network.hasWire ? table : nil }
+    private var readyCount = 0
+
+    init(_ mesh: Mesh, _ nodes: NodeRegistry, _ network: Network, _ waiters: Waiters) {
+        current = mesh
+        self.nodes = nodes
+        self.network = network
+        self.waiters = waiters
+    }
+
+    /// Changes the mesh, and has those who wait look at it at the end of the turn.
+    func change(_ body: (inout Mesh) -> Void) {
+        body(&current)
+        waiters.hasChanged = true
+        guard current.isObserved, readyCount != current.formation.readyCount else { return }
+        readyCount = current.formation.readyCount
+        if let kernel { kernel.changed() } else { current.awaitFirstLink(from: waiters.loop.now) }
+    }
+
+    /// Called at the end of each turn in which anything has changed.
+    func advance() {
+        current.advance(to: waiters.loop.now, hasDatagrams: network.hasDatagrams)
+        timer.set(to: current.deadline)
+    }
+
+    func progress(during hook: String?) -> MeshProgress { current.progress(during: hook) }
+
+    /// Returns a node's observed peers; nil while they are unknown, or if no node has made a link.
+    func peers(of node: Node) -> [String]? {
+        current.hasHadLinks && node.hasProcess ? current.formation.peers(of: node.name) : nil
+    }
+
+    func checkLinksSoon() { kernel?.changed() }
+    func refresh() { kernel?.refresh() }
+}

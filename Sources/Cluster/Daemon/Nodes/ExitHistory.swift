@@ -1,0 +1,79 @@
+import Basics
+import ControlAPI
+import Posix
+import Supervision
+
+/// Remembers what was done to a node's latest process, and decides whether its exit was a crash.
+struct ExitHistory {
+    enum StopMishap {
+        case killed, crashed
+    }
+
+    /// When the latest process exited.
+    var exitedAt: Timestamp?
+    /// Why the latest process has ended, if its driver has found out.
+    var explanation: LastExit.Explanation?
+    /// Whether the latest process has been sent the stop signal.
+    var wasAskedToStop = false
+    /// What the process was doing when it was killed for being silent, and the same for the one that has last exited.
+    private(set) var hung: String?
+    private(set) var lastHung: String?
+    /// The deadline that the latest process missed, for which the supervisor has killed it.
+    private(set) var missedDeadline: String?
+    /// What has gone wrong with the stop of the latest process.
+    var stopMishaps: Set<StopMishap> = []
+    private var isKilledByRequest = false
+
+    mutating func note(_ report: LifecycleReport) {
+        switch report {
+        case .killing(_, .requested): isKilledByRequest = true
+        case .killing(_, .stopTimedOut): stopMishaps.insert(.killed)
+        case .stopping: wasAskedToStop = true
+        case .started, .adopted: self = ExitHistory(after: self)
+        default: break
+        }
+    }
+
+    mutating func hung(_ reason: KillReason, complaint: String?, activity: @autoclosure () -> String?) {
+        hung = complaint ?? activity()
+        missedDeadline = [reason.missedDeadline, complaint].compactMap(\.self).joined(separator: "; ")
+    }
+
+    mutating func exited(at time: Timestamp) {
+        exitedAt = time
+        lastHung = hung
+    }
+
+    /// Notes an exit, and returns the reason if the program has crashed instead of stopping.
+    mutating func crashWhileStopping(_ status: ExitStatus) -> String? {
+        guard let reason = reasonIfStopping(status) else { return nil }
+        stopMishaps.insert(.crashed)
+        return reason
+    }
+
+    /// Returns the reason for a crash; nil if the report is about anything else, or a client requested the exit.
+    func crash(in report: LifecycleReport, countingStops: Bool) -> String? {
+        if case .stopped(let status?) = report, countingStops { return reasonIfStopping(status) }
+        guard case .exited(let status, _) = report else { return nil }
+        // With another status, the process had already exited by itself when the kill came.
+        if isKilledByRequest, [.signal(.kill), .unknown].contains(status) { return nil }
+        return explanation?.summary ?? "\(status)"
+    }
+
+    private func reasonIfStopping(_ status: ExitStatus) -> String? {
+        // A program gets these signals for a bug of its own, such as a failed assertion.
+        guard wasAskedToStop, case .signal(let signal) = status,
+            ["ILL", "TRAP", "ABRT", "BUS", "FPE", "SEGV"].contains(signal.name)
+        else { return nil }
+        return "\(signal) while stopping"
+    }
+}
+
+extension ExitHistory {
+    /// Begins the history of a new process, which keeps only the last exit.
+    private init(after earlier: ExitHistory) {
+        exitedAt = earlier.exitedAt
+        explanation = earlier.explanation
+        lastHung = earlier.lastHung
+    }
+}

@@ -1,0 +1,68 @@
+import ClusterConfig
+import ClusterFiles
+import Supervision
+import WebSocket
+
+/// The nodes of the cluster.
+final class NodeRegistry {
+    enum Event {
+        case added, removed
+    }
+
+    /// Ordered by number.
+    private(set) var all: [Node] = []
+    /// The names of the nodes, by name and by address.
+    private(set) var names: [String: String] = [:]
+    /// The options of new nodes.
+    var options = SupervisionOptions()
+    /// Whether this daemon has started or adopted a process.
+    var hasRunNodes = false
+    /// The ``Cluster`` sets these two before any node is added.
+    var services: Node.Services?
+    var report: (Node, Event) -> Void = { _, _ in }
+
+    /// Returns the node with this name or number.
+    subscript(name: String) -> Node? {
+        guard let number = NodeName.number(in: name) else { return nil }
+        return all.first { $0.number == number }
+    }
+
+    var planned: [NodeSettings] { all.map(\.planned) }
+    var admission: Admission<Node> { Admission(nodes: all) }
+
+    /// Returns the nodes that the texts of a node may name. Those that wait for their hook `adding` are no members yet.
+    func visible(to node: Node) -> [NodeSettings] {
+        all.filter { $0 === node || !admission.holdsBack($0) }.map(\.planned)
+    }
+
+    @discardableResult
+    func add(_ stored: StoredNode, isPrivateByRequest: Bool, past: LifecycleRecord = LifecycleRecord()) -> Node {
+        guard let services else { preconditionFailure("the cluster sets the services first") }
+        let node = Node(
+            stored.settings,
+            isPrivateByRequest: isPrivateByRequest,
+            folder: stored.folder,
+            past: past,
+            options,
+            services
+        )
+        all.insert(node, at: all.firstIndex { $0.number > node.number } ?? all.endIndex)
+        name(node)
+        report(node, .added)
+        return node
+    }
+
+    /// Enters the node's name and its present address.
+    func name(_ node: Node) {
+        names[node.name] = node.name
+        if node.settings.isPublic, let address = try? WebSocketURL(node.settings.address) {
+            names[address.place] = node.name
+        }
+    }
+
+    func forget(_ node: Node) {
+        all.removeAll { $0 === node }
+        names = names.filter { $0.value != node.name }
+        report(node, .removed)
+    }
+}

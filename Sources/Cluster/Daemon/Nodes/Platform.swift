@@ -1,0 +1,104 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import DaemonNetwork
+import EventLoop
+import Posix
+import Supervision
+import Transport
+
+/// The operating system on which the nodes run: a ``LinuxPlatform``, or a simulated one in tests.
+protocol Platform: AnyObject {
+    func makeSpawner(for node: Node) -> any Spawner
+    func makeDriver(for node: Node) -> any NodeDriver
+    /// Closes the files of a removed node, before its folder is deleted.
+    func release(_ node: Node)
+    func forget(_ node: Node)
+    /// Stops watching a log that is about to be deleted.
+    func forgetLog(of node: Node)
+    /// Checks that the selected nodes have programs, ports and enough open files.
+    ///
+    /// - Parameter isInUse: whether this daemon has run nodes, so that it stays if the check fails.
+    func check(_ changes: Changes, isInUse: Bool) throws(APIError)
+    /// Checks that a program exists which is to run in place of the configured one.
+    func check(_ program: NodeProgram) throws(APIError)
+    /// Kills the hooks of an earlier daemon, and the processes of nodes that have lost their folders.
+    func killRemains(of record: ClusterRecord, withoutFolder: [String]) throws(SystemCallError)
+    /// Kills the background processes of nodes, hooks and clients. Returns true when none is left.
+    func killStrays() -> Bool
+    /// Stops watching the logs. A rotation of a log that is kept goes on, and ``isRotatingLogs`` tells of it.
+    func stopWatchingLogs(areToBeDeleted: Bool)
+    var isRotatingLogs: Bool { get }
+    /// Releases everything, after all nodes have stopped.
+    func close(after nodes: [Node])
+
+    /// Passes an event on to the drivers that it concerns.
+    func notice(_ event: NetworkEvent)
+    /// Takes a connection over which a process wants to report for a node.
+    func accept(link connection: Connection, from pid: Int32)
+    func findDetachedProcesses()
+    /// Measures the memory of those of these nodes whose figures are missing or old.
+    func measureMemory(of nodes: [Node])
+    /// Adds what the drivers know about all nodes together.
+    func describe(in status: inout ClusterStatus)
+}
+
+/// Starts, signals and watches the processes of one node.
+///
+/// It reports an exit with ``Node/processEnded(_:_:)``, and that of the last other process with ``Node/checkGroup(of:)``.
+protocol Spawner: AnyObject {
+    /// The running process, or the exited one whose group is being cleared.
+    var process: LatestProcess? { get }
+    /// The same for the state file.
+    var record: NodeRecord.Process? { get }
+    var hangWatch: HangWatch? { get }
+
+    func spawn(_ id: SpawnID) throws(SpawnFailure)
+    /// Begins to watch what an earlier daemon has left of the node; nil if there is nothing.
+    func adopt(_ recorded: NodeRecord, in record: ClusterRecord) throws(SystemCallError) -> Survivor?
+    /// Reports the exit of the first process, as soon as the others have had their time.
+    func firstProcessEnded(_ id: SpawnID, _ status: ExitStatus)
+    /// Signals all processes.
+    func send(_ signal: Signal, to id: SpawnID)
+    /// Forgets the processes and returns true if all have exited.
+    func releaseGroup() -> Bool
+    func becameReady()
+    /// No process follows.
+    func cameToRest()
+    /// Waits until the log is closed. FUSE and NFS cannot delete its folder before that.
+    func closeOutput(by deadline: Instant)
+
+    /// Runs a hook or a readiness check, with the working directory and the environment of the node's program.
+    ///
+    /// - Returns: a function that kills the command.
+    func run(_ command: [String], timeout: Duration, splitsOutput: Bool, done: @escaping (NodeCommand.Result) -> Void)
+        -> () -> Void
+    /// Returns the folder and the variables for a command that the user runs beside the node's program.
+    func surroundings() throws(APIError) -> NodeSurroundings
+    /// Fills in memory and processor time, and the actual addresses in a copy.
+    func describe(in status: inout NodeStatus)
+}
+
+/// The first process of a node, which leads its group.
+struct LatestProcess {
+    let spawn: SpawnID
+    let pid: Int32
+    /// Whether it has exited, so that its id may be reused.
+    let isReaped: Bool
+}
+
+/// What a daemon finds of a node that an earlier one has run.
+struct Survivor {
+    enum Kind: Equatable {
+        case recorded
+        /// The earlier daemon was killed after starting the process, and before recording it.
+        case unrecorded
+        /// The first process has exited while no daemon was running.
+        case lost(hasLeftOthers: Bool)
+    }
+
+    let kind: Kind
+    let spawn: SpawnID
+    let startedAt: Timestamp
+}

@@ -1,0 +1,61 @@
+import Basics
+import ClusterFiles
+import ControlAPI
+import Posix
+
+/// Tells the user about an endless loop of transactions that the wire process has found, and saves the pools from it.
+final class TransactionLoop {
+    private static let advice = "get back the pools from before the loop with: supervisor restore"
+
+    private let layout: Layout
+    private let events: EventLog
+    private let pools: SavedPools
+    /// The nodes that take part; empty without a loop.
+    private var senders: [String] = []
+    /// Whether the copies on disk are from this run of the cluster.
+    private var hasSaved = false
+
+    init(_ layout: Layout, _ events: EventLog) {
+        self.layout = layout
+        self.events = events
+        pools = SavedPools(layout)
+    }
+
+    /// - Parameter earlier: the pools from before the loop, by node.
+    func reported(senders: [String], pools earlier: [String: [UInt8]]) {
+        let begins = self.senders.isEmpty && !senders.isEmpty
+        self.senders = senders.sorted(by: NodePair.isBefore)
+        guard begins else { return }
+        // Keeps the copies from an earlier loop: until the user restores them, the live pools are damaged.
+        let kept = exchange(&hasSaved, with: true) ? savedNodes : []
+        for (node, pool) in earlier where !kept.contains(node) { DaemonLog.noting { try pools.save(pool, of: node) } }
+        for note in notes(failed: []) { events.record(.warning, node: self.senders.first, message: note) }
+    }
+
+    /// What `status` says: during the loop, and afterwards if a node may have failed because of its pool.
+    func notes(failed: [String]) -> [String] {
+        guard !senders.isEmpty else {
+            if failed.isEmpty || !savedNodes.intersection(failed).contains(where: hasDamagedPool) { return [] }
+            return ["a loop of TRANSACTIONs may have damaged transactions.json; \(Self.advice)"]
+        }
+        let finding = [
+            "endless loop: \(ReadableText.few(senders)) keep sending each other the same TRANSACTION; it is slowed down",
+            "a node must not pass on a TRANSACTION that it has (rule 20); test that with: supervisor check --only 20",
+        ]
+        return finding + (savedNodes.isEmpty ? [] : ["fix the program, then \(Self.advice)"])
+    }
+
+    /// Whether the pool's file is truncated. A saved copy alone proves nothing: it may be old, and the node may have failed
+    /// for another reason.
+    private func hasDamagedPool(_ node: String) -> Bool {
+        let path = "\(layout.nodePath(node))/transactions.json"
+        guard let pool = try? File.read(path, limitInBytes: PoolHistory.maxBytes) else { return true }
+        return pool.last { $0 > UInt8(ascii: " ") } != UInt8(ascii: "]")
+    }
+
+    private var savedNodes: Set<String> {
+        var nodes: [String] = []
+        DaemonLog.noting { nodes = try pools.nodes() }
+        return Set(nodes)
+    }
+}

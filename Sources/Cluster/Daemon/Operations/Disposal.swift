@@ -1,0 +1,53 @@
+import ClusterFiles
+import Posix
+
+/// Deletes the folders of nodes whose last process has exited, and forgets the nodes.
+struct Disposal {
+    let nodes: NodeRegistry
+    let store: any NodeStore
+    let platform: any Platform
+    let events: EventLog
+
+    func finishRemoval(of node: Node) {
+        platform.release(node)
+        if node.keepsFolder {
+            DaemonLog.noting { try store.markAsKept(node.stored) }
+        } else {
+            node.leftBehind = deleteFolder(of: node)?.problem
+        }
+        nodes.forget(node)
+        events.record(.nodeRemoved, node: node.name, message: "\(node.name): removed")
+    }
+
+    /// Deletes the folders of all nodes. A node whose folder cannot be deleted stays recorded, so that the next `down`
+    /// retries.
+    ///
+    /// - Returns: the paths that are not ours, and those that could not be deleted, each with the reason.
+    func deleteAll() -> (left: [String], failed: [String]) {
+        var (left, failed) = ([String](), store.clearLeftovers())
+        for node in nodes.all {
+            let rest = deleteFolder(of: node)
+            if let rest, !rest.isForeign {
+                failed.append(rest.problem)
+                continue
+            }
+            if let rest { left.append(rest.problem) }
+            nodes.forget(node)
+        }
+        return (left + store.foreignFolders(besides: left + failed), failed)
+    }
+
+    /// Deletes a node's folder. If it remains, warns and returns its path with the reason.
+    private func deleteFolder(of node: Node) -> (problem: String, isForeign: Bool)? {
+        let left: (problem: String, isForeign: Bool)
+        do throws(SystemCallError) {
+            if try store.delete(node.stored) == .deleted { return nil }
+            let reason = "its \(FolderIdentity.fileName) is missing or belongs to another node"
+            left = ("\(node.folderPath): \(reason); delete it yourself if you do not need it", isForeign: true)
+        } catch {
+            left = ("\(node.folderPath): \(error)", isForeign: false)
+        }
+        events.record(.warning, node: node.name, message: "not deleted: \(left.problem)")
+        return left
+    }
+}

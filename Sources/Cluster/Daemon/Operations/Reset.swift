@@ -1,0 +1,219 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import DaemonNetwork
+import Posix
+import Supervision
+
+/// Resets a running cluster: kills the nodes, heals the faults, renews the folders and starts the nodes.
+///
+/// A reset also switches the copy of a hunt to its ``SupervisionOptions``.
+struct Reset: Operation {
+    struct Request {
+        /// The number of nodes before any have joined or left; nil to keep the present ones.
+        var size: Int?
+        /// How long to wait for the mesh once the nodes are ready.
+        var timeToForm = Duration.zero
+        /// Whether the new processes can be given a slow disk, for which their syncs have to be intercepted.
+        var allowsSlowDisks = true
+        var allowsPowerCuts = false
+    }
+
+    enum Step {
+        /// A hunt resets its copy right after it has made it. The hook `init` is to run once, so it is not interrupted.
+        case initialising
+        case stopping, killingStrays
+        case healing(sync: Int)
+        case starting(Start), joining(Start), forming(Start)
+    }
+
+    /// When the nodes were started, and the cursors of the logs then.
+    typealias Start = (time: Instant, message: Int, event: Int)
+
+    /// A node keeps crashing after so many restarts and so much time. Some programs exit until their peers listen.
+    private static let crashLoop: (restarts: Int, time: Duration) = (5, .seconds(2))
+    /// How long killed processes may take to exit, and the wire process to answer.
+    private static let timeout: Duration = .seconds(10)
+    private static let maxQuoteLength = 200
+
+    let request: Request
+    let parts: SharedParts
+    let store: any NodeStore
+    let platform: any Platform
+    let hooks: Hooks
+    let faults: ClusterFaults
+    let saver: StateSaver
+    let done: (Result<ResetResult, APIError>) -> Void
+    private var nodes: [Node] { parts.nodes.all }
+    private var plan: ClusterPlan { parts.plan }
+
+    /// - Throws: if the reset is refused. Nothing has changed then, and ``done`` is not called.
+    func begin() throws(APIError) {
+        try store.requireOwnFolders(of: nodes.map(\.stored))
+        try store.reloadTemplate(withData: parts.copy == nil)
+        parts.mode.current = .resetting
+        if parts.hasLives { parts.nodes.options = .hunt }
+        saver.followsChanges = parts.nodes.options.savesEachChange
+        parts.network.allowsSlowDisks = request.allowsSlowDisks
+        run(from: parts.nodes.admission.awaitsIDs ? .initialising : stop(), parts.waiters)
+    }
+
+    func isOver(_ step: Step) -> Bool {
+        if parts.mode.current != .resetting { return true }
+        return switch step {
+        case .initialising: !parts.nodes.admission.awaitsIDs
+        case .stopping: nodes.allSatisfy(\.lifecycle.isAtRest)
+        case .killingStrays: platform.killStrays()
+        case .healing(let sync): parts.syncs.isAnswered(sync)
+        case .starting(let start): areReady || problem(since: start.time) != nil
+        case .joining(let start):
+            areReady && nodes.allSatisfy { $0.membership == .member } || problem(since: start.time) != nil
+        case .forming(let start): isFormed || problem(since: start.time) != nil
+        }
+    }
+
+    func timeout(of step: Step) -> Duration? {
+        switch step {
+        case .initialising: plan.hooks.timeout * nodes.count + Self.timeout
+        case .stopping: (nodes.map(\.settings.lifecycle.stop.timeout).max() ?? .zero) + Self.timeout
+        case .killingStrays, .healing: Self.timeout
+        case .starting: timeToStart
+        case .joining: plan.hooks.timeout + Self.timeout
+        case .forming: request.timeToForm
+        }
+    }
+
+    func step(after step: Step, hasTimedOut: Bool) -> Step? {
+        do throws(APIError) {
+            guard parts.mode.current == .resetting else { throw .goingDown }
+            switch step {
+            case .initialising:
+                if let failure = nodes.filter(\.planned.awaitsID).compactMap(\.failure).first {
+                    throw APIError(.conflict, failure)
+                }
+                return stop()
+            case .stopping: return .killingStrays
+            case .killingStrays:
+                parts.network.discardTraffic()
+                if !faults.current.isEmpty { try onDisk(faults.set(Faults())) }
+                return .healing(sync: parts.syncs.request())
+            case .healing:
+                try renew()
+                return start()
+            case .starting(let start):
+                try requireReady(since: start.time)
+                return .joining(start)
+            case .joining(let start):
+                try requireReady(since: start.time)
+                return .forming(start)
+            case .forming(let start):
+                if let problem = problem(since: start.time) { throw APIError(.conflict, problem) }
+                finish(
+                    .success(ResetResult(isFormed: isFormed, messageCursor: start.message, eventCursor: start.event))
+                )
+            }
+        } catch {
+            finish(.failure(error))
+        }
+        return nil
+    }
+
+    // MARK: Steps
+
+    private func stop() -> Step {
+        hooks.cancel(because: "the cluster is being reset")
+        for node in nodes {
+            // A node that gets its stop signal must not wait for the disk until it is killed.
+            parts.network.disk(of: node.name)?.reset()
+            node.stop(for: .reset)
+            // In a copy, TemporaryCopy turns the stop signal into a kill unless the node needs it.
+            if !parts.hasLives { node.handle { $0.killRequested(at: node.loop.now) } }
+        }
+        return .stopping
+    }
+
+    private func renew() throws(APIError) {
+        if let node = nodes.first(where: { !$0.lifecycle.isAtRest }) {
+            throw APIError(.conflict, "\(node.name) has not exited, or another request has started it")
+        }
+        if let size = request.size {
+            // Deletes the nodes that have joined, and takes back those that have left. Their kept folders hold their ids.
+            for node in nodes where node.number > size { node.remove() }
+            for (number, folder) in try onDisk(store.reclaimFolders(upTo: size, besides: Set(nodes.map(\.number)))) {
+                parts.nodes.add(StoredNode(settings: plan.node(number), folder: folder), isPrivateByRequest: false)
+            }
+        }
+        try store.requireOwnFolders(of: nodes.map(\.stored))
+        parts.followFiles(request.allowsPowerCuts)
+        try onDisk(parts.copy?.restore())
+        let all = parts.nodes.planned
+        for node in nodes {
+            platform.forgetLog(of: node)
+            try store.renew(node.stored, among: all)
+            if node.planned.hooks.givesIDs { node.planned.id = .awaited }
+            node.forgetPast(continuingWith: parts.nodes.options)
+            parts.network.disk(of: node.name)?.reset()
+        }
+    }
+
+    private func start() -> Step {
+        let start = (parts.loop.now, parts.messages.lastCursor, parts.events.count)
+        hooks.retry()
+        for node in nodes { node.start() }
+        return .starting(start)
+    }
+
+    private func finish(_ result: Result<ResetResult, APIError>) {
+        if parts.mode.current == .resetting { parts.mode.current = .running }
+        saver.saveChanges()
+        done(result)
+    }
+
+    private func onDisk<Value>(_ work: @autoclosure () throws -> Value) throws(APIError) -> Value {
+        try withAPIError(.internalError, "cannot reset the cluster", work)
+    }
+
+    // MARK: Progress
+
+    private var areReady: Bool { nodes.allSatisfy { $0.state == .ready } }
+    private var isFormed: Bool { areReady && parts.mesh.progress(during: nil).isUp }
+
+    private var timeToStart: Duration {
+        (plan.lifecycle.health ?? HealthPolicy()).startup * (plan.mesh.start == .inTurn ? nodes.count : 1)
+    }
+
+    private func requireReady(since: Instant) throws(APIError) {
+        if let problem = problem(since: since) { throw APIError(.conflict, problem) }
+        guard let node = nodes.first(where: { $0.state != .ready }) else { return }
+        throw APIError(.conflict, "\(node.name) is not ready after \(timeToStart.brief)\(reason(of: node))")
+    }
+
+    /// Returns why the cluster will not get ready; nil while it may.
+    private func problem(since: Instant) -> String? {
+        for node in nodes where node.state != .ready {
+            if node.failure != nil { return "\(node.name) failed\(reason(of: node))" }
+            if node.driver.cannotGetReady, let complaint = node.driver.complaint { return "\(node.name) \(complaint)" }
+            if !node.state.isMeantToRun { return "\(node.name) is \(node.state.rawValue)\(reason(of: node))" }
+            if node.startCondition == .freePort {
+                return
+                    "\(node.name) cannot listen while old connections block its port; set SO_REUSEADDR before binding"
+            }
+            if node.lifecycle.restarts >= Self.crashLoop.restarts, node.loop.now - since >= Self.crashLoop.time {
+                let verb = node.lifecycle.lastExit?.status.isSuccess == true ? "ending" : "crashing"
+                return "\(node.name) keeps \(verb)\(reason(of: node))"
+            }
+        }
+        return hooks.failure
+    }
+
+    /// Returns what the supervisor knows and what the program has said, each after a colon.
+    private func reason(of node: Node) -> String {
+        let log = LogFile(of: node.name, at: node.logPath, timeout: .zero)
+        let said =
+            node.history.explanation?.summary
+            ?? log.tail(lines: 1).first.map { String($0.text.prefix(Self.maxQuoteLength)) }
+        let known = node.status().reason ?? node.lifecycle.lastExit.map { "\($0.status)" }
+        return [known, said].compactMap(\.self).map { ": \(ReadableText.harmless($0))" }.joined()
+    }
+}

@@ -1,0 +1,79 @@
+import ControlAPI
+
+/// Takes the cluster down: stops every node, ends what they have left, and deletes the folders unless they are kept.
+final class Shutdown: Operation {
+    enum Step {
+        case stoppingNodes, killingStrays
+    }
+
+    enum Event {
+        /// No node or hook may start any more.
+        case began
+        /// Nothing runs. The state is to be kept if any node or folder is left.
+        case ended(keepingState: Bool)
+    }
+
+    /// How long to wait for killed strays to exit.
+    private static let strayTimeout: Duration = .seconds(5)
+
+    private let disposal: Disposal
+    private let waiters: Waiters
+    private let report: (Event) -> Void
+    private var nodes: [Node] { disposal.nodes.all }
+    private var platform: any Platform { disposal.platform }
+    /// The nodes that ``LowDescriptorStop`` has stopped before this daemon took over the cluster.
+    var stoppedBefore: [String] = []
+    /// The nodes that were running when the first request came; nil before that.
+    private var stopping: [Node]?
+    /// Whether folders and data are kept. Once any request asks for that, later ones cannot delete them.
+    private var keepsData = false
+    private var answers: [(DownResult) -> Void] = []
+    private var result: DownResult?
+
+    init(_ disposal: Disposal, _ waiters: Waiters, report: @escaping (Event) -> Void) {
+        self.disposal = disposal
+        self.waiters = waiters
+        self.report = report
+    }
+
+    /// - Parameter done: called when everything is stopped and deleted; the daemon exits after that turn.
+    func request(keepingData: Bool, done: @escaping (DownResult) -> Void) {
+        if let result { return done(result) }
+        answers.append(done)
+        if keepingData { keepsData = true }
+        guard stopping == nil else { return }
+        stopping = nodes.filter { !$0.lifecycle.isAtRest }
+        platform.stopWatchingLogs(areToBeDeleted: !keepingData)
+        report(.began)
+        for node in nodes { node.stop(for: .shutdown) }
+        // Requests that wait for these nodes get their answers first.
+        waiters.once({ true }) { [self] in run(from: .stoppingNodes, waiters) }
+    }
+
+    func isOver(_ step: Step) -> Bool {
+        switch step {
+        case .stoppingNodes: nodes.allSatisfy(\.lifecycle.isAtRest) && !platform.isRotatingLogs
+        case .killingStrays: platform.killStrays()
+        }
+    }
+
+    func timeout(of step: Step) -> Duration? { step == .killingStrays ? Self.strayTimeout : nil }
+
+    func step(after step: Step, hasTimedOut: Bool) -> Step? {
+        if step == .stoppingNodes { return .killingStrays }
+        if hasTimedOut {
+            disposal.events.record(.warning, message: "processes started by nodes have not exited after SIGKILL")
+        }
+        disposal.store.flush(areToBeDeleted: !keepsData)
+        platform.close(after: nodes)
+        let stopped = stopping ?? []
+        var result = DownResult(stopped: stoppedBefore + stopped.map(\.name), left: [])
+        result.killed = stopped.filter { $0.history.stopMishaps.contains(.killed) }.map(\.name)
+        result.crashed = stopped.filter { $0.history.stopMishaps.contains(.crashed) }.map(\.name)
+        if !keepsData { (result.left, result.failed) = disposal.deleteAll() }
+        report(.ended(keepingState: keepsData || !result.failed.isEmpty || !nodes.isEmpty))
+        self.result = result
+        for done in exchange(&answers, with: []) { done(result) }
+        return nil
+    }
+}

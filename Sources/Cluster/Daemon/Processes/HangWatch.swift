@@ -1,0 +1,108 @@
+import Basics
+import ClusterFiles
+import Posix
+import Supervision
+
+/// Examines a user's program while it is silent, and reports it if the ``HangDetector`` finds no reason to kill it.
+///
+/// A program that answers its health check is never examined, and neither is the built-in node.
+final class HangWatch {
+    private struct Examination {
+        /// The beginning of the silence, which tells it from the next one.
+        let since: Instant
+        var detector = HangDetector()
+        var nextSample: Instant
+        var isReported = false
+    }
+
+    private static let doubt = "cannot tell whether it hangs, so it keeps running"
+
+    private static let maxQuoteLength = 200
+
+    private unowned let node: Node
+    private let census: ProcessCensus
+    private let log: ProgramLog
+    /// What a process was doing when it last missed a deadline, and whether a signal had stopped it.
+    private var overdue: (pid: Int32, activity: String?, isStopped: Bool)?
+    private var latest: Examination?
+    private var current: Examination? { latest?.since == node.lifecycle.silence?.since ? latest : nil }
+
+    init(_ node: Node, _ census: ProcessCensus, _ log: ProgramLog) {
+        self.node = node
+        self.census = census
+        self.log = log
+    }
+
+    /// When to call ``sampleIfDue()``; nil while no deadline of `health` applies.
+    var nextSample: Instant? {
+        node.settings.isBuiltIn ? nil : current?.nextSample ?? node.lifecycle.silence?.suspectFrom
+    }
+
+    var activity: String? { overdue?.pid == node.process?.pid ? overdue?.activity : nil }
+    var wasStopped: Bool { overdue?.isStopped == true }
+
+    var activityAndLastLine: String? {
+        guard let activity else { return nil }
+        log.output.flush()
+        let said = LogFile(of: node.name, at: node.logPath).tail(lines: 1).first
+        return activity + (said.map { "; its last log line: \($0.text.prefix(Self.maxQuoteLength))" } ?? "")
+    }
+
+    /// Returns for how long the program has been seen to hang; nil if its silence is evidence enough.
+    func hungTimeAtDeadline() -> Duration? {
+        if let silence = node.lifecycle.silence, node.loop.now >= silence.overdueFrom, let pid = node.process?.pid {
+            overdue = (
+                pid, ProcessTree.activity(under: pid), ThreadState(of: ProcessTree.mainProcess(under: pid)) == .stopped
+            )
+            // A debugger holds the process.
+            if ProcessActivity.of(pid: pid)?.state == "t" { return .zero }
+        }
+        return node.settings.isBuiltIn ? nil : current?.detector.hungTime ?? .zero
+    }
+
+    func sampleIfDue() {
+        latest = current
+        guard let due = nextSample, due <= node.loop.now, let silence = node.lifecycle.silence,
+            let pid = node.process?.pid
+        else { return }
+        var examination = latest ?? Examination(since: silence.since, nextSample: due)
+        DaemonLog.noting(census.update)
+        examination.detector.sampled(
+            isStuck: ProcessTree.isStuck(Array(census.processes(of: node))),
+            processorTime: census.processorTime(of: node) ?? .zero,
+            // The loop's time stands still during a turn, in which the daemon may have lost the processor.
+            at: MonotonicClock.now()
+        )
+        // A late sample means that the daemon was suspended, and the answer to the check may be waiting.
+        let isOverdue = node.loop.now >= silence.overdueFrom && node.loop.now - due < HangDetector.interval
+        if isOverdue, !silence.isStrict, examination.detector.hungTime == .zero, !examination.isReported {
+            examination.isReported = true
+            report(silence, of: pid)
+        }
+        examination.nextSample = node.loop.now + HangDetector.interval
+        latest = examination
+    }
+
+    /// Adds to the driver's remark why a program that has missed its deadline still runs.
+    func remark(after reason: String?) -> String? {
+        guard let current, let silence = node.lifecycle.silence, node.loop.now >= silence.overdueFrom else {
+            return reason
+        }
+        return "\(reason ?? lack); \(current.detector.hungTime > .zero ? "it seems to hang" : Self.doubt)"
+    }
+
+    private var lack: String { node.state == .starting ? "not ready yet" : "fails the health check" }
+
+    private func report(_ silence: NodeLifecycle.Silence, of pid: Int32) {
+        let key = node.state == .starting ? "health.startup" : "health.timeout"
+        let facts = [
+            "\(lack) after \((silence.overdueFrom - silence.since).brief)",
+            node.driver.complaint ?? ProcessTree.activity(under: pid), Self.doubt,
+        ]
+        node.warn(
+            facts.compactMap(\.self).joined(separator: "; "),
+            advice:
+                "If it hangs, type: supervisor restart \(node.name). To have such a node killed, set \(key) in cluster.yaml"
+        )
+    }
+}

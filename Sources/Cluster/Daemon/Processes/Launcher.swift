@@ -1,0 +1,148 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import DaemonNetwork
+import EventLoop
+import Glibc
+import Posix
+import Supervision
+
+/// Fills in a node's placeholders, and spawns its program and its hooks.
+final class Launcher {
+    let plan: ClusterPlan
+    let network: Network
+    let copy: TemporaryCopy?
+    let templates: Templates
+    /// The programs of new processes, by node number. They are searched again when `up` or `add` selects the node.
+    var programs: [Int: WorkerProgram] = [:]
+    private let layout: Layout
+    private let nodes: NodeRegistry
+    private let environment: NodeEnvironment
+
+    init(_ parts: SharedParts, _ templates: Templates) {
+        plan = parts.plan
+        network = parts.network
+        copy = parts.copy
+        layout = parts.layout
+        nodes = parts.nodes
+        self.templates = templates
+        environment = NodeEnvironment(inherited: CurrentProcess.environment())
+    }
+
+    /// Spawns the node's program.
+    func spawn(_ node: Node, writingTo log: ProgramLog) throws(SpawnFailure) -> ProcessHandle {
+        try requireOwnFolder(of: node)
+        var request: SpawnRequest
+        do {
+            request = try self.request(for: node)
+        } catch {
+            throw .permanent(error.message)
+        }
+        do throws(SpawnError) {
+            // The built-in node does its log no harm, so it gets the file itself.
+            let stream = try log.open(directly: node.settings.isBuiltIn && copy?.otherCommand == nil)
+            // The request has only the descriptor's number, so the optimiser would close it before the spawn.
+            defer { withExtendedLifetime(stream) {} }
+            request.output = .descriptors(output: stream.rawValue, error: stream.rawValue)
+            // Keeps colours and cursor movements out of the log.
+            if node.driver.usesTerminal { request.environment["TERM"] = "dumb" }
+            try node.driver.willSpawn(&request)
+            return try network.spawn(request, for: node.name)
+        } catch {
+            throw error.failure
+        }
+    }
+
+    /// Throws if a foreign folder has replaced the node's, whose files the process would overwrite.
+    private func requireOwnFolder(of node: Node) throws(SpawnFailure) {
+        do {
+            guard try NodeFolders(layout: layout).isReplaced(node.name, node.folder) else { return }
+        } catch {
+            throw SpawnError.system(error).failure
+        }
+        throw .permanent(
+            "\(node.folderPath) is not the folder that the supervisor made: its \(FolderIdentity.fileName) is missing or "
+                + "belongs to another node. Put the node's folder back, or forget the node with: supervisor remove \(node.number)"
+        )
+    }
+
+    func run(
+        _ command: [String],
+        in node: Node,
+        timeout: Duration,
+        splitsOutput: Bool,
+        done: @escaping (NodeCommand.Result) -> Void
+    ) -> NodeCommand {
+        do {
+            let filled = try plan.values(of: node.settings, among: nodes.visible(to: node)).fill(command)
+            var request = try request(for: node)
+            request.environment[ProcessMarker.variable] = layout.commandMarker(of: node.name)
+            request.takesInput = false
+            return NodeCommand(
+                filled.map { copy?.enclosure.redirected($0) ?? $0 },
+                like: request,
+                timeout: timeout,
+                splitsOutput: splitsOutput,
+                loop: node.loop,
+                spawn: { request throws(SpawnError) in try network.spawnCommand(request, in: node.number) },
+                report: { DaemonLog.write("\($0)") },
+                done: done
+            )
+        } catch {
+            return NodeCommand(problem: error.message, loop: node.loop, done: done)
+        }
+    }
+
+    func surroundings(of node: Node) throws(APIError) -> NodeSurroundings {
+        var variables: [String: String]
+        do {
+            // The built-in node reads `.env` itself, so its driver does not pass these variables on.
+            variables = environment.variables(of: try filled(node), with: .init(fromFolderOf: node), marker: "")
+        } catch {
+            throw APIError(.configuration, error.message)
+        }
+        // With the marker, `down` would kill the user's shell or editor.
+        variables[ProcessMarker.variable] = nil
+        return NodeSurroundings(directory: node.folderPath, variables: variables)
+    }
+
+    private func filled(_ node: Node) throws(TemplateError) -> NodeSettings {
+        var settings = node.settings
+        if let other = copy?.otherCommand, other.nodes.contains(node.name) { settings.program = other.program }
+        return try plan.filled(settings, among: nodes.visible(to: node))
+    }
+
+    private func request(for node: Node) throws(TemplateError) -> SpawnRequest {
+        let settings = try filled(node)
+        let isUsual = settings.program.key == node.planned.program.key && node.settings.worker == node.planned.worker
+        let program =
+            (isUsual ? programs[node.number] : nil) ?? WorkerProgram.asConfigured(settings, in: templates.current)
+        if isUsual { programs[node.number] = program }
+        var request = SpawnRequest(
+            command: program.command,
+            arguments: program.arguments + settings.worker.command.dropFirst(),
+            environment: environment.variables(
+                of: settings,
+                with: node.driver.environment,
+                marker: layout.marker(of: node.name)
+            ),
+            workingDirectory: node.folderPath,
+            takesInput: settings.worker.takesInput,
+            // A paused node has to survive the daemon: when the last process of a session that looks after a stopped
+            // group ends, the kernel sends that group SIGHUP (POSIX.1-2017, _Exit).
+            standing: .sessionLeader
+        )
+        copy?.enclosure.enclose(&request)
+        return request
+    }
+}
+
+extension SpawnError {
+    /// Classifies the error: lack of resources is transient, everything else permanent.
+    var failure: SpawnFailure {
+        guard case .system(let error) = self else { return .permanent("\(self)") }
+        return [EAGAIN, ENOMEM, EMFILE, ENFILE, ENOSPC, EDQUOT].contains(error.code)
+            ? .transient("\(self)") : .permanent("\(self)")
+    }
+}

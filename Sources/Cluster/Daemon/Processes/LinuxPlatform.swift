@@ -1,0 +1,106 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import DaemonNetwork
+import Posix
+import Transport
+
+// This folder runs nodes on Linux.
+//
+//     LinuxPlatform    holds what the nodes share, and gives each a NodeProcesses and a driver
+//     Launcher        spawns programs and hooks, with their NodeEnvironment
+//     NodeProcesses   watches and signals one node's processes: a NodeProcess, and the Orphans that it leaves
+//     ProcessCensus   finds processes by their markers, and adds up their memory
+//     HangWatch       examines a program that is silent
+
+final class LinuxPlatform: Platform {
+    let drivers: Drivers
+    let logRotator: LogRotator
+    let launcher: Launcher
+    private let census: ProcessCensus
+    private let strays: Orphans
+    private let layout: Layout
+
+    /// - Parameter program: the path of this executable.
+    init(_ parts: SharedParts, _ templates: Templates, _ transport: Transport, program: String) throws(SystemCallError)
+    {
+        layout = parts.layout
+        launcher = Launcher(parts, templates)
+        census = ProcessCensus(layout, parts.nodes)
+        drivers = try Drivers(parts, transport)
+        logRotator = try LogRotator(
+            parts.plan.logs,
+            program: program,
+            daemonLog: layout.daemonLogPath,
+            loop: parts.loop
+        )
+        let changed = { [waiters = parts.waiters] in waiters.hasChanged = true }
+        logRotator.rotationsEnded = changed
+        strays = Orphans(
+            loop: parts.loop,
+            find: { [layout] () throws(SystemCallError) in try ProcessMarker.strays(of: layout) },
+            emptied: changed
+        )
+    }
+
+    func makeSpawner(for node: Node) -> any Spawner {
+        NodeProcesses(node, launcher, census, ProgramLog(node, logRotator))
+    }
+    func makeDriver(for node: Node) -> any NodeDriver { drivers.make(for: node) }
+
+    func release(_ node: Node) {
+        launcher.network.pageCache?.forget(node.name)
+        node.spawner.closeOutput(by: MonotonicClock.now() + NodeOutput.exitTimeout)
+        logRotator.forget(node.logPath, isToBeDeleted: !node.keepsFolder)
+    }
+
+    func forget(_ node: Node) {
+        drivers.forget(node.name)
+        launcher.programs[node.number] = nil
+    }
+
+    func forgetLog(of node: Node) { logRotator.forget(node.logPath, isToBeDeleted: true) }
+
+    func check(_ changes: Changes, isInUse: Bool) throws(APIError) {
+        let preflight = Preflight(plan: launcher.plan, layout: layout, loopback: launcher.network.book.loopback)
+        launcher.programs.merge(try preflight.check(changes, launcher.templates.current, isInUse: isInUse)) { _, new in
+            new
+        }
+    }
+
+    func check(_ program: NodeProgram) throws(APIError) {
+        var sample = launcher.plan.node(1)
+        sample.program = program
+        let filled = try withAPIError(.configuration, program.key) { try launcher.plan.filled(sample, among: [sample]) }
+        _ = try WorkerProgram.find([filled], in: launcher.templates.current)
+    }
+
+    func killRemains(of record: ClusterRecord, withoutFolder: [String]) throws(SystemCallError) {
+        for name in withoutFolder {
+            for leader in ProcessMarker.leaders(among: try census.survivors(marked: layout.marker(of: name))) {
+                try leader.killGroup()
+            }
+        }
+        // This daemon runs the hooks and readiness checks again.
+        for node in record.nodes where !launcher.plan.commands.isEmpty {
+            for process in try census.survivors(marked: layout.commandMarker(of: node.name)) { try process.send(.kill) }
+        }
+    }
+
+    func killStrays() -> Bool { strays.isEmpty() }
+    func stopWatchingLogs(areToBeDeleted: Bool) { logRotator.forgetAll(areToBeDeleted: areToBeDeleted) }
+    var isRotatingLogs: Bool { logRotator.isFinishing }
+
+    func close(after nodes: [Node]) {
+        let deadline = MonotonicClock.now() + NodeOutput.exitTimeout
+        for node in nodes { node.spawner.closeOutput(by: deadline) }
+        if let copy = launcher.copy { DaemonLog.noting(copy.removeSharedMemory) }
+    }
+
+    func notice(_ event: NetworkEvent) { drivers.notice(event) }
+    func accept(link connection: Connection, from pid: Int32) { drivers.accept(link: connection, from: pid) }
+    func describe(in status: inout ClusterStatus) { drivers.describe(in: &status) }
+    func findDetachedProcesses() { DaemonLog.noting(census.update) }
+    func measureMemory(of nodes: [Node]) { census.measureMemory(of: nodes) }
+}

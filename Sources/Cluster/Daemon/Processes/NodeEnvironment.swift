@@ -1,0 +1,68 @@
+import ClusterConfig
+import ClusterFiles
+import WireCalls
+
+/// Builds the environment of a node's process.
+struct NodeEnvironment {
+    /// The worker's settings, which nodes must not inherit from the daemon's own environment.
+    static let workerSettings: Set<String> = [
+        "PORT", "BIND", "ADVERTISE", "KNOWN_PEERS", "PUBLIC", "WEBSOCKET", "TOPOLOGY", "DEGREE", "DURABILITY",
+        "NODE_ID",
+        "MY_PUBLIC_KEY", "LOG_LEVEL", "ALLOWED_ORIGINS", "ALLOWED_HOSTS", "SUPERVISOR_SOCKET", "SUPERVISOR_FAULTS",
+        ProcessMarker.variable, TemporaryRoot.clusterVariable,
+    ]
+
+    /// What a node's driver contributes.
+    struct Additions {
+        /// Variables that everything else overrides.
+        var defaults: [String: String] = [:]
+        /// The contents of the node's `.env`, for programs that do not read it themselves.
+        var dotEnv: [String: String] = [:]
+        /// Variables that override everything else.
+        var fixed: [String: String] = [:]
+    }
+
+    /// The daemon's environment.
+    let inherited: [String: String]
+
+    /// - Parameters:
+    ///   - settings: the node's settings, whose variables override those of `.env`.
+    ///   - marker: identifies the process as the node's; see ``ProcessMarker``.
+    func variables(of settings: NodeSettings, with additions: Additions, marker: String) -> [String: String] {
+        var variables = inherited.filter { !Self.workerSettings.contains($0.key) }
+        variables.merge(additions.defaults) { own, _ in own }
+        if settings.host != NodeSettings.sharedHost {
+            variables["HOST"] = settings.host
+            variables.merge(NameService.environment) { own, _ in own }
+        }
+        for port in settings.namedPorts { variables[port.variable] = String(port.port) }
+        // The built-in node would tell its peers to dial `localhost`.
+        if settings.host != NodeSettings.sharedHost, settings.isBuiltIn {
+            variables["ADVERTISE"] = settings.place.nat == nil ? settings.address : "none"
+        }
+        variables.merge(additions.dotEnv) { _, own in own }
+        variables.merge(settings.environment) { _, own in own }
+        variables["NODE_ID"] = settings.ownID ?? settings.name
+        variables["PUBLIC"] = String(settings.isPublic)
+        variables["WEBSOCKET"] = String(settings.usesWebSocket)
+        variables["TOPOLOGY"] = settings.mesh.topology.rawValue
+        variables["DEGREE"] = String(settings.mesh.degree)
+        variables["DURABILITY"] = settings.mesh.durability.rawValue
+        variables["ALLOWED_ORIGINS"] = settings.mesh.allowedOrigins.joined(separator: ",")
+        variables.merge(additions.fixed) { _, fixed in fixed }
+        variables[ProcessMarker.variable] = marker
+        return variables
+    }
+}
+
+extension NodeEnvironment.Additions {
+    /// Reads the node's `.env`, which users edit between starts. A node that the user has made need not have that file.
+    init(fromFolderOf node: Node) {
+        defaults = ["PORT": String(node.settings.port)]
+        do {
+            dotEnv = try DotEnv.load(from: node.folderPath).environment
+        } catch {
+            DaemonLog.write("\(node.name) gets no variables from its .env: \(error)")
+        }
+    }
+}

@@ -1,0 +1,142 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import EventLoop
+import Posix
+import Transport
+import WireCalls
+
+/// Builds a ``Cluster`` on this machine and its disk, and runs its loop.
+struct RunningDaemon {
+    /// How long to wait at exit for clients that are slow to read the last events, logs and responses.
+    private static let readerTimeout: Duration = .seconds(2)
+
+    private let platform: LinuxPlatform
+    private let server: ControlServer
+    private let signals: SignalSource
+    private let hosts: HostClaim?
+    private let gateways: HostClaim?
+
+    /// - Parameter isForStopping: whether the daemon only stops the nodes of an earlier one.
+    init(_ layout: Layout, isForStopping: Bool) throws(APIError) {
+        var record = try StateMigration(layout: layout).load()
+        var setup = isForStopping ? try ClusterSetup.forStopping(layout) : try ClusterSetup.load(layout)
+        // The copy of `hunt` or `check` has a loopback of its own, so its addresses are in nobody's way.
+        let needsHosts =
+            setup.plan.hosts == .separate && setup.canStart && (try? TemporaryRoot(around: layout))?.isForRun != false
+        hosts = needsHosts ? try HostClaim(layout, recorded: record?.hosts) : nil
+        setup.plan.hostBlock = hosts?.block ?? record?.hosts ?? setup.plan.hostBlock
+        let plan = setup.plan
+        // Servers of the machine see the gateways, so even a copy needs addresses of its own for them.
+        gateways =
+            setup.canStart && plan.overrides.values.contains { $0.nat != nil }
+            ? try HostClaim(layout, recorded: nil) : nil
+        if setup.canStart {
+            try Preflight(plan: plan, layout: layout, loopback: Loopback(hosts: plan.separateHosts)).checkRestart(
+                of: record
+            )
+        }
+        do throws(SystemCallError) {
+            var stopped: [String] = []
+            if isForStopping, var known = record, !DescriptorNeed(known.nodes.count, of: plan).fits() {
+                stopped = try LowDescriptorStop(layout: layout, policy: plan.lifecycle.stop).perform(on: &known)
+                record = known
+            }
+            let transport = try Self.listen(in: layout, nodes: plan.nodeNumbers.count)
+            let copy = try TemporaryCopy(of: layout)
+            let parts = SharedParts(
+                plan,
+                layout,
+                transport.loop,
+                mayStart: setup.canStart,
+                copy: copy,
+                gateways: gateways?.block
+            )
+            let (templates, program) = (Templates(setup, layout), try CurrentProcess.executablePath())
+            platform = try LinuxPlatform(parts, templates, transport, program: program)
+            let store = DiskStore(parts, templates, FolderSync(program: program, parts))
+            let cluster = Cluster(parts, platform, store, bootID: try ProcessIdentity.currentBootID())
+            cluster.shutdown.stoppedBefore = stopped
+            cluster.ended = { Self.close(parts, keepingState: $0) }
+            server = ControlServer(cluster, transport)
+            signals = try SignalSource([.terminate, .interrupt], loop: parts.loop) { [server] signal in
+                DaemonLog.write("\(signal): stopping all nodes, keeping their data")
+                server.goDown(keepingData: true) { _ in }
+            }
+            if setup.canStart { server.page.open(plan, last: record?.page, on: transport) }
+            cluster.page = server.page.address ?? record?.page
+            parts.network.start(after: record, mayStartWire: setup.canStart)
+            if let record { try cluster.restore(record) }
+            parts.network.awaitHandover()
+        } catch {
+            throw APIError(.internalError, "\(error)")
+        }
+    }
+
+    private static func listen(in layout: Layout, nodes: Int) throws(SystemCallError) -> Transport {
+        let paths = try SocketPlace(layout).prepare()
+        var limits = TransportLimits()
+        limits.acceptedConnections = nodes + ClientConnections.maxTotal
+        let transport = Transport(loop: try EventLoop(), limits: limits)
+        for path in paths { try transport.listen(privatelyAt: path) }
+        return transport
+    }
+
+    func run() {
+        let parts = server.parts
+        parts.events.record(.supervisor, message: "the supervisor is running")
+        platform.logRotator.startWatching(parts.layout.daemonLogPath)
+        if parts.mode.current == .running { DaemonLog.noting(watchFolders) }
+        // Subscribes to messages for the page of a failed `run`. Built-in nodes report them only to subscribers.
+        if parts.copy?.root.isForRun == true { parts.messages.readerJoined(rate: .max) {} }
+        var isOrphaned = false
+        DaemonLog.noting {
+            try whenOwnerExits {
+                isOrphaned = true
+                server.goDown(keepingData: false) { _ in }
+            }
+        }
+        DaemonLog.noting {
+            try withExtendedLifetime((hosts, gateways)) { () throws(SystemCallError) in try parts.loop.run() }
+            try server.transport.writeRest(until: MonotonicClock.now() + Self.readerTimeout)
+        }
+        signals.cancel()
+        if isOrphaned, let root = parts.copy?.root { DaemonLog.noting(root.delete) }
+    }
+
+    private func watchFolders() throws(SystemCallError) {
+        let (cluster, nodes) = (server.cluster, server.parts.nodes)
+        // The loop keeps the watch.
+        let watch = try FolderWatch(cluster.parts, FileRepair(cluster.parts, cluster.saver, platform))
+        watch.foldersChanged = { [adding = cluster.adding] in
+            adding.removeIfFolderIsLost(nodes.all.filter { !$0.lifecycle.isAtRest })
+        }
+        watch.willAbandon = { [hooks = cluster.hooks] in hooks.cancel(because: APIError.goingDown.message) }
+    }
+
+    /// Runs an action when the command that has made this temporary cluster is gone.
+    private func whenOwnerExits(_ action: @escaping () -> Void) throws(SystemCallError) {
+        let loop = server.parts.loop
+        guard let root = server.parts.copy?.root else { return }
+        if let owner = try root.owner() {
+            // The loop keeps the source.
+            _ = try ChildExitSource(owner, loop: loop) { _ in action() }
+        } else {
+            loop.schedule(at: loop.now, action)
+        }
+    }
+
+    /// Deletes the daemon's own files, and stops the loop.
+    private static func close(_ parts: SharedParts, keepingState: Bool) {
+        // The events come before the lock is deleted, because another daemon may write them after that.
+        parts.events.close()
+        if parts.copy == nil {
+            let cursors = LastCursors(event: parts.events.lastCursor, message: parts.messages.lastCursor)
+            DaemonLog.noting { try cursors.save(in: parts.layout) }
+        }
+        DaemonFiles(layout: parts.layout).remove(keepingState: keepingState)
+        // The responses are sent before the next turn.
+        parts.loop.schedule(at: parts.loop.now, parts.loop.stop)
+    }
+}

@@ -1,0 +1,63 @@
+import ClusterConfig
+import ClusterFiles
+import DaemonNetwork
+import EventLoop
+import WireCalls
+
+/// The parts that exist before the platform and the store. An initialiser takes those that it uses, and drops the rest.
+struct SharedParts {
+    let plan: ClusterPlan
+    let layout: Layout
+    let loop: EventLoop
+    /// Nil unless the cluster ends with the command that made it. Then nothing has to survive a power cut.
+    let copy: TemporaryCopy?
+    let events: EventLog
+    let messages: MessageLog
+    let mode: Mode
+    let waiters: Waiters
+    let nodes = NodeRegistry()
+    let network: Network
+    let mesh: MeshWatch
+    let syncs: Syncs
+
+    /// - Parameter mayStart: false if the daemon only stops the nodes of an earlier one.
+    init(
+        _ plan: ClusterPlan,
+        _ layout: Layout,
+        _ loop: EventLoop,
+        mayStart: Bool = true,
+        copy: TemporaryCopy? = nil,
+        gateways: HostBlock? = nil
+    ) {
+        self.plan = plan
+        self.layout = layout
+        self.loop = loop
+        self.copy = copy
+        let cursors = LastCursors(in: layout)
+        events = EventLog(layout.eventsPath, after: cursors.event)
+        messages = MessageLog(loop, after: cursors.message)
+        messages.isFedOnDemand = !plan.observesLinks
+        mode = Mode(mayStart ? .running : .onlyStopping)
+        waiters = Waiters(loop)
+        let ownLoopback = copy.flatMap { Loopback.Copy(in: $0.enclosure, directory: layout.directory) }
+        network = Network(
+            plan,
+            layout,
+            Loopback(hosts: plan.separateHosts, copy: ownLoopback, gateways: gateways),
+            loop
+        )
+        mesh = MeshWatch(Mesh(plan), nodes, network, waiters)
+        syncs = Syncs(nodes, network, waiters)
+        network.allowsSlowDisks = !hasLives
+        nodes.options.warnsOfKills = !hasLives
+        followFiles(plan.allowsPowerCuts)
+    }
+
+    /// Whether this is a copy that a hunt or a check drives, and not the user's own command.
+    var hasLives: Bool { copy?.root.isForRun == false }
+
+    /// Forgets what the nodes have not synchronised, and decides whether to follow the files of new processes.
+    func followFiles(_ follows: Bool) {
+        network.followFiles(within: follows ? copy?.root.path ?? layout.directory : nil)
+    }
+}

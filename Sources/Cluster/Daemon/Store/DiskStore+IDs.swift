@@ -1,0 +1,91 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import Posix
+
+/// Keeps each node's id in the `InitRecord` in its folder.
+extension DiskStore: IDStore {
+    func initRecord(of name: String) -> InitRecord { InitRecord(in: layout.nodePath(name)) }
+
+    func id(of node: NodeSettings) -> String? {
+        var id: String?
+        DaemonLog.noting { id = try initRecord(of: node.name).read().flatMap { $0.stage == .complete ? $0.id : nil } }
+        return id
+    }
+
+    func firstUninitialised(among pending: [StoredNode]) throws(APIError) -> Int? {
+        for (index, node) in pending.enumerated() {
+            guard try onDisk(node, folders.isOurs(node.name, node.folder)) else {
+                let advice = "put it back, or type: supervisor remove \(node.settings.number)"
+                throw APIError(
+                    .conflict,
+                    "the hook `init` cannot run, because the folder of \(node.name) is gone; \(advice)"
+                )
+            }
+            if try onDisk(node, initRecord(of: node.name).read()) != nil { continue }
+            if try onDisk(node, initRecord(of: node.name).exists()) { return index }
+            let older = pending.map { initRecord(of: $0.name) }.filter { (try? $0.exists()) == false }
+            throw APIError(
+                .conflict,
+                "\(node.name) has no id: it is older than the hook `init`, which might overwrite its keys. Delete the nodes "
+                    + "with `supervisor down`, or let the hook run in them with: mkdir "
+                    + older.map { ReadableText.forShell($0.path) }.joined(separator: " ")
+            )
+        }
+        return nil
+    }
+
+    func save(_ id: String, of node: NodeSettings, among all: [NodeSettings]) -> String? {
+        do {
+            try templates.reload(withData: false)
+            try initRecord(of: node.name).save(id: id, template: try templates.files(of: node, among: all))
+            return nil
+        } catch {
+            return "cannot keep its id and its files: \(error)"
+        }
+    }
+
+    /// The hook gets no file with empty ids, because a key generator that finds one reads it, and may reject it.
+    func noteOnWithheldFiles(of node: NodeSettings, among all: [NodeSettings]) -> String {
+        let paths = templates.current.template.pathsHeldBack(plan.values(of: node, among: all))
+        if paths.isEmpty { return "" }
+        return
+            "; the hook runs without \(ReadableText.few(paths)), since the template's files with ids are written after it. "
+            + "If it needs such a file, give it a version without ids under another name"
+    }
+
+    func complete(_ pending: [StoredNode], among known: [NodeSettings], isFirst: Bool) throws(APIError) -> [(
+        id: String, isNew: Bool
+    )] {
+        try templates.reload(withData: false)
+        var all = known
+        var found: [(node: StoredNode, index: Int, id: String, stage: InitRecord.Stage)] = []
+        for node in pending {
+            guard let (id, stage) = try onDisk(node, initRecord(of: node.name).read()),
+                let index = all.firstIndex(where: { $0.name == node.name })
+            else { throw APIError(.internalError, "cannot initialise \(node.name): its id has just been deleted") }
+            all[index].id = .known(id)
+            found.append((node, index, id, stage))
+        }
+        // When a node joins a running copy, the changes are those of a life, and must not outlast it.
+        if isFirst, let new = found.first(where: { $0.stage == .printed }) { try onDisk(new.node, copy?.keepChanges()) }
+        for (node, index, _, stage) in found {
+            let files = try templates.files(of: all[index], among: all)
+            if stage == .reset {
+                try onDisk(node, folders.renew(node.name, files) { $0 == NodeTemplate.initRecord })
+                try onDisk(node, initRecord(of: node.name).restoreFiles())
+            }
+            if stage != .complete {
+                try onDisk(node, folders.install(templates.withIDs(files, of: all[index], among: all), in: node.name))
+            }
+            try onDisk(node, initRecord(of: node.name).move(to: .complete))
+        }
+        bringToDisk(pending.map(\.name))
+        return found.map { ($0.id, $0.stage == .printed) }
+    }
+
+    private func onDisk<Value>(_ node: StoredNode, _ work: @autoclosure () throws -> Value) throws(APIError) -> Value {
+        try withAPIError(.internalError, "cannot initialise \(node.name)", work)
+    }
+}

@@ -1,0 +1,254 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import Glibc
+import Posix
+
+/// The ``NodeStore`` in the cluster's directory.
+final class DiskStore: NodeStore {
+    let plan: ClusterPlan
+    let layout: Layout
+    let copy: TemporaryCopy?
+    let templates: Templates
+    let folders: NodeFolders
+    private let sync: FolderSync
+    /// The user's clones that the latest survey has found.
+    private var clones: [Int: HandMadeClone] = [:]
+
+    init(_ parts: SharedParts, _ templates: Templates, _ sync: FolderSync) {
+        plan = parts.plan
+        layout = parts.layout
+        copy = parts.copy
+        folders = NodeFolders(layout: layout)
+        self.templates = templates
+        self.sync = sync
+    }
+
+    /// A copy ends with its command, so nothing in it has to survive a power cut.
+    func bringToDisk(_ names: [String]) {
+        if copy == nil { sync.add(names.map(layout.nodePath)) }
+    }
+
+    // MARK: New folders
+
+    func survey(besides known: Set<Int>) throws(APIError) -> FolderSurvey {
+        try templates.reload(withData: true)
+        guard access(layout.directory, W_OK | X_OK) == 0 else {
+            throw APIError(.internalError, "cannot create nodes here: \(SystemCallError("write to", layout.directory))")
+        }
+        let names = try withAPIError(.internalError, "cannot read the cluster's directory") {
+            try Directory.list(layout.directory)
+        }
+        let unknown = names.compactMap(NodeName.number(ofName:)).filter { !known.contains($0) && $0 != plan.original }
+        let family = plan.original.map { (unknown + [$0]).sorted().map(plan.node) }
+        var survey = FolderSurvey(advice: unknown.isEmpty ? nil : OriginalNode.advice(in: layout))
+        clones = [:]
+        for node in unknown.map(plan.node) {
+            survey.entries[node.number] = try examine(folderOf: node, asCloneAmong: family)
+        }
+        return survey
+    }
+
+    /// - Parameter family: the user's node-1 and its possible clones; nil if that is not the template.
+    private func examine(folderOf node: NodeSettings, asCloneAmong family: [NodeSettings]?) throws(APIError)
+        -> FolderSurvey.Entry
+    {
+        let path = layout.nodePath(node.name)
+        let origin = FolderOrigin(of: path)
+        if origin == .kept, let folder = try? FolderIdentity.read(in: path) { return .kept(folder) }
+        guard let family else { return .foreign(isUsers: origin == .user) }
+        let clone = HandMadeClone(folder: path, port: node.port, files: try templates.files(of: node, among: family))
+        do {
+            if let obstacle = try clone.obstacle() { return .foreign(isUsers: origin == .user, obstacle: obstacle) }
+        } catch {
+            return .foreign(isUsers: origin == .user, obstacle: "\(error)")
+        }
+        clones[node.number] = clone
+        return .clone
+    }
+
+    func create(_ changes: Changes, record: ([(StoredNode, added: [String])]) throws(SystemCallError) -> Void)
+        throws(APIError)
+    {
+        var files: [Int: [NodeFile]] = [:]
+        for (node, source) in changes.create {
+            switch source {
+            case .user: try checkLog(of: node.name)
+            case .kept: try checkPort(ofKept: node)
+            case .template:
+                files[node.number] =
+                    try templates.files(of: node, among: changes.all) + (node.awaitsID ? [InitRecord.empty] : [])
+            }
+        }
+        var new: [(node: StoredNode, added: [String])] = []
+        var made: [StoredNode] { new.map(\.node).filter { files[$0.settings.number] != nil } }
+        do throws(SystemCallError) {
+            for (node, source) in changes.create {
+                let folder: FolderIdentity =
+                    switch source {
+                    case .user: .original
+                    case .kept(let kept): kept
+                    case .template: try folders.prepare(node.name, files[node.number] ?? [])
+                    }
+                new.append((StoredNode(settings: node, folder: folder), try clones[node.number]?.complete() ?? []))
+            }
+            try record(new)
+            for node in made { try folders.moveIntoPlace(node.name) }
+        } catch {
+            for node in made { DaemonLog.noting { _ = try delete(node) } }
+            for problem in clearLeftovers() { DaemonLog.write("not deleted: \(problem)") }
+            let advice = error.isDiskFull ? "; make room on the disk, then try again" : ""
+            throw APIError(.internalError, "cannot create the nodes' folders: \(error)\(advice)")
+        }
+        bringToDisk(made.map(\.name) + new.filter { !$0.added.isEmpty }.map(\.node.name))
+    }
+
+    private func checkPort(ofKept node: NodeSettings) throws(APIError) {
+        let path = layout.nodePath(node.name)
+        guard let port = (try? DotEnv.load(from: path))?["PORT"], port != String(node.port) else { return }
+        throw APIError(
+            .conflict,
+            "\(path) was kept with PORT=\(port) in its .env, but \(node.name) has port \(node.port) now; "
+                + "change that line, or move the folder away"
+        )
+    }
+
+    /// Checks that the user's node has no log of its own, since ours is deleted in the end.
+    private func checkLog(of name: String) throws(APIError) {
+        if LogGrowthNotes.exist(ofLog: layout.logPath(of: name)) { return }
+        let folder = layout.nodePath(name)
+        let names = ((try? Directory.list(folder)) ?? []).filter { name in
+            NodeTemplate.isLog(name) && Int(name.dropFirst("node.log.".count)) ?? 0 <= plan.logs.keep
+        }
+        let logs = names.map { "\(folder)/\($0)" }
+        guard let log = logs.first(where: { (try? FileInfo(at: $0))?.sizeInBytes ?? 0 > 0 }) else { return }
+        throw APIError(.conflict, "\(log) exists, and the supervisor writes the node's output there; rename the file")
+    }
+
+    // MARK: Existing folders
+
+    func reloadTemplate(withData: Bool) throws(APIError) { try templates.reload(withData: withData) }
+
+    func changedFiles(of node: StoredNode, among all: [NodeSettings], copying: Bool) throws(APIError) -> [String] {
+        let files = try templates.files(of: node.settings, among: all)
+        return try withAPIError(.internalError, "cannot copy the template's changes to \(node.name)") {
+            () throws -> [String] in
+            // If the folder is missing, starting the node reports that.
+            guard try folders.isOurs(node.name, node.folder) else { return [] }
+            // A new file in the user's running node-1 may be its data.
+            let changes = try folders.changes(of: node.name, to: files) { plan.original == nil || $0.isCode }
+            if copying, !changes.isEmpty {
+                try folders.install(changes, in: node.name)
+                bringToDisk([node.name])
+            }
+            return changes.map(\.path)
+        }
+    }
+
+    func requireOwnFolders(of nodes: [StoredNode]) throws(APIError) {
+        for node in nodes {
+            let isOurs = try withAPIError(.internalError, "cannot reset the cluster") {
+                try folders.isOurs(node.name, node.folder)
+            }
+            if isOurs, node.folder != .original { continue }
+            throw APIError(
+                .conflict,
+                "a reset would empty \(layout.nodePath(node.name)), which the supervisor did not make"
+            )
+        }
+    }
+
+    func renew(_ node: StoredNode, among all: [NodeSettings]) throws(APIError) {
+        let files = try templates.files(of: node.settings, among: all)
+        try withAPIError(.internalError, "cannot reset the cluster") {
+            guard node.settings.hooks.givesIDs else { return try folders.renew(node.name, files) }
+            // With an id, `complete` renews the folder, so that a daemon which is killed meanwhile leaves no id without its keys.
+            let record = initRecord(of: node.name)
+            try record.read() == nil ? folders.renew(node.name, files + [InitRecord.empty]) : record.move(to: .reset)
+        }
+        bringToDisk([node.name])
+    }
+
+    func wipe(_ node: StoredNode, among all: [NodeSettings]) throws(APIError) {
+        try templates.reload(withData: false)
+        let files = try templates.files(of: node.settings, among: all)
+        try withAPIError(.internalError, "cannot wipe \(node.name)") {
+            try folders.renew(node.name, files) { NodeTemplate.isLog($0) || $0 == NodeTemplate.initRecord }
+            guard case .known = node.settings.id else { return }
+            try initRecord(of: node.name).restoreFiles()
+            try folders.install(templates.withIDs(files, of: node.settings, among: all), in: node.name)
+        }
+    }
+
+    func reclaimFolders(upTo size: Int, besides known: Set<Int>) throws(SystemCallError) -> [Int: FolderIdentity] {
+        var found: [Int: FolderIdentity] = [:]
+        for name in try Directory.list(layout.directory) {
+            guard let number = NodeName.number(ofName: name), !known.contains(number),
+                let folder = try FolderIdentity.read(in: layout.nodePath(name))
+            else { continue }
+            if number > size { _ = try folders.delete(name, folder) } else { found[number] = folder }
+        }
+        return found
+    }
+
+    func recover(_ node: StoredNode, fromPort port: Int) throws(SystemCallError) -> Bool {
+        if try !folders.isOurs(node.name, node.folder) {
+            guard try folders.isUnfinished(node.name, node.folder) else { return false }
+            // The daemon was killed after recording the folder and before moving it into place.
+            try folders.moveIntoPlace(node.name)
+        }
+        if node.settings.port != port, node.folder != .original {
+            try DotEnv.movePort(from: port, to: node.settings.port, in: layout.nodePath(node.name))
+        }
+        return true
+    }
+
+    func recordInstalledFiles(among all: [NodeSettings]) {
+        for node in all where node.number != plan.original && !InstalledFiles.exist(in: layout.nodePath(node.name)) {
+            DaemonLog.noting { try folders.record(templates.files(of: node, among: all), in: node.name) }
+        }
+    }
+
+    func isLost(_ node: StoredNode, inUseBy pid: Int32?) throws(SystemCallError) -> Bool {
+        let path = layout.nodePath(node.name)
+        let isMissing = try FileInfo.ifExists(at: path) == nil
+        // A script may have put a new clone in a deleted one's place.
+        if let pid, let place = try? Directory.linkTarget("/proc/\(pid)/cwd"), place != path {
+            return isMissing ? place.hasSuffix(" (deleted)") : place == "\(path) (deleted)"
+        }
+        if isMissing || plan.original == nil { return isMissing }
+        // `git clean` leaves the folder in its place, but without its id.
+        return try folders.isReplaced(node.name, node.folder)
+    }
+
+    // MARK: The end
+
+    func delete(_ node: StoredNode) throws(SystemCallError) -> NodeFolders.Deletion {
+        try folders.delete(node.name, node.folder)
+    }
+
+    func markAsKept(_ node: StoredNode) throws(SystemCallError) {
+        if try folders.isOurs(node.name, node.folder) { try node.folder.markAsKept(layout.nodePath(node.name)) }
+    }
+
+    func clearLeftovers() -> [String] {
+        do throws(SystemCallError) {
+            return try folders.clearLeftovers()
+        } catch {
+            return ["\(layout.stateFolder): \(error)"]
+        }
+    }
+
+    func foreignFolders(besides named: [String]) -> [String] {
+        let original = plan.original.map { layout.nodePath(NodeName.name(of: $0)) }
+        let names = (try? Directory.list(layout.directory)) ?? []
+        return names.filter { NodeName.number(ofName: $0) != nil }.sorted()
+            .map { layout.nodePath($0) }
+            .filter { path in !named.contains { $0.hasPrefix("\(path):") } }
+            .map { $0 == original ? "\($0): your own node" : "\($0): \(FolderOrigin(of: $0).text)" }
+    }
+
+    func save(_ record: ClusterRecord) throws(SystemCallError) { try StateFile.save(record, layout) }
+    func flush(areToBeDeleted: Bool) { sync.end(areToBeDeleted: areToBeDeleted) }
+}

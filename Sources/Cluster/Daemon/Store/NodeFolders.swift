@@ -1,0 +1,206 @@
+import ClusterConfig
+import ClusterFiles
+import Glibc
+import Posix
+
+/// Creates and deletes nodes' folders, so that no incomplete folder has a node's name and no foreign folder is deleted.
+///
+/// A folder is created under `.supervisor/` and moved into place when it is complete and recorded; it is deleted the
+/// other way round. Whatever a crash leaves is under `.supervisor/`, where ``clearLeftovers()`` finds it.
+struct NodeFolders {
+    /// The result of ``delete(_:_:)``.
+    enum Deletion: Equatable {
+        case deleted
+        /// The supervisor did not make the folder, so it was kept.
+        case foreign
+    }
+
+    let layout: Layout
+
+    /// Creates a complete folder under `.supervisor/`.
+    ///
+    /// - Returns: the folder's identity, to be recorded before ``moveIntoPlace(_:)``.
+    func prepare(
+        _ name: String,
+        _ files: [NodeFile]
+    ) throws(SystemCallError) -> FolderIdentity {
+        let path = layout.unfinishedNodePath(name)
+        try deleteLeftover(path)
+        do {
+            try Directory.create(path)
+            let identity = try FolderIdentity.mark(path)
+            try fill(path, with: files)
+            return identity
+        } catch {
+            // Report the first error; the next start deletes the leftovers.
+            _ = try? deleteLeftover(path)
+            throw error
+        }
+    }
+
+    /// Replaces everything in a node's folder with `files`. The id stays, so the folder is known as ours at every moment.
+    func renew(_ name: String, _ files: [NodeFile], keeping isKept: (String) -> Bool = { _ in false })
+        throws(SystemCallError)
+    {
+        let path = layout.nodePath(name)
+        try Tree.empty(path) { $0 == FolderIdentity.fileName || isKept($0) }
+        try fill(path, with: files)
+    }
+
+    private func fill(_ path: String, with files: [NodeFile]) throws(SystemCallError) {
+        var installed = InstalledFiles()
+        for file in files {
+            try file.create(in: path)
+            installed.files[file.path] = file.record
+        }
+        try installed.write(in: path)
+    }
+
+    /// Moves a prepared folder into place.
+    ///
+    /// - Throws: EEXIST if anything has that name.
+    func moveIntoPlace(_ name: String) throws(SystemCallError) {
+        let path = layout.nodePath(name)
+        if try FileInfo.ifExists(at: path) != nil { throw SystemCallError("rename", path, code: EEXIST) }
+        try File.rename(layout.unfinishedNodePath(name), to: path)
+    }
+
+    /// Whether the node's folder is the recorded one.
+    func isOurs(_ name: String, _ identity: FolderIdentity) throws(SystemCallError) -> Bool {
+        try isFolder(layout.nodePath(name), identity)
+    }
+
+    /// Whether the recorded folder is complete but not yet moved into place.
+    func isUnfinished(_ name: String, _ identity: FolderIdentity) throws(SystemCallError) -> Bool {
+        guard identity != .original, try FileInfo.ifExists(at: layout.nodePath(name)) == nil else { return false }
+        return try isFolder(layout.unfinishedNodePath(name), identity)
+    }
+
+    /// Whether somebody has put another file or folder in the place of the node's folder. False if nothing is there.
+    func isReplaced(_ name: String, _ identity: FolderIdentity) throws(SystemCallError) -> Bool {
+        // The usual answer takes the fewest calls, because every start of a node asks.
+        if try isOurs(name, identity) { return false }
+        return try FileInfo.ifExists(at: layout.nodePath(name)) != nil
+    }
+
+    private func isFolder(_ path: String, _ identity: FolderIdentity) throws(SystemCallError) -> Bool {
+        // The user may have put a link to the folder with the program.
+        guard try FileInfo.ifExists(at: path, followingLinks: identity == .original)?.kind == .folder else {
+            return false
+        }
+        let found = try FolderIdentity.read(in: path)
+        return identity == .original ? found == nil : found == identity
+    }
+
+    /// Deletes a node's folder if it is the recorded one; of the original, only the log. A missing folder counts as deleted.
+    func delete(_ name: String, _ identity: FolderIdentity) throws(SystemCallError) -> Deletion {
+        let path = layout.nodePath(name)
+        guard try FileInfo.ifExists(at: path) != nil else { return .deleted }
+        if identity == .original {
+            for file in try OwnLogFiles(of: layout.logPath(of: name)).paths { try File.remove(file) }
+            return .deleted
+        }
+        guard try isOurs(name, identity) else { return .foreign }
+        let discarded = layout.discardedNodePath(name)
+        try deleteLeftover(discarded)
+        // Moving a folder changes its entry `..`.
+        Directory.makeWritable(path)
+        do {
+            try File.rename(path, to: discarded)
+        } catch let error where error.isBusy {
+            throw .mounted(at: path)
+        }
+        guard try isFolder(discarded, identity) else {
+            // The folder was replaced after the check.
+            try File.rename(discarded, to: path)
+            return .foreign
+        }
+        try deleteLeftover(discarded)
+        return .deleted
+    }
+
+    /// Deletes a folder under `.supervisor/`. Its id goes last, so that the rest of an interrupted deletion is still
+    /// known as ours.
+    private func deleteLeftover(_ path: String) throws(SystemCallError) {
+        guard try FileInfo.ifExists(at: path) != nil else { return }
+        guard try isOurLeftover(path) else {
+            throw SystemCallError("unlink", "\(path), which the supervisor did not make; move it away", code: EEXIST)
+        }
+        try Tree.delete(path, last: FolderIdentity.fileName)
+    }
+
+    /// Whether a folder under `.supervisor/` has an id, or nothing in it yet: a new folder gets its id first.
+    private func isOurLeftover(_ path: String) throws(SystemCallError) -> Bool {
+        guard try FileInfo.ifExists(at: path)?.kind == .folder else { return false }
+        if try FileInfo.ifExists(at: "\(path)/\(FolderIdentity.fileName)") != nil { return true }
+        return try Directory.list(path).isEmpty
+    }
+
+    /// Deletes folders that a crash has left half created or half deleted. Others with such names are left, like any
+    /// foreign file in `.supervisor/`.
+    ///
+    /// - Returns: the paths that could not be deleted, with the reasons.
+    func clearLeftovers() throws(SystemCallError) -> [String] {
+        var left: [String] = []
+        for name in try Directory.list(layout.stateFolder) where Self.isLeftover(name) {
+            let path = "\(layout.stateFolder)/\(name)"
+            do throws(SystemCallError) {
+                if try isOurLeftover(path) { try deleteLeftover(path) }
+            } catch {
+                left.append("\(path): \(error)")
+            }
+        }
+        return left
+    }
+
+    static func isLeftover(_ name: String) -> Bool {
+        let parts = name.split(separator: ".", omittingEmptySubsequences: false)
+        return parts.count == 2 && NodeName.number(in: String(parts[0])) != nil && ["new", "old"].contains(parts[1])
+    }
+
+    // MARK: Changes of the template
+
+    /// Returns the files that have changed in the template since the node got them, except those that somebody has edited
+    /// in the node's folder.
+    ///
+    /// Files that have left the template stay, in case it was only moved.
+    /// - Parameters:
+    ///   - files: the node's files according to the template as it is now.
+    ///   - isWanted: whether to add a file that the node was made without.
+    func changes(
+        of name: String,
+        to files: [NodeFile],
+        adding isWanted: (NodeFile) -> Bool = { _ in true }
+    ) throws(SystemCallError) -> [NodeFile] {
+        let folder = layout.nodePath(name)
+        let installed = InstalledFiles(in: folder)
+        var changed: [NodeFile] = []
+        for file in files where file.record?.source != installed.files[file.path]?.source {
+            guard installed.files[file.path] != nil || isWanted(file) else { continue }
+            if try installed.mayReplace(file.path, in: folder) { changed.append(file) }
+        }
+        return changed
+    }
+
+    /// Writes files into a node's folder.
+    func install(_ files: [NodeFile], in name: String) throws(SystemCallError) {
+        for file in files {
+            let path = "\(layout.nodePath(name))/\(file.path)"
+            guard file.kind == .regular else {
+                try File.remove(path)
+                try file.create(in: layout.nodePath(name))
+                continue
+            }
+            try Directory.createParents(of: path)
+            try File.replace(path, with: file.contents, mode: file.mode, isDurable: false)
+        }
+        try record(files, in: name)
+    }
+
+    /// Records that the node got these files. A copy with other contents counts as edited, and is never replaced.
+    func record(_ files: [NodeFile], in name: String) throws(SystemCallError) {
+        var installed = InstalledFiles(in: layout.nodePath(name))
+        for file in files { installed.files[file.path] = file.record }
+        try installed.write(in: layout.nodePath(name))
+    }
+}

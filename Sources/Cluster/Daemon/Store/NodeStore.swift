@@ -1,0 +1,82 @@
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import Posix
+
+// The store keeps what outlasts processes: the nodes' folders, their ids and the state file.
+//
+//     DiskStore       is the store; tests put one in memory in its place
+//     Templates       loads the template, and renders it for a node
+//     NodeFolders     makes and deletes folders safely; FolderSync brings new ones to the disk
+//     HandMadeClone   lets a folder run that the user has copied from their node-1
+
+/// A node's specification, and the folder that was made for it.
+struct StoredNode {
+    let settings: NodeSettings
+    let folder: FolderIdentity
+
+    var name: String { settings.name }
+}
+
+/// In all methods, `all` has the nodes that placeholders may name.
+protocol NodeStore: AnyObject {
+    /// Reads the template again, and looks for folders that belong to no known node.
+    func survey(besides known: Set<Int>) throws(APIError) -> FolderSurvey
+    /// Makes the folders of the new nodes: all of them, or none.
+    ///
+    /// - Parameter record: has to save the nodes, before their folders get their names. So a crash never leaves a folder
+    ///   of unknown origin. It also gets the files that were added to the user's clones.
+    func create(_ changes: Changes, record: ([(StoredNode, added: [String])]) throws(SystemCallError) -> Void)
+        throws(APIError)
+
+    /// - Parameter withData: whether to read it even if only files have changed that nodes write themselves.
+    func reloadTemplate(withData: Bool) throws(APIError)
+    /// Returns the paths of the files that have changed in the template since the node got them.
+    func changedFiles(of node: StoredNode, among all: [NodeSettings], copying: Bool) throws(APIError) -> [String]
+    /// - Throws: if a reset would empty a folder that the supervisor did not make.
+    func requireOwnFolders(of nodes: [StoredNode]) throws(APIError)
+    /// Gives a folder the template's files again. A node with an id has to await it anew.
+    func renew(_ node: StoredNode, among all: [NodeSettings]) throws(APIError)
+    /// Leaves the node with the files of the template and of the hook `init`, and with its log.
+    func wipe(_ node: StoredNode, among all: [NodeSettings]) throws(APIError)
+    /// Returns the folders of former nodes up to a number, and deletes those above it.
+    func reclaimFolders(upTo size: Int, besides known: Set<Int>) throws(SystemCallError) -> [Int: FolderIdentity]
+
+    /// Finds the folder of an earlier daemon's node, and returns false if it is gone.
+    func recover(_ node: StoredNode, fromPort port: Int) throws(SystemCallError) -> Bool
+    /// Records the installed files in folders that the first release has made. An update needs that record.
+    func recordInstalledFiles(among all: [NodeSettings])
+    /// Returns whether a node's folder was deleted. One that was only moved may come back.
+    func isLost(_ node: StoredNode, inUseBy pid: Int32?) throws(SystemCallError) -> Bool
+
+    func delete(_ node: StoredNode) throws(SystemCallError) -> NodeFolders.Deletion
+    /// Notes in the folder of a removed node that it was kept, so that a later `up` can take it back.
+    func markAsKept(_ node: StoredNode) throws(SystemCallError)
+    /// Deletes what crashes and failed deletions have left. Returns the paths that remain, with the reasons.
+    func clearLeftovers() -> [String]
+    /// Returns what else has a node's name in the directory, except the paths in `named`.
+    func foreignFolders(besides named: [String]) -> [String]
+
+    func save(_ record: ClusterRecord) throws(SystemCallError)
+    /// Waits until all new folders are on the disk, or gives up if they will be deleted.
+    func flush(areToBeDeleted: Bool)
+}
+
+/// Keeps what the hook `init` has printed. Only the store knows how far each node has come, so the next daemon continues
+/// where a killed one has stopped.
+protocol IDStore: AnyObject {
+    /// Returns the id of a node whose folder is complete.
+    func id(of node: NodeSettings) -> String?
+    /// Returns the index of the next node in which the hook has to run; nil if all have printed their ids.
+    func firstUninitialised(among pending: [StoredNode]) throws(APIError) -> Int?
+    /// Saves a printed id. Returns what went wrong, or nil.
+    func save(_ id: String, of node: NodeSettings, among all: [NodeSettings]) -> String?
+    /// Returns what to add to the complaint about a failed hook, which may have needed a file that comes only later.
+    func noteOnWithheldFiles(of node: NodeSettings, among all: [NodeSettings]) -> String
+    /// Gives the folders the template's files that contain ids. Returns each id, and whether it was just printed.
+    ///
+    /// - Parameter isFirst: whether the cluster has no members yet.
+    func complete(_ pending: [StoredNode], among all: [NodeSettings], isFirst: Bool) throws(APIError) -> [(
+        id: String, isNew: Bool
+    )]
+}

@@ -1,0 +1,96 @@
+import Basics
+import ClusterFiles
+import ControlAPI
+import EventLoop
+import Posix
+import WireCalls
+
+/// The nodes whose system calls this daemon answers, and what their ``NodeCalls`` need for that.
+final class InterceptedNodes {
+    let loop: EventLoop
+    let book: AddressBook
+    let endpoints: Endpoints
+    let wire: WireSupervisor
+    let connector: Connector
+    let traps: TrapRequests
+    let report: (NetworkEvent) -> Void
+    /// Nil unless power cuts are allowed.
+    var pageCache: PageCache?
+    /// By the pid of the node's first process. A node may have two entries while its old processes are exiting.
+    private var calls: [Int32: NodeCalls] = [:]
+    /// The nodes whose sockets the daemon may not inspect, with the reason.
+    private var unobserved: [String: String] = [:]
+
+    init(_ connector: Connector, _ wire: WireSupervisor, _ traps: TrapRequests) {
+        self.connector = connector
+        self.wire = wire
+        self.traps = traps
+        loop = connector.loop
+        book = connector.book
+        endpoints = connector.endpoints
+        report = connector.report
+    }
+
+    var all: [NodeCalls] { Array(calls.values) }
+
+    subscript(pid pid: Int) -> NodeCalls? { Int32(exactly: pid).flatMap { calls[$0] } }
+
+    /// What `status` says about single nodes that are not observed, or only in part.
+    var notes: [String] {
+        let old = calls.values.filter { !$0.isComplete }.map(\.node).sorted(by: NodePair.isBefore)
+        let ofOld =
+            "an earlier release has started \(ReadableText.few(old)), so datagrams from there are not observed; "
+            + "start them again with: supervisor restart all --rolling"
+        return unobserved.sorted(on: \.key, by: NodePair.isBefore).map { node, reason in
+            "the connections of \(node) are not observed until it is restarted: \(reason)"
+        } + (old.isEmpty ? [] : [ofOld])
+    }
+
+    /// Spawns a node's process with the filter on its system calls.
+    func spawn(_ request: SpawnRequest, for node: String, interceptingSyncs: Bool) throws(SpawnError) -> ProcessHandle {
+        let kinds =
+            book.loopback.interceptedCalls + (interceptingSyncs ? [.sync] : []) + (pageCache == nil ? [] : [.file])
+        pageCache?.willSpawn(node)
+        return try request.spawn(intercepting: kinds) { pid, intercepted in
+            add(intercepted, of: node, pid: pid, isComplete: true)
+            calls[pid]?.shareWithWire()
+        }
+    }
+
+    /// Takes the calls of a process that the wire process has kept from an earlier daemon.
+    func takeBack(_ descriptors: inout ReceivedDescriptors, of node: String, pid: Int, isComplete: Bool) {
+        guard let pid = Int32(exactly: pid) else { return }
+        guard let descriptor = descriptors.take() else {
+            return DaemonLog.write("cannot observe the connections of \(node): too many open files; raise `ulimit -n`")
+        }
+        pageCache?.loseTrack(of: node, because: "an earlier daemon has started its process")
+        add(InterceptedCalls(descriptor), of: node, pid: pid, isComplete: isComplete)
+    }
+
+    private func add(_ intercepted: consuming InterceptedCalls, of node: String, pid: Int32, isComplete: Bool) {
+        do throws(SystemCallError) {
+            calls[pid] = try NodeCalls(of: node, pid: pid, isComplete: isComplete, intercepted, among: self)
+            connector.rules.processStarted(of: node)
+            unobserved[node] = nil
+        } catch {
+            DaemonLog.write("cannot observe the connections of \(node): \(error)")
+        }
+    }
+
+    /// Stops answering, because the last process that made these calls has exited.
+    func remove(_ ended: NodeCalls) {
+        loop.deregister(ended)
+        guard calls[ended.pid] === ended else { return }
+        calls[ended.pid] = nil
+        unobserved[ended.node] = nil
+    }
+
+    func removeAll() { calls = [:] }
+
+    /// Warns once that the daemon may not inspect a node's sockets, so that its connections bypass the wire.
+    func markUnobserved(_ node: String, because error: SystemCallError) {
+        guard unobserved[node] == nil else { return }
+        unobserved[node] = "\(error)"
+        report(.warning("its connections are not observed until it is restarted: \(error)", node: node))
+    }
+}

@@ -1,0 +1,203 @@
+import ClusterConfig
+import ClusterFiles
+import EventLoop
+import Posix
+import WireCalls
+import WireModel
+
+/// Receives the intercepted calls of one node's processes, and has ``SocketCalls`` answer those about sockets.
+///
+/// From the node's first datagram on, the wire process receives the calls, and passes on those that need the daemon.
+final class NodeCalls: EventSource {
+    /// How many calls the wire process may have received after the last announcement that has arrived here. In a flood of
+    /// datagrams, announcements queue behind the reports of messages.
+    private static let unannouncedCalls: UInt64 = 8_192
+
+    let node: String
+    let pid: Int32
+    /// Whether the process has the filter of this release, and not that of one which knew only TCP.
+    let isComplete: Bool
+    private let sockets: SocketCalls
+    private unowned let all: InterceptedNodes
+    private var endpoint: Endpoint? { all.endpoints[node] }
+    private var wire: WireHandle { all.wire.process }
+    /// The last call that is known to have been received, and the last one that the wire process was told of.
+    var latest: UInt64?
+    private var announced: UInt64?
+    private var isWithWire = false
+    /// The calls that wait for the slow disk.
+    private var heldSyncs: Set<UInt64> = []
+
+    init(
+        of node: String,
+        pid: Int32,
+        isComplete: Bool,
+        _ calls: consuming InterceptedCalls,
+        among all: InterceptedNodes
+    ) throws(SystemCallError) {
+        self.node = node
+        self.pid = pid
+        self.isComplete = isComplete
+        sockets = SocketCalls(calls, on: NodeName.number(ofName: node), all.book)
+        self.all = all
+        super.init()
+        sockets.traffic = self
+        try all.loop.register(sockets.calls.descriptor.rawValue, source: self, interest: .readable)
+    }
+
+    var hasProcesses: Bool { !sockets.calls.descriptor.isHungUp }
+
+    /// Ends those of the connections that the node's processes hold, and returns how many there were.
+    ///
+    /// - Parameter sockets: the inodes of the sockets.
+    @discardableResult
+    func endConnections(_ sockets: Set<UInt64>) -> Int {
+        ProcessTree.members(under: pid).reduce(0) { $0 + TCPSocket.end(sockets, heldBy: $1) }
+    }
+
+    // MARK: Answering
+
+    override func ready(_ readiness: Readiness) {
+        guard readiness.contains(.readable) else { return all.remove(self) }
+        // The wire process may have taken the call, and waiting for another would block.
+        if isWithWire { return }
+        do throws(SystemCallError) {
+            guard let call = try sockets.calls.next() else { return }
+            announceIfDue(call.id)
+            answer(call)
+        } catch {
+            DaemonLog.write("cannot receive a call of \(node): \(error)")
+            all.remove(self)
+        }
+    }
+
+    func answer(_ call: InterceptedCall) {
+        if call.kind == .sync, let disk = endpoint?.disk, disk.isSlow { return hold(call, on: disk) }
+        if call.kind == .sync || call.kind == .file { return proceed(call) }
+        if call.kind == .ringSetup, call.mayNeedRing { endpoint?.wasRefusedRing = true }
+        do {
+            try sockets.answer(call)
+        } catch {
+            // The program has closed the socket or exited, or the daemon may not inspect it.
+            sockets.answerBlindly(call, after: error)
+            if error.isPermissionDenied || error.isOutOfDescriptors {
+                all.markUnobserved(node, because: error)
+            }
+        }
+    }
+
+    // MARK: The disk
+
+    /// Lets a call on files proceed. A sync counts from here on, and not while it waits for a slow disk.
+    private func proceed(_ call: InterceptedCall) {
+        if let cache = all.pageCache, sockets.calls.isWaiting(call) { cache.notice(call, of: node) }
+        sockets.calls.proceed(call.id)
+    }
+
+    private func hold(_ sync: InterceptedCall, on disk: SlowDisk) {
+        let id = sync.id
+        heldSyncs.insert(id)
+        announce(heldSync: id)
+        disk.hold(sync.thread) { [weak self] in
+            self?.heldSyncs.remove(id)
+            self?.proceed(sync)
+        }
+    }
+
+    /// Names a waiting sync to the wire process, which lets it proceed if the daemon is killed.
+    private func announce(heldSync id: UInt64) {
+        wire.send(.holding(pid: Int(pid), call: id))
+    }
+
+    /// An older wire process answers no call before the last announced one, so a sync that still waited would hang for
+    /// ever if the daemon were killed.
+    private func releaseSyncsUnknownToWire() {
+        if wire.revision < .heldSyncs { endpoint?.disk.releaseAll() }
+    }
+
+    // MARK: Sharing the calls with the wire process
+
+    /// Gives the wire process a duplicate of the descriptor, so that it can answer the calls while no daemon runs.
+    func shareWithWire() {
+        DaemonLog.noting {
+            let copy = try sockets.calls.descriptor.duplicate()
+            let ports = endpoint?.settings.listeningPorts ?? []
+            let order = WireOrder.keepCalls(node: node, pid: Int(pid), ports: ports, isComplete: isComplete)
+            wire.send(order, owning: [copy.take()])
+            for id in heldSyncs { announce(heldSync: id) }
+            announceLatest()
+        }
+    }
+
+    private func leaveToWire() {
+        guard !isWithWire else { return }
+        isWithWire = true
+        releaseSyncsUnknownToWire()
+        // Even without an interest, epoll reports the exit of the last process. This cannot fail for a registered one.
+        try? all.loop.modify(self, interest: [])
+        wire.send(.receiveCalls(pid: Int(pid)))
+    }
+
+    /// Receives the calls again, because the wire process cannot, and ends those that it has left open.
+    func takeBackFromWire() {
+        guard isWithWire else { return }
+        isWithWire = false
+        all.pageCache?.loseTrack(of: node, because: "the wire process has exited with some of its calls")
+        try? all.loop.modify(self, interest: .readable)
+        let isCut = all.endpoints.all.contains { all.endpoints.faults.isCut(node, $0.name) }
+        guard let latest else { return }
+        sockets.endLostCalls(from: latest, count: Self.unannouncedCalls, except: heldSyncs, isCut: isCut)
+    }
+
+    /// Announces a call to the wire process before answering it, so that the calling program does not hang if the daemon
+    /// is killed now. The kernel numbers the calls in sequence, so announcing a few of them is enough.
+    private func announceIfDue(_ call: UInt64) {
+        latest = call
+        if let announced, call &- announced < WireOrder.callsPerAnnouncement { return }
+        announceLatest()
+    }
+
+    private func announceLatest() {
+        guard let latest else { return }
+        releaseSyncsUnknownToWire()
+        announced = latest
+        wire.send(.answering(pid: Int(pid), call: latest))
+    }
+}
+
+extension NodeCalls: NodeTraffic {
+    func connect(
+        _ socket: borrowing FileDescriptor,
+        _ dial: Dial,
+        answer: (InterceptedCall.Result?) -> Void
+    ) throws(SystemCallError) {
+        guard all.wire.isActive else { return answer(dial.connectDirectly(socket)) }
+        try all.connector.connect(socket, dial, answer: answer)
+    }
+
+    /// Only the wire process knows which datagrams wait, but none do without faults, traps and a network.
+    func isClear(_ route: DatagramRoute) -> Bool {
+        all.endpoints.faults.isEmpty && all.traps.isEmpty && wire.revision >= .byteCounts
+            && all.book.places[route.from]?.delaysMessages != true
+    }
+
+    func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {
+        guard all.wire.sharesBook else {
+            let to = NodeName.name(of: route.to)
+            guard all.endpoints.faults.isCut(node, to) else { return true }
+            all.connector.contacts.cut(from: node, to: to)
+            return false
+        }
+        wire.send(.datagram(route: route.json, Array(payload)))
+        leaveToWire()
+        return false
+    }
+
+    /// The connections that wait for the node can now be made, and the node may be ready.
+    func opened(_ asked: SocketAddress, _ transport: IPProtocol, error: SystemCallError?) {
+        endpoint?.refusedPort = error.map { RefusedPort(asked: asked, transport: transport, error: $0) }
+        guard error == nil else { return }
+        all.connector.retryHeldConnections(to: node)
+        all.report(.listening(node: node))
+    }
+}

@@ -1,0 +1,221 @@
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import EventLoop
+import Posix
+import Supervision
+import WireCalls
+import WireModel
+
+/// Carries out an intercepted `connect` from one node to another, as ``ConnectRules`` decides: dials the target, redirects
+/// the program's socket to the daemon, and gives both ends to the wire process.
+final class Connector {
+    let loop: EventLoop
+    let book: AddressBook
+    let endpoints: Endpoints
+    let report: (NetworkEvent) -> Void
+    let redirection: Redirection
+    let links: RelayedLinks
+    private(set) lazy var guarded = GuardedDials(self)
+    var rules: ConnectRules
+    var hanging = HangingAttempts()
+    var contacts = FaultContacts()
+    private let plan: ClusterPlan
+    private let layout: Layout
+    private let wire: WireHandle
+    private var held: [ObjectIdentifier: HeldConnection] = [:]
+    private var hasExplainedHolding = false
+
+    init(_ plan: ClusterPlan, _ layout: Layout, _ book: AddressBook, _ wire: WireHandle, _ links: RelayedLinks) {
+        self.plan = plan
+        self.layout = layout
+        self.book = book
+        self.wire = wire
+        self.links = links
+        loop = links.loop
+        endpoints = links.endpoints
+        report = links.report
+        redirection = Redirection(loop, book)
+        rules = ConnectRules(start: plan.mesh.start)
+    }
+
+    /// Connects a program's socket to another node, as far as the faults allow.
+    ///
+    /// - Parameter answer: called once with the result of the program's call; nil if the kernel has to finish it.
+    func connect(
+        _ socket: borrowing FileDescriptor,
+        _ dial: Dial,
+        answer: (InterceptedCall.Result?) -> Void
+    ) throws(SystemCallError) {
+        if dial.from == dial.to { return try guarded.connect(socket, dial, answer: answer) }
+        let (from, to) = dial.names
+        links.dialled(from: from, to: to)
+        let cut = endpoints.faults.cut(from, to)
+        if cut != nil { contacts.cut(from: from, to: to) }
+        switch rules.connectCalled(from: from, to: to, cut: cut, isStarting: isStarting) {
+        case .refuse: answer(dial.refuse(socket))
+        case .hang:
+            hanging.add(socket: try TCPSocket.inode(of: socket), from: from, to: to)
+            try redirection.hang(socket, insteadOf: dial.dialled, answer: answer)
+        case .dialTarget where dial.crossing != nil: try guarded.connect(socket, dial, answer: answer)
+        case .dialTarget: try relayOrHold(socket, dial, answer: answer)
+        }
+    }
+
+    func relayOrHold(
+        _ socket: borrowing FileDescriptor,
+        _ dial: Dial,
+        answer: (InterceptedCall.Result?) -> Void
+    ) throws(SystemCallError) {
+        let (from, to) = dial.names
+        let target: FileDescriptor?
+        do {
+            target = try Self.reachTarget(of: dial, for: socket)
+        } catch let error where error.isConnectionRefused {
+            if from == to { return answer(dial.refuse(socket)) }
+            report(.refusedDial(node: to, at: dial.target, from: from))
+            guard stepAfterRefusal(from: from, to: to, at: dial.target) == .hold else {
+                return answer(dial.refuse(socket))
+            }
+            target = nil
+            explainHolding(from: from, to: to)
+        }
+        guard let target else {
+            return try redirection.redirect(socket, insteadOf: dial.dialled, answer: answer) { [weak self] program in
+                self?.hold(program, dial)
+            }
+        }
+        try relay(socket, to: target, dial, answer: answer)
+    }
+
+    /// Connects a program's socket to a connection that has reached the target.
+    func relay(
+        _ socket: borrowing FileDescriptor,
+        to target: consuming FileDescriptor,
+        _ dial: Dial,
+        answer: (InterceptedCall.Result?) -> Void
+    ) throws(SystemCallError) {
+        // Both programs see the same port as the source of the connection.
+        let port = dial.source.port == 0 ? try target.localAddress().port : nil
+        let box = DescriptorBox(target)
+        try redirection.redirect(socket, insteadOf: dial.dialled, from: port, answer: answer) { [weak self] program in
+            guard let self, let target = box.take() else { return }
+            relay(program, target, dial)
+        }
+    }
+
+    /// Connects to the target; nil if the connection is not established at once, as is usual on the loopback.
+    static func reachTarget(of dial: Dial, for program: borrowing FileDescriptor) throws(SystemCallError)
+        -> FileDescriptor?
+    {
+        let socket = try program.sharingPort(if: dial.source.port != 0) { () throws(SystemCallError) in
+            try dial.beginConnecting(to: dial.target)
+        }
+        return try dial.ifEstablished(socket)
+    }
+
+    func relay(_ dialler: consuming FileDescriptor, _ accepter: consuming FileDescriptor, _ dial: Dial) {
+        let (from, to) = dial.names
+        let id = links.makeID()
+        wire.send(.relay(id: id, from: from, to: to), owning: [dialler.take(), accepter.take()])
+        links.opened(id, from: from, to: to)
+        if let crossing = dial.crossing { guarded.opened(id, crossing) }
+    }
+
+    // MARK: What the rules ask
+
+    private func stepAfterRefusal(from: String, to: String, at address: SocketAddress) -> ConnectRules.StepAfterRefusal
+    {
+        rules.targetRefused(
+            isStarting: isStarting(to),
+            isKnownPeer: isKnownPeer(to, of: from),
+            listensOnOtherLoopback: address.otherLoopbacks.contains { (try? AcceptQueue.count(at: $0)) != nil }
+        )
+    }
+
+    private func isStarting(_ node: String) -> Bool { endpoints[node]?.state == .starting }
+
+    private func isKnownPeer(_ target: String, of dialler: String) -> Bool {
+        guard let target = endpoints[target]?.settings, let dialler = endpoints[dialler]?.settings else { return false }
+        return plan.knownNumbers(of: dialler.number, existing: endpoints.all.map(\.settings.number)).contains(
+            target.number
+        )
+    }
+
+    // MARK: Held connections
+
+    func retryHeldConnections(to node: String) {
+        for connection in Array(held.values) where connection.to == node { connection.dialSoon() }
+    }
+
+    func cancelHeldConnections(to node: String) {
+        for connection in Array(held.values) where connection.to == node { connection.cancel() }
+    }
+
+    private func hold(_ program: consuming FileDescriptor, _ dial: Dial) {
+        let connection = HeldConnection(program, dial, loop: loop) { [weak self] connection, ends in
+            self?.held[ObjectIdentifier(connection)] = nil
+            guard let self, let ends else { return }
+            relay(ends.dialler, ends.accepter, dial)
+        }
+        held[ObjectIdentifier(connection)] = connection
+        connection.dialSoon()
+    }
+
+    /// Tells the user once that holding has hidden a refusal from the program. The event is no warning, since the program
+    /// may handle refusals well. It recommends `check`, which applies only to a user's node-1 with known-peers.json.
+    private func explainHolding(from: String, to: String) {
+        guard !hasExplainedHolding, plan.original != nil, endpoints[from]?.settings.driver == .observed,
+            (try? FileInfo(at: "\(layout.nodePath(from))/known-peers.json")) != nil
+        else { return }
+        hasExplainedHolding = true
+        let message =
+            "dialled \(to) before it listened, and the wire held the call; to see how the program takes a "
+            + "refusal, type: supervisor check --only 16"
+        report(.hint(message, node: from))
+    }
+}
+
+extension Dial {
+    var names: (from: String, to: String) { (NodeName.name(of: from), NodeName.name(of: to)) }
+
+    /// Returns the daemon's half of the connection; nil if the target has not answered yet.
+    func ifEstablished(_ socket: consuming FileDescriptor) throws(SystemCallError) -> FileDescriptor? {
+        if (try? socket.peerAddress()) != nil { return socket }
+        if let error = try socket.pendingError(about: "\(target)") { throw error }
+        return nil
+    }
+
+    /// Begins the daemon's half of the connection, from the address and the port that the program has bound.
+    ///
+    /// - Parameter port: the port to prefer if the program has bound none, or if that one cannot be shared.
+    func beginConnecting(to address: SocketAddress, from port: UInt16? = nil) throws(SystemCallError) -> FileDescriptor
+    {
+        if source.port != 0 {
+            do throws(SystemCallError) {
+                let socket = try StreamSocket.makeSharing(for: address)
+                try socket.bind(to: source.asSource(towards: address))
+                _ = try socket.connect(to: address)
+                return socket
+            } catch let error where error.isAddressInUse || error.isMissingAddress || error.isPermissionDenied {
+                // The relay of an earlier connection may still have these two ports. Any port serves the program
+                // better than an error that it would not have had.
+            }
+        }
+        let socket = try StreamSocket.makeSharing(for: address)
+        if !source.isAny, source.ipFamily == address.ipFamily { try socket.bind(source: source) }
+        _ = try socket.preferring(port: port) { () throws(SystemCallError) in try socket.connect(to: address) }
+        return socket
+    }
+}
+
+/// Carries a descriptor into a closure, which cannot own one itself.
+private final class DescriptorBox {
+    private var descriptor: FileDescriptor?
+
+    init(_ descriptor: consuming FileDescriptor) {
+        self.descriptor = consume descriptor
+    }
+
+    func take() -> FileDescriptor? { descriptor.take() }
+}

@@ -1,0 +1,38 @@
+import ClusterConfig
+import ControlAPI
+import EventLoop
+import Supervision
+
+/// What the network knows of a node.
+final class Endpoint {
+    var settings: NodeSettings
+    var state = NodeState.created
+    /// The node's first process, until its group is empty.
+    var pid: Int32?
+    let disk: SlowDisk
+    /// Whether the latest process has asked for io_uring, which the wire refuses.
+    var wasRefusedRing = false
+    /// The port that the latest process has not got, unless it has got one since.
+    var refusedPort: RefusedPort?
+
+    init(_ settings: NodeSettings, _ loop: EventLoop) {
+        self.settings = settings
+        disk = SlowDisk(loop)
+    }
+
+    var name: String { settings.name }
+}
+
+/// The input of the network, which all its parts read: the nodes, and the faults between them.
+final class Endpoints {
+    private var byName: [String: Endpoint] = [:]
+    var faults = Faults()
+
+    /// Ordered by number.
+    var all: [Endpoint] { byName.values.sorted(on: \.settings.number) }
+
+    subscript(name: String) -> Endpoint? {
+        get { byName[name] }
+        set { byName[name] = newValue }
+    }
+}

@@ -1,0 +1,229 @@
+import Basics
+import ControlAPI
+import EventLoop
+import Supervision
+import WireModel
+
+/// Turns the connections and datagrams in the wire process into the links of the mesh, and explains lost links.
+///
+/// A link of datagrams begins with the first one that finds a receiver. Nothing ends it but a cut or an exit.
+final class RelayedLinks {
+    private typealias Ends = LinkHistory.Ends
+
+    private static let maxFindings = 4
+    /// How many round trips pass before a connection counts as a link: one for TCP, one for an upgrade or TLS, and one for
+    /// the programs' greetings. Otherwise `up` would call a mesh formed in which no byte has arrived yet.
+    private static let roundTripsToLink = 3
+
+    let loop: EventLoop
+    let endpoints: Endpoints
+    let report: (NetworkEvent) -> Void
+    private var connections: [Int: LinkHistory.Connection] = [:]
+    /// How many of these connections have the same ends.
+    private var counts: [Ends: Int] = [:]
+    /// The links of datagrams, and whether any datagram on them has had a type.
+    private var datagrams: [Ends: Bool] = [:]
+    /// How many datagrams were dropped since the faults have last changed, because too many waited.
+    private var overflow: [Ends: Int] = [:]
+    /// How many datagrams each node's uplink has dropped since the node's process has started.
+    private var uplinkDrops: [String: Int] = [:]
+    private(set) var hasSeenWebSocket = false
+    /// Whether nodes have spoken anything but WebSocket and HTTP, the two protocols that carry transactions.
+    private(set) var hasSeenOtherProtocol = false
+    private var nextID = 1
+    private var history = LinkHistory()
+    /// The process of each node, to notice its exit even if the next one starts at once.
+    private var pids: [String: Int32] = [:]
+    private var ready: Set<String> = []
+    private lazy var expiry = DeadlineTimer(loop) { [unowned self] in expire { _ in false } }
+
+    init(_ endpoints: Endpoints, _ loop: EventLoop, report: @escaping (NetworkEvent) -> Void) {
+        self.endpoints = endpoints
+        self.loop = loop
+        self.report = report
+    }
+
+    // MARK: Connections
+
+    func dialled(from: String, to: String) { history.dialled(Ends(from: from, to: to), now: loop.now) }
+
+    /// Returns an id that no connection in the wire process has.
+    func makeID() -> Int {
+        defer { nextID += 1 }
+        return nextID
+    }
+
+    /// Adds a connection that an earlier daemon has made.
+    func adopt(_ id: Int, from: String, to: String) {
+        nextID = max(nextID, id + 1)
+        opened(id, from: from, to: to)
+    }
+
+    func opened(_ id: Int, from: String, to: String) {
+        // The wire also carries connections from a NAT to programs that are no nodes.
+        if from == to { return }
+        let ends = Ends(from: from, to: to)
+        let connection = LinkHistory.Connection(ends: ends, openedAt: loop.now)
+        if connections.updateValue(connection, forKey: id) == nil { counts[ends, default: 0] += 1 }
+        history.opened(ends)
+        guard let one = endpoints[from]?.settings.place.region, let other = endpoints[to]?.settings.place.region
+        else { return link(ends) }
+        loop.schedule(after: one.roundTrip(to: other) * Self.roundTripsToLink) { [unowned self] in link(ends) }
+    }
+
+    func speaks(_ id: Int, _ form: StreamProtocol) {
+        connections[id]?.form = form
+        if form == .webSocket { hasSeenWebSocket = true } else if form != .http { hasSeenOtherProtocol = true }
+    }
+
+    func closed(_ id: Int, by cause: LinkHistory.Cause? = nil) {
+        guard let connection = connections.removeValue(forKey: id) else { return }
+        let ends = connection.ends
+        let rest = (counts[ends] ?? 1) - 1
+        counts[ends] = rest > 0 ? rest : nil
+        if rest > 0 { return }
+        history.closed(connection, by: cause ?? cut(ends), isReverseOpen: isOpen(ends.reversed), now: loop.now)
+        if history.lingers(ends) { awaitExpiry() } else { unlink(ends) }
+    }
+
+    func wireExited() {
+        for id in connections.keys { closed(id, by: .exitOfWire) }
+        endDatagrams { _ in true }
+    }
+
+    // MARK: Datagrams
+
+    var hasDatagrams: Bool { !datagrams.isEmpty }
+
+    func sendsDatagrams(from: String, to: String, areTyped: Bool) {
+        let ends = Ends(from: from, to: to)
+        // The report may have crossed a cut or an exit.
+        guard cut(ends) == nil, [from, to].allSatisfy({ endpoints[$0]?.pid != nil }) else { return }
+        datagrams[ends] = areTyped
+        hasSeenOtherProtocol = true
+        report(.link(from: from, to: to, isOpen: true))
+    }
+
+    func overflowed(from: String, to: String, count: Int, atUplink: Bool) {
+        if !atUplink {
+            overflow[Ends(from: from, to: to), default: 0] += count
+        } else if pids[from] != nil {
+            uplinkDrops[from, default: 0] += count
+        }
+    }
+
+    /// What `status` says about nodes that send more than their uplink takes.
+    var fullUplinks: [String] {
+        uplinkDrops.sorted(on: \.value, by: >).prefix(Self.maxFindings).map { node, count in
+            "\(node) has sent faster than its uplink, which has dropped \(ReadableText.count(count, "datagram"))"
+        }
+    }
+
+    /// What `status` says about datagrams that no fault has meant to lose.
+    var overflows: [String] {
+        let limit = ReadableText.byteCount(DatagramQueue.maxBytes)
+        return overflow.sorted(on: \.value, by: >).prefix(Self.maxFindings).map { ends, count in
+            "dropped \(ReadableText.count(count, "datagram")) from \(ends.from) to \(ends.to), because \(limit) waited already"
+        }
+    }
+
+    private func endDatagrams(where isBroken: (Ends) -> Bool) {
+        for ends in datagrams.keys where isBroken(ends) {
+            datagrams[ends] = nil
+            if !isOpen(ends), !history.lingers(ends) { unlink(ends) }
+        }
+    }
+
+    /// Notes the nodes that have lost their own connection to a peer, and send over the one that the peer has dialled.
+    func noteSenders(in batch: UnsafeRawBufferPointer) throws(DamagedMessageBatch) {
+        if history.lost.isEmpty { return }
+        var reader = MessageBatchReader(batch)
+        while let entry = try reader.next() {
+            // These only answer the peer's messages.
+            if entry.type.elementsEqual("SUCCESS".utf8) || entry.type.elementsEqual("ERROR".utf8) { continue }
+            let (from, to) = (String(decoding: entry.from, as: UTF8.self), String(decoding: entry.to, as: UTF8.self))
+            history.spoke(Ends(from: from, to: to))
+        }
+    }
+
+    // MARK: Nodes and faults
+
+    func changed(_ node: Endpoint) {
+        let (name, pid) = (node.name, node.pid)
+        if node.state != .ready {
+            ready.remove(name)
+        } else if ready.insert(name).inserted {
+            history.disturbed(name, now: loop.now)
+        }
+        if let before = pids[name], before != pid {
+            history.exited(name, now: loop.now)
+            uplinkDrops[name] = nil
+            expire { $0.from == name || $0.to == name }
+        }
+        pids[name] = pid
+    }
+
+    func faultsChanged() {
+        for name in ready { history.disturbed(name, now: loop.now) }
+        expire { cut($0) != nil }
+        overflow = [:]
+    }
+
+    private func expire(orWhere isBroken: (Ends) -> Bool) {
+        endDatagrams(where: isBroken)
+        for ends in history.expire(now: loop.now, orWhere: isBroken) where !isOpen(ends) { unlink(ends) }
+        awaitExpiry()
+    }
+
+    private func awaitExpiry() {
+        if !expiry.isSet, let next = history.nextExpiry { expiry.set(to: next) }
+    }
+
+    private func link(_ ends: Ends) {
+        guard isOpen(ends) || history.lingers(ends) else { return }
+        report(.link(from: ends.from, to: ends.to, isOpen: true))
+    }
+
+    private func unlink(_ ends: Ends) {
+        if datagrams[ends] == nil { report(.link(from: ends.from, to: ends.to, isOpen: false)) }
+    }
+
+    // MARK: Questions
+
+    /// What `status` says about programs that do not dial again.
+    var notes: [String] {
+        let findings = history.lost.compactMap { ends -> String? in
+            guard ready.contains(ends.from), ready.contains(ends.to), cut(ends) == nil,
+                endpoints[ends.from]?.settings.driver == .observed
+            else { return nil }
+            return history.finding(about: ends, isReverseOpen: isOpen(ends.reversed), now: loop.now)
+        }
+        if findings.isEmpty { return [] }
+        let rest = findings.count - Self.maxFindings
+        return findings.sorted().prefix(Self.maxFindings) + (rest > 0 ? ["and \(rest) more"] : []) + [
+            "a node has to forget a closed connection and dial again; see also: supervisor check --only 14"
+        ]
+    }
+
+    /// Returns what two nodes speak with each other; if several protocols, one whose messages can be dropped by type.
+    /// Nil if they have not said anything yet.
+    func streamProtocol(between one: String, _ other: String) -> StreamProtocol? {
+        let pair = NodePair(one, other)
+        let forms = connections.values.filter { NodePair($0.ends.from, $0.ends.to) == pair }.compactMap(\.form)
+        return forms.first { $0 == .webSocket } ?? forms.first(where: \.canDropByType) ?? forms.first
+    }
+
+    /// Returns whether any datagram between two nodes has had a type; nil if they have exchanged none.
+    func haveTypedDatagrams(_ one: String, _ other: String) -> Bool? {
+        let known = [Ends(from: one, to: other), Ends(from: other, to: one)].compactMap { datagrams[$0] }
+        return known.isEmpty ? nil : known.contains(true)
+    }
+
+    private func isOpen(_ ends: Ends) -> Bool { counts[ends] != nil }
+
+    private func cut(_ ends: Ends) -> LinkHistory.Cause? {
+        guard endpoints.faults.isCut(ends.from, ends.to) else { return nil }
+        let isParted = endpoints.faults.partition.contains { $0.contains(ends.from) != $0.contains(ends.to) }
+        return isParted ? .partition : .fault
+    }
+}

@@ -1,0 +1,100 @@
+import ClusterFiles
+import ControlAPI
+import WireCalls
+import WireModel
+
+/// Applies the faults of links and of disks.
+extension Network {
+    package var faults: Faults { endpoints.faults }
+
+    /// Replaces the faults, and ends the attempts to connect that hang on a healed link, so that the programs dial again.
+    package func apply(_ faults: Faults) {
+        endpoints.faults = faults
+        links.faultsChanged()
+        connector.contacts.faultsChanged()
+        wire.process.send(.faults(faults))
+        let healed = connector.hanging.removeHealed(under: faults)
+        for calls in intercepted.all {
+            if let sockets = healed[calls.node] { calls.endConnections(sockets) }
+        }
+    }
+
+    /// Keeps what the faults that were just replaced have affected. Call the result once, after the next sync.
+    package func keepContacts() -> () -> Set<FaultContact> {
+        let revision = faults.revision ?? 0
+        connector.contacts.keep(before: revision)
+        return { [connector] in connector.contacts.take(before: revision) }
+    }
+
+    /// Throws if the wire is needed for these faults, and cannot apply them.
+    package func requireApplicable(_ faults: Faults) throws(APIError) {
+        if faults.impaired.contains(where: \.impairment.retransmits) { try require(.traps, for: "retransmissions") }
+        if faults.impaired.contains(where: \.impairment.needsDatagrams) {
+            guard needsWire else {
+                throw APIError(
+                    .badRequest,
+                    "only datagrams can be duplicated or reordered, and built-in nodes send none"
+                )
+            }
+            try require(.datagrams, for: "faults of datagrams")
+        }
+        for (from, to, impairment) in faults.impaired where !impairment.drops.isEmpty {
+            try requireTypes(between: from, to)
+        }
+    }
+
+    /// Throws if two nodes have talked, and nothing that they have said could be dropped by its type.
+    private func requireTypes(between one: String, _ other: String) throws(APIError) {
+        let (form, datagrams) = (links.streamProtocol(between: one, other), links.haveTypedDatagrams(one, other))
+        if datagrams == true || form == .webSocket || form == nil && datagrams == nil { return }
+        if form?.canDropByType == true { return try require(.traps, for: "dropped lines") }
+        throw APIError(
+            .badRequest,
+            "\(one) and \(other) speak \(form?.name ?? "in datagrams without a type"), and only messages of WebSocket "
+                + "and of JSON can be dropped by type; use --packet-loss, --delay or --down"
+        )
+    }
+
+    /// Closes all connections between nodes, and drops the messages that are delayed or held in them. NATs and
+    /// firewalls forget all flows.
+    package func discardTraffic() {
+        if plan.carrier.needsWireProcess { wire.process.send(.forgetPipes) }
+        for node in book.places.keys where book.isGuarded(node) { book.record(.rebound(node: node)) }
+        let groups = endpoints.all.map { [$0.name] }
+        if groups.count > 1 {
+            var apart = Faults()
+            DaemonLog.noting { try apart.divide(into: groups) }
+            wire.process.send(.faults(apart))
+            wire.process.send(.faults(faults))
+        }
+        traps.releaseAll()
+    }
+
+    // MARK: Disks
+
+    /// Nil unless power cuts are allowed.
+    package var pageCache: PageCache? { intercepted.pageCache }
+
+    /// Forgets what the nodes have not synchronised.
+    ///
+    /// - Parameter root: the folder below which the files of new processes are followed; nil for none.
+    package func followFiles(within root: String?) {
+        intercepted.pageCache = root.map { PageCache(layout, within: $0, loop) }
+    }
+
+    package func disk(of name: String) -> SlowDisk? { endpoints[name]?.disk }
+
+    var interceptsSyncs: Bool { pageCache != nil || plan.wire == .all && allowsSlowDisks }
+
+    package func requireSlowDisks() throws(APIError) {
+        guard plan.wire == .all || pageCache != nil else {
+            throw APIError(.conflict, "a slow disk needs `wire: all` in cluster.yaml")
+        }
+        try require(for: "slow disks")
+        if interceptsSyncs { return }
+        throw APIError(
+            .conflict,
+            "the syncs of the nodes are not intercepted; a slow disk needs a reset with disks=true"
+        )
+    }
+}

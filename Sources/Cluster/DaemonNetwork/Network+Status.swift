@@ -1,0 +1,48 @@
+import Basics
+import ControlAPI
+
+/// What `status` says about the network.
+extension Network {
+    package var hasDatagrams: Bool { links.hasDatagrams }
+    package var hasSeenWebSocket: Bool { links.hasSeenWebSocket }
+    /// Whether nodes have spoken anything but WebSocket and HTTP, the two protocols that carry transactions.
+    package var hasSeenOtherProtocol: Bool { links.hasSeenOtherProtocol }
+    /// What the traffic shows of programs that do not dial again.
+    package var notesOnLostLinks: [String] { links.notes }
+
+    /// Fills in the wire, the nodes' sockets, and what faults do not reach.
+    package func describe(in status: inout ClusterStatus) {
+        let remarks = book.remarks
+        status.unreached = intercepted.notes + notesOnOldWire + remarks.filter(\.limitsFaults).map(\.text)
+        status.caveats = remarks.filter { !$0.limitsFaults }.map(\.text) + links.overflows
+        if let obstacle = wire.obstacle {
+            status.notes.append("messages and faults need the connections of the nodes to be observed: \(obstacle)")
+        }
+        status.notes += notesOnUnguarded + status.unreached + status.caveats
+        status.notes += lateness.notes(now: loop.now) + links.fullUplinks
+        if hasWire { status.wirePID = wire.process.pid.map(Int.init) }
+        if endpoints.all.contains(where: \.settings.place.delaysMessages) { status.lateness = lateness.total }
+        guard intercepts else { return }
+        var open = OpenSockets(book)
+        for (index, node) in status.nodes.enumerated() { status.nodes[index].listens = open.described(of: node.number) }
+    }
+
+    private var notesOnOldWire: [String] {
+        guard hasWire, wire.process.revision < .datagrams else { return [] }
+        return ["the upgrade has kept an older wire process, which carries no datagrams; \(WireSupervisor.renewal)"]
+    }
+
+    /// Names the programs that are called private, and that other nodes can reach.
+    private var notesOnUnguarded: [String] {
+        if hasWire, wire.process.revision >= .places { return [] }
+        let names = endpoints.all.filter { !$0.settings.place.canBeDialled && $0.settings.driver == .observed }.map(
+            \.name
+        )
+        if names.isEmpty { return [] }
+        let reason =
+            hasWire
+            ? "for datagrams, because the upgrade has kept an older wire process; \(WireSupervisor.renewal)"
+            : "without the wire"
+        return ["other nodes can still reach \(ReadableText.few(names)): being private is not enforced \(reason)"]
+    }
+}

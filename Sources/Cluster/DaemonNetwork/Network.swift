@@ -1,0 +1,166 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import EventLoop
+import Posix
+import Supervision
+import WireCalls
+import WireModel
+
+// A program of the user's own applies no faults and reports no messages. So the kernel suspends its calls on sockets, and
+// the daemon leads connections and datagrams between nodes through the wire process, which does both.
+//
+//     Network        is told of nodes and faults, keeps them in Endpoints, and reports a NetworkEvent
+//     Wire/          WireSupervisor starts the wire process or takes it over; WireRecovery repairs what has happened
+//                    while no daemon ran
+//     Calls/         NodeCalls receives the suspended calls of one node; the target WireCalls answers them
+//     Connections/   Connector refuses, holds or relays one connection, as the pure ConnectRules decide; GuardedDials
+//                    leads it through NATs and firewalls
+//     Links/         RelayedLinks turns connections and datagrams into the links of the mesh
+//     Disks/         SlowDisk delays a node's syncs, and PageCache knows what a power cut would lose
+//
+// docs/internals/wire.md explains the mechanism.
+
+/// Everything that lies between the nodes. Builds the parts of this target, and passes on what concerns several of them.
+package final class Network {
+    package var report: (NetworkEvent) -> Void = { _ in }
+    package let book: AddressBook
+    /// Whether the latest reset has allowed slow disks. A signal can interrupt an intercepted `fsync`, so a hunt
+    /// allows them only when it needs them.
+    package var allowsSlowDisks = true
+    package private(set) lazy var traps = TrapRequests(wire.process)
+    /// The bytes that the wire process has counted, by node.
+    package internal(set) var traffic = TrafficPoll<[String: PeerTraffic]>()
+
+    let plan: ClusterPlan
+    let layout: Layout
+    let loop: EventLoop
+    let endpoints = Endpoints()
+    let wire: WireSupervisor
+    private(set) lazy var links = RelayedLinks(endpoints, loop) { [unowned self] in report($0) }
+    private(set) lazy var connector = Connector(plan, layout, book, wire.process, links)
+    private(set) lazy var intercepted = InterceptedNodes(connector, wire, traps)
+    var lateness = LatenessHistory()
+    /// The latest sync request, and the latest one that the wire process has answered.
+    var syncs = (requested: 0, answered: 0)
+    var hasReaders = false
+    /// Whether the wire process is still reporting what it has kept from an earlier daemon.
+    var isInHandover = false
+
+    package init(_ plan: ClusterPlan, _ layout: Layout, _ loopback: Loopback, _ loop: EventLoop) {
+        self.plan = plan
+        self.layout = layout
+        self.loop = loop
+        book = AddressBook(loopback)
+        wire = WireSupervisor(plan, layout, loop, book)
+        wire.received = { [unowned self] in received($0, &$1) }
+        wire.report = { [unowned self] in handle($0) }
+        book.changed = { [unowned self] change in
+            connector.guarded.tables.apply(change)
+            wire.share(change)
+        }
+    }
+
+    package var hasWire: Bool { wire.isActive }
+    /// Whether faults depend on the wire. Otherwise the nodes apply them.
+    package var needsWire: Bool { wire.isNeeded }
+    /// Whether the calls of new processes are intercepted. Addresses are translated even without a wire process.
+    package var intercepts: Bool { wire.isActive && plan.observesConnections || !book.loopback.isPlain }
+
+    // MARK: Nodes
+
+    /// Whether anybody asks the address book. A cluster of built-in nodes leaves it empty.
+    private var keepsBook: Bool { wire.isNeeded || !book.loopback.isPlain }
+
+    /// Adds a node, or replaces its settings.
+    package func add(_ node: NodeSettings) {
+        if let known = endpoints[node.name] {
+            known.settings = node
+        } else {
+            endpoints[node.name] = Endpoint(node, loop)
+        }
+        guard keepsBook else { return }
+        book.record(.added(node: node.number, ports: node.listeningPorts))
+        if node.place != book.places[node.number] ?? NetworkPlace() {
+            book.record(.placed(node: node.number, node.place))
+        }
+    }
+
+    package func exited(_ number: Int) {
+        if keepsBook { book.record(.exited(node: number)) }
+    }
+
+    package func remove(_ node: NodeSettings) {
+        update(node.name, state: .stopped, pid: nil)
+        endpoints[node.name] = nil
+        if keepsBook { book.record(.removed(node: node.number)) }
+        wire.process.send(.forgetTraffic(node: node.name))
+    }
+
+    /// Updates the links and the held connections of a node whose state may have changed.
+    package func update(_ name: String, state: NodeState, pid: Int32?) {
+        guard let node = endpoints[name] else { return }
+        node.state = state
+        node.pid = pid
+        guard wire.isActive else { return }
+        links.changed(node)
+        switch state {
+        case .starting, .unready, .paused: break
+        case .ready:
+            // On a busy machine, `listen` may take longer than the attempts that follow the call.
+            connector.retryHeldConnections(to: name)
+            if book.sockets(of: node.settings.number).isEmpty { remarkIf32Bit(node) }
+        case .created, .stopping, .stopped, .backoff, .failed: connector.cancelHeldConnections(to: name)
+        }
+    }
+
+    /// Tells the user of a program whose calls pass the filter, which knows only those of 64-bit programs.
+    private func remarkIf32Bit(_ node: Endpoint) {
+        guard let pid = node.pid, ProcessTree.members(under: pid).contains(where: ProcessTree.is32Bit) else { return }
+        let text = "\(node.name) runs a 32-bit program; its traffic is not seen, and faults do not reach it"
+        book.remark(text, on: [node.settings.number])
+    }
+
+    // MARK: Processes
+
+    /// Spawns a node's program, with its calls intercepted if they have to be.
+    package func spawn(_ request: SpawnRequest, for name: String) throws(SpawnError) -> ProcessHandle {
+        endpoints[name]?.wasRefusedRing = false
+        endpoints[name]?.refusedPort = nil
+        guard intercepts else { return try request.spawn() }
+        return try intercepted.spawn(request, for: name, interceptingSyncs: interceptsSyncs)
+    }
+
+    /// Spawns a hook or a readiness check, which sees the loopback as its node does.
+    package func spawnCommand(_ request: SpawnRequest, in number: Int) throws(SpawnError) -> ProcessHandle {
+        let observer: CommandCalls.SyncObserver = { [unowned self] path, done in
+            pageCache?.synchronised(path, among: endpoints.all.map(\.name))
+            done()
+        }
+        return try CommandCalls.spawn(
+            request,
+            on: number,
+            book,
+            loop,
+            syncs: pageCache != nil && intercepts ? observer : nil
+        )
+    }
+
+    /// Whether descendants of an exited process may be left. Only the filter, which they inherit, can rule that out.
+    package func mayHaveProcesses(under pid: Int32) -> Bool {
+        !intercepts || intercepted[pid: Int(pid)]?.hasProcesses == true
+    }
+
+    package func wasRefusedRing(_ name: String) -> Bool { endpoints[name]?.wasRefusedRing == true }
+
+    /// Returns why a node's process has not got the port that it has last asked for; nil if it has, or if nobody knows.
+    package func refusalOfPort(to node: NodeSettings) -> LastExit.Explanation? {
+        endpoints[node.name]?.refusedPort?.explanation(for: node.number, book)
+    }
+
+    package func openSockets(of number: Int) -> [Binding] {
+        var open = OpenSockets(book)
+        return open.of(number)
+    }
+}

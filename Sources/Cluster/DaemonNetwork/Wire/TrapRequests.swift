@@ -1,0 +1,80 @@
+import Basics
+import ControlAPI
+import JSON
+import WireModel
+
+/// The traps that clients have set in the wire process, by the names that they have chosen.
+package final class TrapRequests {
+    package typealias Answer = (Result<JSONValue, APIError>) -> Void
+
+    /// Each message is compared with every trap. Further ones are refused.
+    private static let maxTraps = 256
+
+    private struct Request {
+        let id: Int
+        /// The client that waits for the trap to spring; nil once it has its answer.
+        var waiting: (client: UInt64, reply: Answer)?
+    }
+
+    private let process: WireHandle
+    private var requests: [String: Request] = [:]
+    private var lastID = 0
+
+    init(_ process: WireHandle) {
+        self.process = process
+    }
+
+    var isEmpty: Bool { requests.isEmpty }
+
+    package func makeID() -> Int {
+        lastID += 1
+        return lastID
+    }
+
+    /// Arms a trap, and replies when it holds a message or is released.
+    package func set(_ trap: Trap, named name: String, for client: UInt64, _ reply: @escaping Answer) throws(APIError) {
+        guard requests[name] == nil else {
+            throw APIError(.conflict, "the trap \(name) is already set; release it, or choose another name")
+        }
+        guard requests.count < Self.maxTraps else {
+            throw APIError(.conflict, "\(Self.maxTraps) traps are already set; release some first")
+        }
+        requests[name] = Request(id: trap.id, waiting: (client, reply))
+        process.send(.trap(trap))
+    }
+
+    func sprung(_ id: Int, from: String, to: String, type: String, summary: String) {
+        guard let (name, request) = requests.first(where: { $0.value.id == id }) else { return }
+        requests[name]?.waiting = nil
+        let shown = Self.name(ofType: type, summary: summary)
+        request.waiting?.reply(
+            .success(["from": .string(from), "to": .string(to), "type": .string(type), "name": .string(shown)])
+        )
+    }
+
+    /// Returns what to call a message in a sentence. An older wire process sends no summary.
+    static func name(ofType type: String, summary: String) -> String {
+        ReadableText.onOneLine([type, summary].first { !$0.allSatisfy(\.isWhitespace) } ?? "message")
+    }
+
+    /// Lets the held message go on, or disarms the trap. Returns whether there was such a trap.
+    @discardableResult
+    package func release(_ name: String) -> Bool {
+        guard let request = requests.removeValue(forKey: name) else { return false }
+        process.send(.release(trap: request.id))
+        request.waiting?.reply(.failure(APIError(.conflict, "the trap \(name) was released before it held a message")))
+        return true
+    }
+
+    package func releaseAll() {
+        for name in requests.keys { release(name) }
+    }
+
+    /// Disarms the trap that a client was waiting for: nobody would learn that it holds a message.
+    package func clientLeft(_ client: UInt64) {
+        for (name, request) in requests where request.waiting?.client == client {
+            requests[name]?.waiting = nil
+            release(name)
+        }
+    }
+}

@@ -1,0 +1,142 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import EventLoop
+import Posix
+import WireCalls
+import WireModel
+
+/// Keeps a wire process running while the nodes need one, and knows why there is none otherwise.
+final class WireSupervisor {
+    enum Event {
+        case started, failedToStart, exited
+        /// The process has exited unasked, and is about to be replaced.
+        case crashed
+    }
+
+    /// How often the wire process may exit within ``exitWindow``. Beyond that it would only crash again.
+    private static let maxExits = 20
+    private static let exitWindow: Duration = .seconds(1)
+    static let renewal = "start again with: supervisor down --keep && supervisor up"
+
+    private let plan: ClusterPlan
+    private let layout: Layout
+    private let loop: EventLoop
+    private let book: AddressBook
+    var received: (WireReport, inout ReceivedDescriptors) -> Void = { _, _ in }
+    var report: (Event) -> Void = { _ in }
+    private(set) lazy var process = WireHandle(
+        layout,
+        loop,
+        received: { [unowned self] in received($0, &$1) },
+        exited: { [unowned self] in processExited() }
+    )
+    /// Whether the process of an earlier daemon has yet to return everything that it has kept.
+    var isTakingOver = false
+    /// Whether a process that exits is replaced.
+    var restarts = true
+    private var recentExits: [Instant] = []
+    /// Whether a wire process carries what new processes send each other.
+    private(set) var isActive = false
+    /// Whether a wire process has the address book, and so can carry datagrams.
+    private(set) var sharesBook = false
+    /// Why connections are not intercepted, although nodes run programs of the user's own.
+    private(set) var obstacle: String?
+
+    init(_ plan: ClusterPlan, _ layout: Layout, _ loop: EventLoop, _ book: AddressBook) {
+        self.plan = plan
+        self.layout = layout
+        self.loop = loop
+        self.book = book
+    }
+
+    /// Whether faults depend on the wire. Otherwise the nodes apply them.
+    var isNeeded: Bool { plan.observesLinks || plan.observesConnections }
+
+    /// - Parameters:
+    ///   - revision: what the process has to know; nil if nodes that apply faults themselves will do too.
+    ///   - purpose: what the client wants, such as `faults`.
+    func require(_ revision: WireRevision? = nil, for purpose: String) throws(APIError) {
+        if isNeeded, !isActive {
+            let why = obstacle ?? "the wire process has not started"
+            throw APIError(.conflict, "\(purpose) need the connections of the nodes to be observed: \(why)")
+        }
+        guard let revision, !isActive || process.revision < revision else { return }
+        let need = isActive ? "a newer wire process than the upgrade has kept" : "`wire: all` in cluster.yaml"
+        throw APIError(.conflict, "\(purpose) need \(need); \(Self.renewal)")
+    }
+
+    /// Keeps the address book of the wire process equal to the daemon's.
+    func share(_ change: BookChange) {
+        if sharesBook, change.revision <= process.revision { process.send(.book(change.json)) }
+    }
+
+    func shareBook() {
+        guard !sharesBook, process.revision >= .datagrams else { return }
+        sharesBook = true
+        for change in book.contents { share(change) }
+    }
+
+    // MARK: Start
+
+    /// Takes over the wire process of an earlier daemon, or starts one if the nodes need it.
+    func takeOverOrStart(after record: ClusterRecord?, mayStart: Bool) {
+        let isWanted = plan.needsWireProcess
+        if process.takeOver() {
+            isActive = isWanted
+            isTakingOver = true
+        } else if plan.observesConnections, let record, WireRecovery.hasUnfilteredNodes(in: record, layout) {
+            obstacle =
+                "the nodes were started without that; start them again with: supervisor down --keep && supervisor up"
+        } else if isWanted, mayStart {
+            startProcess()
+        }
+        if isNeeded, !isWanted, plan.wire == .off { obstacle = "`wire: off` in cluster.yaml forbids it" }
+    }
+
+    /// Replaces an earlier daemon's process if it cannot serve this cluster. It must have returned the nodes' calls.
+    func replaceIfUnfit() {
+        guard process.isOfOtherVersion || plan.hasNetwork && process.revision < .places else { return }
+        process.end()
+        processExited()
+    }
+
+    private func startProcess() {
+        do throws(WireObstacle) {
+            try process.start(testingInterception: plan.observesConnections)
+            isActive = true
+            obstacle = nil
+            shareBook()
+            report(.started)
+        } catch {
+            isActive = false
+            obstacle = "\(error)"
+            DaemonLog.write("cannot observe connections: \(error)")
+            report(.failedToStart)
+        }
+    }
+
+    // MARK: Exit
+
+    /// Starts another wire process, unless it keeps exiting. All relayed connections have ended, and the programs dial
+    /// again.
+    private func processExited() {
+        sharesBook = false
+        report(.exited)
+        guard restarts, isActive else { return }
+        report(.crashed)
+        recentExits = recentExits.filter { loop.now - $0 < Self.exitWindow } + [loop.now]
+        if recentExits.count <= Self.maxExits { return startProcess() }
+        isActive = false
+        obstacle = "the wire process keeps exiting; \(layout.daemonLogPath) may say why"
+        DaemonLog.write("the wire process has exited \(recentExits.count) times within \(Self.exitWindow); giving up")
+    }
+
+    /// Ends the wire process, because all nodes have stopped.
+    func stop() {
+        isActive = false
+        sharesBook = false
+        process.end()
+    }
+}

@@ -1,0 +1,40 @@
+/// What a wire process can do, named after the latest addition.
+///
+/// An upgrade keeps the running wire process, because replacing it closes all connections, and some programs never dial
+/// again. So a daemon may meet any of these. The numbers are sent in ``WireReport/hello(version:pid:revision:)``.
+package enum WireRevision: Int, CaseIterable, Comparable, Sendable {
+    case connections = 0
+    /// Also retransmissions, and dropping lines of JSON.
+    case traps
+    /// Also the address book.
+    case datagrams
+    /// Also what faults have affected, and summaries of held messages.
+    case heldSyncs
+    case trapsForAllMessages
+    case pipes
+    case readers
+    /// Also datagrams that the daemon has sent itself, and connected UDP sockets.
+    case byteCounts
+    /// NATs, firewalls, regions and uplinks.
+    case places
+
+    package static let current = places
+
+    package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
+}
+
+extension WireOrder {
+    /// The oldest wire process that understands this order.
+    package var revision: WireRevision {
+        switch self {
+        case .keepCalls, .answering, .relay, .faults, .sync, .end: .connections
+        case .trap(let trap): trap.holdsAll ? .trapsForAllMessages : .traps
+        case .release: .traps
+        case .receiveCalls, .book, .datagram: .datagrams
+        case .holding: .heldSyncs
+        case .pipes, .forgetPipes: .pipes
+        case .watched: .readers
+        case .reportTraffic, .forgetTraffic: .byteCounts
+        }
+    }
+}

@@ -1,0 +1,79 @@
+import BenchLoad
+import CommandKit
+
+/// The options of `bench broadcast` that decide what is measured.
+struct BenchOptions {
+    static let rate = CommandOption(
+        "rate",
+        value: "COUNT",
+        "values per second, or max (1000; 5 with a network; 1 if nodes are read)"
+    )
+    static let seconds = CommandOption("seconds", value: "COUNT", "how long to write values (10; 60 with --churn)")
+    static let size = CommandOption("size", value: "BYTES", "the size of each value (200; 8 with hunt.yaml)")
+    static let from = CommandOption(
+        "from",
+        value: "NODE",
+        choices: ["all"],
+        "submit to this node, or to all in turn (all)"
+    )
+    static let poll = CommandOption("poll", value: "TIME", "read the nodes, with at least this pause for each (10ms)")
+    static let churn = CommandOption("churn", value: "RATE", "replace nodes in a copy, such as 50%/min")
+    static let transactionBytes = 200
+    private static let maxBytes = 65_536
+    private static let maxChurnPercent = 6_000.0
+
+    let isUnlimited: Bool
+    /// Values per second; nil if the user has given no number.
+    let rate: Int?
+    let seconds: Int
+    /// Nil for all nodes.
+    let sources: [String]?
+    let minPause: Duration?
+    /// The share of the nodes to replace in a minute.
+    let churn: Double?
+    private let arguments: ParsedArguments
+
+    init(_ invocation: Invocation) throws(Failure) {
+        let verb = invocation.verb
+        arguments = invocation.arguments
+        let subject = arguments.operands[0]
+        guard subject == "broadcast" else {
+            throw .usage("cannot measure \"\(subject)\"; expected broadcast", of: verb)
+        }
+        churn = try arguments[Self.churn].map { text throws(Failure) in
+            if let share = Self.sharePerMinute(text) { return share }
+            throw .usage(
+                "--churn takes a share of the nodes in a time, such as 50%/min, up to 100%/s, not \"\(text)\"",
+                of: verb
+            )
+        }
+        isUnlimited = arguments[Self.rate] == "max"
+        rate = isUnlimited ? nil : try arguments.number(Self.rate, in: 1...1_000_000, of: verb)
+        seconds = try arguments.number(Self.seconds, in: 1...3_600, of: verb) ?? (churn == nil ? 10 : 60)
+        sources = try NodeSelection([arguments[Self.from] ?? "all"], of: verb).typedNames
+        minPause = try arguments.duration(Self.poll, of: verb)
+        if let rate, rate * seconds > BroadcastLoad.maxTransactions {
+            let most = BroadcastLoad.maxTransactions
+            throw .usage("--rate times --seconds is \(rate * seconds) transactions; the limit is \(most)", of: verb)
+        }
+    }
+
+    static func sharePerMinute(_ text: String) -> Double? {
+        let parts = text.filter { $0 != " " }.split(separator: "%/", omittingEmptySubsequences: false)
+        let seconds: [Substring: Double] = ["s": 1, "m": 60, "min": 60, "minute": 60, "h": 3_600, "hour": 3_600]
+        guard parts.count == 2, let number = Double(parts[0]), let unit = seconds[parts[1]] else { return nil }
+        let percent = number * 60 / unit
+        return (0...maxChurnPercent).contains(percent) ? percent / 100 : nil
+    }
+
+    func size(atLeast smallest: Int, of verb: Verb) throws(Failure) -> Int? {
+        try arguments.number(Self.size, in: smallest...Self.maxBytes, of: verb)
+    }
+
+    /// - Parameter isDelayed: whether messages meet distances or uplinks. A high rate would then measure only queues.
+    func transactionLoad(isDelayed: Bool = false, of verb: Verb) throws(Failure) -> BroadcastLoad {
+        let size = try size(atLeast: BenchTransactions.smallest, of: verb) ?? Self.transactionBytes
+        let rate = rate ?? (isDelayed ? 5 : 1_000)
+        return BroadcastLoad(rate: isUnlimited ? nil : rate, seconds: seconds, size: size, sources: sources)
+    }
+}

@@ -1,0 +1,160 @@
+import Basics
+import BenchLoad
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import Copies
+import HuntModel
+import HuntRunner
+import LiveValues
+import Posix
+import Workload
+
+// `bench broadcast` joins the mesh as a peer, with the target BenchLoad. If the nodes take no transactions, PolledBench
+// writes and reads values instead, while Churn replaces nodes. Either way, a SpreadResult goes onto a SpreadPage.
+
+extension Verb {
+    package static let bench = Verb(
+        name: "bench",
+        summary: "measure how fast values spread in the running mesh",
+        operands: "broadcast",
+        operandCount: 1...1,
+        options: [
+            BenchOptions.rate, BenchOptions.seconds, BenchOptions.size, BenchOptions.from, BenchOptions.poll,
+            BenchOptions.churn, TemporaryMesh.copy,
+            SpreadPage.output, SpreadPage.label, SpreadPage.beside,
+        ],
+        details: """
+            Prints the time until half, 90 % and all nodes have a value, the share that never gets it, and the bytes sent for
+            each byte delivered, and saves a page with the curve. Exits with code 1 if a value was lost without churn. The
+            values stay in the nodes.
+
+            If the nodes take transactions over WebSocket, the bench joins the mesh as a peer to see them arrive; it then also
+            prints throughput, messages per transaction and duplicates. Otherwise it writes as hunt.yaml says, and reads each
+            node until it shows the value.
+
+            --churn measures a temporary copy of the cluster, so your nodes keep their data, and need not run.
+            """,
+        examples: [
+            ("bench broadcast", "for 10 s, to all nodes in turn"),
+            ("bench broadcast --rate max --seconds 20 --from 1", "as fast as possible, to node-1"),
+            ("bench broadcast --churn 50%/min --beside spread-1.html", "replace nodes meanwhile, and compare"),
+        ],
+        run: BenchVerb.run
+    )
+}
+
+enum BenchVerb {
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let options = try BenchOptions(invocation)
+        let layout = try invocation.layout()
+        let page = try SpreadPage(invocation, layout)
+        if options.churn != nil { return try page.show(measureCopy(of: layout, options, invocation)) }
+        if invocation.arguments[TemporaryMesh.copy] != nil {
+            throw .usage("--copy needs --churn; without that, the bench measures your own nodes", of: invocation.verb)
+        }
+        // Without a daemon, too, a wrong size is a mistake of usage. Its range depends on what the nodes take.
+        if layout.runningDaemon == nil, try !HuntPlan.exists(in: layout) {
+            _ = try options.transactionLoad(of: invocation.verb)
+        }
+        let client = try ControlClient(invocation)
+        let status = try client.status()
+        let described = try HuntPlan.describing(status, in: layout)
+        if options.minPause == nil, try described == nil ? true : status.prefersTransactions() {
+            let result = try measureAsPeer(options, client, canRead: described != nil, invocation)
+            if let result { return try page.show(result) }
+            invocation.console.note(
+                "no node takes the bench as a peer, so it uses hunt.yaml; --poll 10ms does so at once"
+            )
+        }
+        let plan = if let described { described } else { try HuntPlan.load(in: layout) }
+        try page.show(PolledBench(LiveCluster(plan, status, in: layout, invocation), options, invocation).run())
+    }
+
+    /// Returns nil if the bench cannot join the mesh, but can read the nodes instead.
+    private static func measureAsPeer(
+        _ options: BenchOptions,
+        _ client: ControlClient,
+        canRead: Bool,
+        _ invocation: Invocation
+    ) throws(Failure) -> SpreadResult? {
+        CurrentProcess.raiseDescriptorLimit()
+        let conditions = try BenchConditions(client)
+        let isDelayed = conditions.before.lateness != nil
+        var load = try options.transactionLoad(isDelayed: isDelayed, of: invocation.verb)
+        if isDelayed {
+            let roundTrip = try client.layout.loadPlan().slowestRoundTrip(among: conditions.before.readyNumbers)
+            load.timeout = Waits(settle: load.timeout, roundTrip: roundTrip).settle
+        }
+        if canRead, !conditions.before.nodes.contains(where: \.speaksWebSocket) { return nil }
+        var line = LiveLine(invocation.console)
+        defer { line.clear() }
+        let report: BroadcastReport
+        let meter: ByteMeter
+        do {
+            let bench = try BroadcastBench(load, conditions.before)
+            meter = ByteMeter(client, bench.loop)
+            let copies = try bench.run { [meter] in
+                line.draw($0)
+                meter.observe(progress: bench.ledger.arrivalCount, isWaiting: bench.phase == .draining)
+            }
+            meter.observe(progress: bench.ledger.arrivalCount, isWaiting: true)
+            report = BroadcastReport(bench, copies: copies, restarted: conditions.restartedNodes())
+        } catch let error where error.exitCode == .failed && error.advice == nil {
+            if canRead { return nil }
+            guard conditions.before.hasPools else { throw error.advisingToDescribe }
+            throw Failure(.failed, error.message, advice: "Read the nodes' pools instead, with: --poll 10ms")
+        }
+        line.clear()
+        var result = report.result(invocation.console.style)
+        try conditions.describe(in: &result, meter)
+        for note in report.notes { invocation.console.note(note) }
+        return result
+    }
+
+    /// Measures a copy like that of `run`, whose daemon cleans up if this process is killed.
+    private static func measureCopy(of layout: Layout, _ options: BenchOptions, _ invocation: Invocation)
+        throws(Failure) -> SpreadResult
+    {
+        var plan = try HuntPlan.load(in: layout)
+        if layout.runningDaemon != nil {
+            plan.cluster.nodes = max(1, try ControlClient(invocation).status().nodes.count)
+        }
+        let nodes = plan.cluster.nodes == 1 ? "node-1" : "node-1 to \(NodeName.name(of: plan.cluster.nodes))"
+        let copy = "a fresh copy with \(nodes), set up by cluster.yaml"
+        let names = (0..<plan.cluster.nodes).map { NodeName.name(of: $0 + 1) }
+        if let missing = options.sources?.first(where: { !names.contains($0) }) {
+            throw Failure(
+                .failed,
+                "--churn measures \(copy); it has no \(missing)",
+                advice: "Give --from a node of the copy"
+            )
+        }
+        // A wrong size is refused before any node starts.
+        _ = try PolledBench.valueBytes(for: plan, options, of: invocation.verb)
+        if layout.runningDaemon != nil {
+            invocation.console.note(
+                "measuring \(copy); of your running cluster it has only the number of nodes, "
+                    + "not their names, data, faults or options of `add`"
+            )
+        }
+        try plan.requireReads(toTell: "how values spread")
+        try Churn.requirePossible(in: plan.cluster, options)
+        let signals = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
+        let wholes = try TemporaryMesh.wholePaths(invocation)
+        let mesh = try TemporaryMesh(forCommand: plan.cluster, in: layout, copyingWhole: wholes, onFreePorts: false)
+        for warning in mesh.warnings { invocation.console.note(warning) }
+        plan.cluster = mesh.plan
+        let result = Result { () throws(Failure) in
+            let status = try mesh.form(invocation, signals) { error, _ in
+                let advice = "Find out why with: supervisor up, or give the whole bench more time with --timeout"
+                return Failure(error.exitCode, "nothing was measured: \(error.message)", advice: advice)
+            }
+            return try PolledBench(LiveCluster(plan, status, in: mesh.layout, invocation), options, invocation)
+                .run()
+        }
+        try mesh.stopAndDelete(invocation.console)
+        return try result.get()
+    }
+}

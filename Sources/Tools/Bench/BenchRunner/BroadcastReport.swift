@@ -1,0 +1,196 @@
+import Basics
+import BenchLoad
+import CommandKit
+import ControlAPI
+import JSON
+
+/// The results of `bench broadcast` for nodes that it has joined as a peer.
+struct BroadcastReport {
+    private let load: BroadcastLoad
+    private let sources: [String]
+    private let nodes: [String]
+    /// The nodes that have sent transactions to the bench, so that it could see them arrive.
+    private let watched: [String]
+    private let ledger: BroadcastLedger
+    /// From the first submission until the last transaction was on all nodes.
+    private let duration: Duration
+    /// TRANSACTION messages between the nodes; nil if some nodes do not count them.
+    private let copies: Int?
+    /// The nodes that have not told their count. A private node has no port at which to ask.
+    private let uncounted: [String]
+    /// The nodes whose count may have begun anew.
+    private let restarted: [String]
+    /// The nodes that have lost their connection to the bench, and whose pool could not be read.
+    private let unchecked: [String]
+    /// The reason why the first refused transaction was refused.
+    private let firstError: String?
+
+    /// - Parameters:
+    ///   - copies: the TRANSACTION messages that each node has sent, including those to the bench.
+    ///   - restarted: the nodes that have lost their process during the run; nil if the daemon cannot tell.
+    init(_ bench: BroadcastBench, copies: [Int?], restarted: [String]?) {
+        self.restarted = restarted ?? bench.disconnected.sorted().map { bench.targets[$0].name }
+        unchecked = bench.unchecked.sorted().map { bench.targets[$0].name }
+        load = bench.load
+        nodes = bench.targets.map(\.name)
+        sources = bench.sources.map { bench.targets[$0].name }
+        watched = bench.places.sorted(on: \.value).map { bench.targets[$0.key].name }
+        ledger = bench.ledger
+        duration = (ledger.lastComplete ?? bench.start) - (ledger.firstDue ?? bench.start)
+        uncounted = zip(nodes, copies).filter { $1 == nil }.map(\.0)
+        let isCounted = uncounted.isEmpty && self.restarted.isEmpty
+        self.copies = isCounted ? copies.compactMap(\.self).reduce(0, +) - ledger.copiesSeen : nil
+        firstError = bench.firstError
+    }
+
+    private var unwatched: [String] { nodes.filter { !watched.contains($0) } }
+
+    private var perSecond: Double {
+        duration > .zero ? Double(ledger.broadcastLatencies.count) / duration.seconds : 0
+    }
+
+    private var messagesPerTransaction: Double? {
+        copies.map { Double(max(0, $0)) / Double(max(1, ledger.sentCount)) }
+    }
+
+    func result(_ style: Style) -> SpreadResult {
+        let values = ledger.completeCount + ledger.lostCount
+        let missed = ledger.lostCount == 0 ? 0 : ledger.missing.reduce(0, +)
+        var result = SpreadResult(
+            curve: ledger.curve,
+            nodes: watched.count,
+            values: values,
+            valueBytes: load.size,
+            pairs: (values * watched.count, missed),
+            timeout: load.timeout,
+            deliveries: watched.count == nodes.count ? values * (watched.count - 1) - missed : nil
+        )
+        result.head = lines(style)
+        result.document = json
+        result.failure = failure
+        result.warnings = warnings
+        if result.curve.valueCount < values {
+            result.notes.append(
+                "The times to reach the nodes are those of a sample of \(Self.grouped(result.curve.valueCount)) values."
+            )
+        }
+        return result
+    }
+
+    private var warnings: [String] {
+        var warnings: [String] = []
+        if !unwatched.isEmpty {
+            warnings.append(
+                "The figures leave out \(ReadableText.list(unwatched)), which did not connect to the bench."
+            )
+        }
+        if let rate = load.rate, ledger.sentCount * 10 < rate * load.seconds * 9 {
+            warnings.append(
+                "Only \(Self.grouped(ledger.sentCount)) of \(Self.grouped(rate * load.seconds)) transactions were sent in time."
+            )
+        }
+        if ledger.foundCount > 0 {
+            warnings.append(
+                "The times of \(ReadableText.count(ledger.foundCount, "arrival")) are not known, because the bench found them "
+                    + "only in the pools at the end. Latency and throughput leave those transactions out."
+            )
+        }
+        if !unchecked.isEmpty {
+            warnings.append(
+                "The bench lost its connection to \(ReadableText.list(unchecked)) and could not read the pool, "
+                    + "so what counts as lost may be there."
+            )
+        }
+        return warnings
+    }
+
+    var notes: [String] {
+        let unmeasured = "not measured, because they sent the bench nothing: \(ReadableText.list(unwatched))"
+        return (firstError.map { ["refused: \($0)"] } ?? []) + (unwatched.isEmpty ? [] : [unmeasured])
+    }
+
+    private var failure: Failure? {
+        guard ledger.lostCount > 0 else { return nil }
+        let behind = zip(watched, ledger.missing).filter { $0.1 > 0 }.map { "\($0.0) lacks \($0.1)" }
+        return Failure(
+            .failed,
+            "lost \(ReadableText.count(ledger.lostCount, "transaction")): \(ReadableText.list(behind))",
+            advice: "Check whether they still arrive with: supervisor wait --converged"
+        )
+    }
+
+    private func lines(_ style: Style) -> [String] {
+        let rate = load.rate.map { "\(Self.grouped($0)) per second" } ?? "as many as possible"
+        let from = sources.count == 1 ? sources[0] : "\(sources.count) nodes in turn"
+        let to = ReadableText.count(watched.count, "node")
+        let head = "\(rate) for \(load.seconds) s, \(load.size) bytes each, from \(from), to \(to)"
+        var table = Table([("", .left)] + LatencyQuantiles.shown.map { ($0.name, .right) })
+        table.append(Self.row("submitted to SUCCESS", ledger.successLatencies))
+        table.append(Self.row("submitted to all nodes", ledger.broadcastLatencies))
+        return [head, ""] + table.lines(style) + ["", summary, messages]
+    }
+
+    private static func row(_ name: String, _ samples: [Duration]) -> [Table.Cell] {
+        let quantiles = LatencyQuantiles(samples)
+        let cells = LatencyQuantiles.shown.map { _, _, share in
+            Table.Cell(quantiles.map { milliseconds($0.quantile(share)) } ?? "-")
+        }
+        return [Table.Cell(name)] + cells
+    }
+
+    private var summary: String {
+        var parts = [
+            "\(Self.grouped(ledger.sentCount)) sent",
+            "\(Self.grouped(Int(perSecond.rounded()))) per second on all nodes",
+            "\(Self.grouped(ledger.lostCount)) lost", "\(Self.grouped(ledger.duplicateCount)) duplicated",
+        ]
+        if ledger.rejectedCount > 0 { parts.append("\(Self.grouped(ledger.rejectedCount)) refused") }
+        if ledger.unansweredCount > 0 { parts.append("\(Self.grouped(ledger.unansweredCount)) not answered") }
+        return parts.joined(separator: ", ")
+    }
+
+    private var messages: String {
+        guard let messages = messagesPerTransaction else {
+            if !restarted.isEmpty {
+                return "messages per transaction: unknown, because \(ReadableText.few(restarted)) dropped out"
+            }
+            if uncounted == nodes { return "messages per transaction: these nodes do not count them" }
+            return "messages per transaction: unknown without the count of \(ReadableText.few(uncounted))"
+        }
+        let perNode = messages / Double(max(1, nodes.count - 1))
+        return "\(ReadableText.decimal(messages, places: 2)) messages per transaction, "
+            + "\(ReadableText.decimal(perNode, places: 2)) for each other node"
+    }
+
+    /// Returns the duration with about three digits.
+    private static func milliseconds(_ duration: Duration) -> String {
+        let value = duration.seconds * 1_000
+        return (value >= 100 ? grouped(Int(value.rounded())) : ReadableText.decimal(value, places: 2)) + " ms"
+    }
+
+    /// `12,345`.
+    private static func grouped(_ number: Int) -> String {
+        var text = String(number)
+        var place = text.count - 3
+        while place > 0 {
+            text.insert(",", at: text.index(text.startIndex, offsetBy: place))
+            place -= 3
+        }
+        return text
+    }
+
+    private var json: JSONValue {
+        let rounded = { (value: Double) in JSONValue.decimal((value * 1_000).rounded() / 1_000) }
+        return [
+            "nodes": .array(nodes.map(JSONValue.string)), "watched": .array(watched.map(JSONValue.string)),
+            "from": .array(sources.map(JSONValue.string)), "rate": .optional(load.rate, JSONValue.integer),
+            "seconds": .integer(load.seconds), "size": .integer(load.size), "sent": .integer(ledger.sentCount),
+            "stored_on_all": .integer(ledger.completeCount), "per_second": rounded(perSecond),
+            "success_milliseconds": LatencyQuantiles(ledger.successLatencies)?.json ?? .null,
+            "all_nodes_milliseconds": LatencyQuantiles(ledger.broadcastLatencies)?.json ?? .null,
+            "messages_per_transaction": messagesPerTransaction.map(rounded) ?? .null,
+            "lost": .integer(ledger.lostCount), "duplicated": .integer(ledger.duplicateCount),
+            "refused": .integer(ledger.rejectedCount), "not_answered": .integer(ledger.unansweredCount),
+        ]
+    }
+}

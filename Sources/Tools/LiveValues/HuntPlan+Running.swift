@@ -1,0 +1,63 @@
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import Posix
+import Workload
+
+extension Failure {
+    /// The same failure, with advice for a program that takes no transactions.
+    package var advisingToDescribe: Failure {
+        let example = """
+            For a program without transactions, say in hunt.yaml how to write and read, such as:
+              write: {http: "PUT /values/{value}"}
+              read: {http: GET /values}
+            """
+        return Failure(exitCode, message, advice: (advice.map { $0 + "\n" } ?? "") + example)
+    }
+}
+
+extension HuntPlan {
+    /// Returns the plan of a running cluster; nil unless hunt.yaml or Maelstrom's protocol says how to write.
+    package static func describing(_ status: ClusterStatus, in layout: Layout) throws(Failure) -> HuntPlan? {
+        guard try exists(in: layout) || !status.takesTransactions else { return nil }
+        do {
+            let plan = try load(in: layout)
+            return plan.cluster.runsOwnPrograms && (plan.traits.isAdjustable || !status.takesTransactions) ? plan : nil
+        } catch {
+            // Nodes with pools need neither file, so a mistake in one must not stop their verbs.
+            if status.hasPools { return nil }
+            throw error
+        }
+    }
+
+    package static func exists(in layout: Layout) throws(Failure) -> Bool {
+        try reporting(FileInfo.ifExists(at: layout.path(of: "hunt.yaml"))) != nil
+    }
+
+    package static func load(in layout: Layout) throws(Failure) -> HuntPlan {
+        let cluster = try layout.loadPlan()
+        do {
+            return try load(layout.path(of: "hunt.yaml"), for: cluster) ?? .usual(for: cluster)
+        } catch {
+            throw Failure(error)
+        }
+    }
+
+    /// Whether a read shows what writes have done. The answers to Maelstrom's transactions are not split into values.
+    package var showsWrites: Bool {
+        traits.canRead && keep.needs.writes != .identify
+            && (traits.isAdjustable || cluster.maelstrom?.workload != .transactions)
+    }
+
+    /// - Parameter question: what the command wants to tell, such as "how values spread".
+    package func requireReads(toTell question: String) throws(Failure) {
+        if showsWrites { return }
+        throw Failure(
+            .failed,
+            "cannot tell \(question): with the promise `\(keep.name)`, no read shows the values of a node",
+            advice: traits.isAdjustable
+                ? "If the nodes store values, give hunt.yaml a `read`, and `keep: acknowledged`"
+                : "Ask each node with: supervisor send --node NODE REQUEST"
+        )
+    }
+}

@@ -1,0 +1,7 @@
+// `send`, `wait` and `bench` write to a running cluster and read from it as hunt.yaml says, with the hunt's WorkloadClient.
+//
+//     HuntPlan+Running   decides whether to do that, or to use TRANSACTION messages
+//     LiveCluster        connects a WorkloadClient to a running cluster
+//     ValueLedger        knows which node has shown which value, and when to ask again
+//     ValuePoller        writes values, and makes the reads that the ledger asks for
+//     BenchKeys          tells `wait --converged` which keys the bench has written

@@ -1,0 +1,159 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import JSON
+import LiveValues
+import Posix
+import Workload
+
+// `send` submits transactions through the daemon, or writes values as hunt.yaml says.
+//
+//     SendValue           writes a value, and reports its wave to the page
+//     TransactionSender   submits one transaction, or the lines of InputLines in batches
+//     Trace               submits one for `--trace`, and watches the messages until every node in Reach has it
+//     TransactionSpread   finds the transaction's way in these messages
+//     SpreadReport        prints that way as a tree
+
+extension Verb {
+    package static let send = Verb(
+        name: "send",
+        summary: "submit transactions to the mesh",
+        operands: "[JSON]",
+        operandCount: 0...1,
+        options: [Send.node, Send.trace],
+        details: """
+            Prints the id of each transaction once a node has stored it, or once your own program has received it as a
+            TRANSACTION message. `-` reads transactions from standard input, one per line; it names the lines that are
+            refused, and sends the others. Without JSON it sends a valid sample. For nodes that speak Maelstrom's
+            protocol, JSON is the body of a request, and the command prints that of the reply.
+
+            --trace shows how one transaction spreads: which node has it after how long, and from whom. Times begin with the
+            first message that carries it. The command waits until every node that can be reached has the transaction, or
+            until --timeout (30s).
+
+            If hunt.yaml says how to write and read, the command writes its argument as {value}, or invents one such as
+            v1234567. --trace then reads each node until it shows the value. WebSocket nodes with a transactions.json still
+            get JSON objects, `-` and the sample as transactions.
+            """,
+        examples: [
+            ("send", "a sample"),
+            ("send '{\"toAddress\":\"04ab\",\"amount\":5}' --node node-2", "your own, to node-2"),
+            ("send - < transactions.jsonl", "all lines of a file"),
+            ("send --trace", "a sample, and its way through the mesh"),
+        ],
+        run: Send.run
+    )
+}
+
+enum Send {
+    static let node = CommandOption("node", value: "NODE", "the node to submit to (any)")
+    static let trace = CommandOption("trace", "show how the transaction spreads")
+    static let duplicateNote = "already stored: the same content is the same transaction; change it to send a new one"
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let text = invocation.arguments.operands.first
+        let isTraced = invocation.arguments.has(trace)
+        guard let (plan, status) = try description(for: text, isTraced: isTraced, invocation) else {
+            return try sendTransactions(invocation)
+        }
+        let cluster = try LiveCluster(plan, status, in: invocation.layout(), invocation)
+        let send = try SendValue(cluster, status, invocation)
+        if text == "-" { return try send.sendLines() }
+        let value = text ?? "v\(Int.random(in: ValuePoller.numbers))"
+        try isTraced ? send.trace(value) : send.send(value)
+    }
+
+    /// Returns nil if the daemon submits what the user has typed: a transaction, or a request in Maelstrom's protocol.
+    private static func description(for text: String?, isTraced: Bool, _ invocation: Invocation) throws(Failure) -> (
+        HuntPlan, ClusterStatus
+    )? {
+        let layout = try invocation.layout()
+        let tracesSample = isTraced && text == nil
+        guard try HuntPlan.exists(in: layout) || tracesSample, !(isTraced && text == "-") else { return nil }
+        let status = try ControlClient(invocation).status()
+        guard status.takesTransactions || tracesSample, let plan = try HuntPlan.describing(status, in: layout) else {
+            return nil
+        }
+        let mayBeTransaction = text == nil || text == "-" || text?.first { !$0.isWhitespace } == "{"
+        guard mayBeTransaction, try status.prefersTransactions() else { return (plan, status) }
+        if text == nil, !status.holdsTransactions {
+            invocation.console.note(
+                "sending a TRANSACTION, because the nodes have a transactions.json; to use hunt.yaml, give a value such as v1"
+            )
+        }
+        return nil
+    }
+
+    private static func sendTransactions(_ invocation: Invocation) throws(Failure) {
+        do {
+            try submit(invocation)
+        } catch {
+            // The status only chooses the advice. Without a daemon, the first error says more.
+            guard [.failed, .usage].contains(error.exitCode), (try? HuntPlan.exists(in: invocation.layout())) == false,
+                (try? ControlClient(invocation).status())?.takesSubmissions == false
+            else { throw error }
+            throw error.advisingToDescribe
+        }
+    }
+
+    private static func submit(_ invocation: Invocation) throws(Failure) {
+        let node = try invocation.arguments[node].map { text throws(Failure) in
+            try NodeSelection.name(text, of: invocation.verb)
+        }
+        let text = invocation.arguments.operands.first
+        if let text, text != "-" { try check(text, of: invocation.verb) }
+        let isTraced = invocation.arguments.has(trace)
+        if isTraced, text == "-" {
+            throw .usage("--trace follows a single transaction, not those of standard input", of: invocation.verb)
+        }
+        let client = try ControlClient(invocation)
+        if isTraced {
+            if try !client.status().takesTransactions {
+                throw Failure(
+                    .failed,
+                    "--trace follows TRANSACTION messages, and these nodes send none",
+                    advice: "Watch what they send with: supervisor messages --follow\n"
+                        + "Or follow a new value by reading the nodes, with: supervisor send --trace"
+                )
+            }
+            let transaction = if let text { Array(text.utf8) } else { try sample(client, node) }
+            return try Trace.run(transaction, to: node, client, invocation)
+        }
+        var sender = TransactionSender(client, node: node, invocation)
+        switch text {
+        case nil: try sender.send(sample(client, node))
+        case "-": try sender.sendLines(of: InputLines(of: try reporting(.standardInput())))
+        case let text?: try sender.send(Array(text.utf8))
+        }
+        try sender.finish()
+    }
+
+    private static func sample(_ client: ControlClient, _ node: String?) throws(Failure) -> [UInt8] {
+        let status = try client.status()
+        if let request = status.sample { return request.bytes() }
+        let recipient = try sampleRecipient(among: status.nodes, node)
+        return SampleTransaction(recipient: recipient, amount: .random(in: 1...100), time: .now()).json.bytes()
+    }
+
+    private static func check(_ text: String, of verb: Verb) throws(Failure) {
+        let bytes = Array(text.utf8)
+        let value: JSONValue
+        do {
+            value = try JSONValue(parsing: bytes)
+        } catch {
+            throw .usage("the transaction is not JSON: \(error.description(in: bytes))", of: verb)
+        }
+        if value.object == nil { throw .usage("the transaction is not a JSON object", of: verb) }
+    }
+
+    /// Returns the public key of the given node, or of the first ready one; the node's name if its `.env` has no key.
+    private static func sampleRecipient(among nodes: [NodeStatus], _ name: String?) throws(Failure) -> String {
+        guard let node = nodes.first(where: { name == nil ? $0.state == .ready : $0.name == name }) else {
+            if let name { throw .noNodes([name]) }
+            throw Failure(.failed, "no node is ready", advice: "Check the nodes with: supervisor status")
+        }
+        return try reporting(DotEnv.load(from: node.directory))["MY_PUBLIC_KEY"] ?? node.name
+    }
+}

@@ -1,0 +1,85 @@
+import ClusterConfig
+import ControlAPI
+import Supervision
+import Testing
+
+@testable import ClusterFiles
+@testable import Daemon
+
+@Suite struct ReconcilerTests {
+    private func changes(
+        _ amount: AddNodes.Amount,
+        known: [Int: NodeState] = [:],
+        folders: [Int: FolderSurvey.Entry] = [:],
+        deleted: Set<Int> = [],
+        yaml: String = "nodes: 3"
+    ) throws -> Changes {
+        let plan = try ClusterPlan.parse(yaml, file: "cluster.yaml", variables: [:])
+        let nodes = known.sorted { $0.key < $1.key }.map { (plan.node($0.key), $0.value, Membership.new) }
+        let (layout, survey) = (Layout(directory: "/cluster"), FolderSurvey(entries: folders))
+        return try Reconciler(plan: plan, layout: layout, nodes: nodes, folders: survey, deleted: deleted)
+            .changes(for: AddNodes(amount))
+    }
+
+    private let foreign = FolderSurvey.Entry.foreign(isUsers: true)
+
+    @Test func upToFillsGapsAndStartsWhatIsNotRunning() throws {
+        let changes = try changes(.upTo(5), known: [1: .ready, 3: .failed, 4: .stopping])
+        #expect(changes.start == [3, 4])
+        #expect(changes.new == [2, 5])
+        #expect(changes.all.map(\.number) == [1, 2, 3, 4, 5])
+    }
+
+    @Test func upToFewerThanThereAreMakesNone() throws {
+        let changes = try changes(.upTo(1), known: [2: .stopped, 5: .stopped])
+        #expect(changes.start == [2, 5])
+        #expect(changes.new.isEmpty)
+    }
+
+    @Test func moreTakesTheNextFreeNumbersAndStartsNoOther() throws {
+        let changes = try changes(
+            .more(2),
+            known: [1: .stopped, 3: .ready],
+            folders: [2: foreign, 5: .kept(.id("a"))]
+        )
+        #expect(changes.start.isEmpty)
+        #expect(changes.new == [4, 6])
+        #expect(changes.skipped == [2, 5])
+    }
+
+    @Test func upTakesKeptFoldersAndClones() throws {
+        let changes = try changes(.configured, folders: [2: .kept(.id("a")), 7: .clone])
+        #expect(changes.new == [1, 2, 7])
+        #expect(changes.create.map(\.source) == [.template, .kept(.id("a")), .user])
+    }
+
+    @Test func aBareUpMakesDeletedFoldersAgain() throws {
+        #expect(try changes(.configured, known: [1: .ready, 2: .ready, 3: .ready], deleted: [5]).new == [5])
+    }
+
+    @Test func foreignFolderInRangeIsNamed() {
+        let error = #expect(throws: APIError.self) { try changes(.upTo(3), folders: [2: foreign]) }
+        #expect(error?.code == .conflict)
+        #expect(error?.message.contains("/cluster/node-2") == true)
+    }
+
+    @Test func foreignFolderBeyondTheRangeIsNoMatter() throws {
+        #expect(try changes(.upTo(3), folders: [9: foreign]).new == [1, 2, 3])
+    }
+
+    @Test func moreNodesThanPortsAreRefused() {
+        let error = #expect(throws: APIError.self) { try changes(.more(3), yaml: "nodes: 1\nbase_port: 65533") }
+        #expect(error?.message.contains("node-3") == true)
+    }
+
+    @Test func theHookAddingNeedsMembers() {
+        let error = #expect(throws: APIError.self) {
+            try changes(.more(1), known: [1: .ready, 2: .failed], yaml: "hooks: {adding: [announce]}")
+        }
+        #expect(error?.message.hasPrefix("cannot add nodes: node-2 is failed") == true)
+    }
+}
+
+extension Changes {
+    fileprivate var new: [Int] { create.map(\.settings.number) }
+}

@@ -195,6 +195,8 @@ final class Hooks {
     private func wantedCommand(of job: Job) -> [String]? {
         // The other nodes have never heard of a new node. They do know a prepared one, even if it never got ready.
         if job.hook == .removed, job.node.membership == .new || job.node.departure == .complete { return nil }
+        // A second request to remove a node may have waited behind the first.
+        if job.hook == .removed, job.node.lifecycle.record.intent == .removed { return nil }
         return job.node.planned.hooks.commands[job.hook]
     }
 

@@ -176,11 +176,11 @@ final class Node {
     func adopt(_ recorded: NodeRecord, in record: ClusterRecord, startedWith earlier: NodeSettings?)
         throws(SystemCallError) -> Bool
     {
-        if let earlier { use(earlier, from: recorded.configuration) }
-        guard let survivor = try spawner.adopt(recorded, in: record) else {
-            use(planned, from: services.configuration)
-            return false
-        }
+        if let earlier, recorded.process != nil { use(earlier, from: recorded.configuration) }
+        let survivor = try spawner.adopt(recorded, in: record)
+        // The record tells nothing of a process that is newer than it.
+        if survivor == nil || survivor?.kind == .unrecorded { use(planned, from: services.configuration) }
+        guard let survivor else { return false }
         let (now, isPaused) = (loop.now, recorded.intent == .paused && process != nil)
         if process != nil { report(.launched) }
         handle {

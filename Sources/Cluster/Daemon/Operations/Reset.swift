@@ -155,6 +155,9 @@ struct Reset: Operation {
             node.forgetPast(continuingWith: parts.nodes.options)
             parts.network.disk(of: node.name)?.reset()
         }
+        // The next daemon must not take the emptied nodes for members.
+        saver.changed()
+        saver.saveChanges()
     }
 
     private func start() -> Step {

@@ -1,0 +1,301 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import Posix
+import Supervision
+
+@testable import Daemon
+@testable import EventLoop
+
+/// Drives the real parts of the daemon through random requests, crashes, failing hooks and takeovers.
+///
+/// ``SimulatedMachine`` checks what the daemon does to processes and folders. This checks what it tells its clients.
+final class ClusterSimulation {
+    private let machine = SimulatedMachine()
+    private let loop: EventLoop
+    private var random: SeededGenerator
+    private let hooks: [String]
+    private let settings: String
+    private var cluster: Cluster?
+    private var hasEnded = false
+    private var unanswered: [Int32: String] = [:]
+    /// The nodes whose stop has been answered, with the pid of their last process.
+    private var stopped: [Int: Int32?] = [:]
+    private var story: [String] = []
+    /// What has happened, for checking that the simulation gets everywhere.
+    private(set) var reached: Set<String> = []
+
+    init(seed: UInt64, _ loop: EventLoop) {
+        var random = SeededGenerator(seed: seed)
+        hooks = ["init", "ready", "adding", "added", "removed"].filter { _ in Bool.random(using: &random) }
+        settings = """
+            nodes: 2
+            mesh: {start: \(Bool.random(using: &random) ? "in turn" : "together")}
+            restart: {backoff: {jitter: 0%}, limit: {count: 3, within: 1m}}
+            hooks: {\(hooks.map { "\($0): [\($0)]" }.joined(separator: ", "))}
+            """
+        self.random = random
+        self.loop = loop
+        if chance(20) { machine.foreign = [4] }
+        loop.cancelAllTimers()
+        loop.simulateTurn(until: loop.now.roundedUp(to: .seconds(1)))
+    }
+
+    /// Returns the broken invariant with the steps that led to it; nil if all have held.
+    func run(steps: Int) throws -> String? {
+        for _ in 0..<steps where machine.breach == nil {
+            if cluster == nil { try startDaemon() }
+            switch Int.random(in: 0..<100, using: &random) {
+            case 0..<22: request()
+            case 22..<32: mishap()
+            case 32..<40: pass(pick([.milliseconds(60), .milliseconds(300), .seconds(6)]))
+            default: progress(failing: chance(15))
+            }
+            endTurn()
+        }
+        if machine.breach == nil { try calmDown() }
+        return machine.breach.map { ([$0, settings] + story).joined(separator: "\n") }
+    }
+
+    private func chance(_ percent: Int) -> Bool { Int.random(in: 0..<100, using: &random) < percent }
+    private func pick<Value>(_ values: [Value]) -> Value { values[Int.random(in: values.indices, using: &random)] }
+    private var nodes: [Node] { cluster?.parts.nodes.all ?? [] }
+    private var groups: [SimulatedMachine.Group] { machine.groups.sorted { $0.key < $1.key }.map(\.value) }
+
+    private func note(_ kind: String, _ detail: String = "") {
+        reached.insert(kind)
+        story.append("\(kind) \(detail)")
+    }
+
+    // MARK: The daemon
+
+    /// Starts a daemon, after an edit of cluster.yaml that the processes of the last one know nothing of.
+    private func startDaemon() throws {
+        let signal = pick(["TERM", "INT"])
+        let plan = try ClusterPlan.parse("\(settings)\nstop: {signal: \(signal)}", file: "cluster.yaml", variables: [:])
+        note(machine.groups.keys.contains(where: machine.runs) ? "takeover" : "new daemon", signal)
+        let parts = SharedParts(plan, Layout(directory: "/nonexistent/cluster"), loop)
+        let cluster = Cluster(parts, SimulatedPlatform(machine), machine, bootID: "boot")
+        cluster.ended = { [unowned self] keepsState in
+            if !keepsState { machine.stateFile = nil }
+            hasEnded = true
+        }
+        self.cluster = cluster
+        if let record = machine.stateFile { try cluster.restore(record) }
+    }
+
+    private func forgetDaemon() {
+        loop.cancelAllTimers()
+        for group in groups { group.spawner = nil }
+        (cluster, hasEnded, unanswered) = (nil, false, [:])
+        (machine.hook, machine.isGoingDown, machine.isFounded, machine.toKeep) = (nil, false, false, [])
+    }
+
+    private func endTurn() {
+        guard let cluster else { return }
+        loop.simulateTurn(until: loop.now)
+        cluster.turnEnded()
+        machine.isFounded = cluster.parts.nodes.admission.hasMembers
+        for node in nodes {
+            let (isRunning, last) = (machine.runs(node.number), machine.groups[node.number]?.pid)
+            machine.require(!isRunning || !node.lifecycle.isAtRest, "\(node.name) is \(node.state), but has processes")
+            machine.require(isRunning || node.state != .ready, "\(node.name) is ready without a process")
+            machine.require(
+                stopped[node.number] ?? last == last,
+                "\(node.name) has started after its stop was answered"
+            )
+        }
+        guard hasEnded else { return }
+        cluster.turnEnded()
+        machine.require(unanswered.isEmpty, "the daemon exits without answering \(unanswered.values.sorted())")
+        forgetDaemon()
+    }
+
+    private func pass(_ time: Duration) {
+        note("time passes", "\(time)")
+        let end = loop.now + time
+        while loop.now < end, cluster != nil {
+            loop.simulateTurn(until: end)
+            endTurn()
+        }
+    }
+
+    // MARK: Requests
+
+    /// Notes a request, and returns the function that takes its one answer.
+    private func ask(_ kind: String, _ detail: String = "") -> (_ isSuccess: Bool) -> Void {
+        note(kind, detail)
+        let id = machine.nextSerial()
+        unanswered[id] = "\(kind) \(detail)"
+        return { [unowned self] isSuccess in
+            note("\(kind) \(isSuccess ? "succeeds" : "fails")", detail)
+            machine.require(unanswered.removeValue(forKey: id) != nil, "\(kind) \(detail) is answered twice")
+        }
+    }
+
+    private func request() {
+        switch nodes.isEmpty ? 0 : Int.random(in: 0..<20, using: &random) {
+        case 0..<4: add(pick([.configured, .upTo(3)]))
+        case 4..<7: add(.more(pick([1, 2])))
+        case 7..<10: remove(pick(nodes), keepingFolder: chance(30), isForced: chance(30))
+        case 10: down(keepingData: chance(60))
+        case 11: reset()
+        default: change(pick(nodes), pick([.start, .stop, .stop, .restart, .restart, .kill, .pause, .resume]))
+        }
+    }
+
+    /// Whether the API would pass the request on to its operation.
+    private func allows(_ operation: Route.Operation) -> Bool { (try? cluster?.parts.mode.check(operation)) != nil }
+
+    private func add(_ amount: AddNodes.Amount) {
+        let answer = ask("add", "\(amount)")
+        stopped = [:]
+        cluster?.adding.begin(AddNodes(amount), updates: false) { answer($0.isSuccess) }
+    }
+
+    private func change(_ node: Node, _ operation: Route.Operation) {
+        guard allows(operation) else { return }
+        let answer = ask(operation.rawValue, node.name)
+        if operation == .start || operation == .restart { stopped[node.number] = nil }
+        do {
+            try cluster?.requests.change(node, operation) { [unowned self] result in
+                answer(result.isSuccess)
+                guard result.isSuccess, operation == .stop else { return }
+                machine.require(!machine.runs(node.number), "the stop of \(node.name) is answered while it runs")
+                let isBinding = cluster?.parts.mode.current == .running
+                if isBinding { stopped[node.number] = .some(machine.groups[node.number]?.pid) }
+            }
+        } catch {
+            answer(false)
+        }
+    }
+
+    private func remove(_ node: Node, keepingFolder: Bool, isForced: Bool) {
+        guard allows(.removeNode) else { return }
+        let answer = ask("remove", "\(node.name)\(keepingFolder ? " --keep" : "")\(isForced ? " --force" : "")")
+        if keepingFolder { machine.toKeep.insert(node.number) }
+        cluster?.requests.remove(node, keepingFolder: keepingFolder, isForced: isForced) { answer($0.isSuccess) }
+    }
+
+    private func reset() {
+        guard allows(.reset) else { return }
+        let answer = ask("reset")
+        stopped = [:]
+        do {
+            try cluster?.reset(Reset.Request()) { answer($0.isSuccess) }
+        } catch {
+            answer(false)
+        }
+    }
+
+    private func down(keepingData: Bool) {
+        let answer = ask("down", keepingData ? "--keep" : "")
+        let staying = nodes.filter { $0.lifecycle.record.intent != .removed }.map(\.number)
+        if keepingData {
+            machine.toKeep.formUnion(staying)
+        } else if !machine.isGoingDown {
+            machine.toKeep.subtract(staying)
+        }
+        machine.isGoingDown = true
+        cluster?.shutdown.request(keepingData: keepingData) { _ in answer(true) }
+    }
+
+    // MARK: The machine
+
+    private func mishap() {
+        switch Int.random(in: 0..<10, using: &random) {
+        case 0..<5:
+            guard let group = groups.filter({ $0.status == nil }).randomElement(using: &random) else { return }
+            note("crash", group.settings.name)
+            group.status = .code(1)
+            group.spawner?.groupChanged()
+        case 5..<9:
+            note("the daemon is killed")
+            forgetDaemon()
+            if chance(50) { mishapWithoutDaemon() }
+        default:
+            machine.refusesSpawns.toggle()
+            note("fork fails:", "\(machine.refusesSpawns)")
+        }
+    }
+
+    private func mishapWithoutDaemon() {
+        guard let group = groups.filter({ $0.status == nil }).randomElement(using: &random) else { return }
+        note("crash without a daemon", group.settings.name)
+        group.status = .code(1)
+    }
+
+    /// Lets one process or the hook take its next step. Returns false if none has one.
+    @discardableResult
+    private func progress(failing: Bool) -> Bool {
+        var steps = groups.compactMap(nextStep)
+        if let hook = machine.hook { steps.append { self.end(hook, failing: failing) } }
+        steps.randomElement(using: &random)?()
+        return !steps.isEmpty
+    }
+
+    private func nextStep(of group: SimulatedMachine.Group) -> (() -> Void)? {
+        let (name, isKilled) = (group.settings.name, group.signals.contains(.kill))
+        if group.isEmpty || group.isPaused && !isKilled { return nil }
+        if isKilled || group.wasAskedToStop {
+            return { [self] in
+                note(group.status == nil ? "exit" : "children exit", name)
+                if group.status != nil { group.hasChildren = false }
+                group.status = group.status ?? (isKilled ? .signal(.kill) : .code(0))
+                group.spawner?.groupChanged()
+            }
+        }
+        guard group.status == nil, !group.isListening else { return nil }
+        return { [self] in
+            note("ready", name)
+            group.isListening = true
+            group.hasChildren = chance(50)
+            group.spawner?.node.readinessChanged(true)
+        }
+    }
+
+    private func end(_ hook: SimulatedMachine.Hook, failing: Bool) {
+        note("the hook \(hook.name) \(failing ? "fails" : "succeeds")", "in node-\(hook.node)")
+        machine.hook = nil
+        if hook.name == "adding", !failing { machine.folders[hook.node]?.isAnnounced = true }
+        hook.done(.init(problem: failing ? "exit code 1" : nil, output: ["id\(machine.nextSerial())"]))
+    }
+
+    // MARK: The end
+
+    /// Without further mishaps, `up` has to give a whole cluster, and `down` has to leave nothing.
+    private func calmDown() throws {
+        note("all is calm")
+        machine.refusesSpawns = false
+        settle()
+        if cluster == nil { try startDaemon() }
+        for node in nodes where node.state == .paused { change(node, .resume) }
+        settle()
+        add(.configured)
+        settle()
+        for node in nodes {
+            machine.require(node.state == .ready, "\(node.name) stays \(node.state)")
+            machine.require(node.membership == .member, "\(node.name) does not join")
+        }
+        machine.require(unanswered.isEmpty, "nobody answers \(unanswered.values.sorted())")
+        down(keepingData: false)
+        settle()
+        machine.require(cluster == nil && machine.stateFile == nil, "the cluster does not go down")
+        machine.require(machine.folders.values.allSatisfy(\.isKept), "`down` leaves a folder")
+    }
+
+    private func settle() {
+        for _ in 0..<50 where cluster != nil {
+            endTurn()
+            endTurn()
+            if progress(failing: false) { continue }
+            if unanswered.isEmpty, nodes.allSatisfy({ [.ready, .stopped, .failed].contains($0.state) }) { return }
+            pass(.seconds(2))
+        }
+    }
+}
+
+extension Result {
+    fileprivate var isSuccess: Bool { if case .success = self { true } else { false } }
+}

@@ -1,0 +1,27 @@
+import EventLoop
+import Testing
+
+@Suite struct ClusterSimulationTests {
+    @Test(arguments: [0, 500, 1_000, 1_500] as [UInt64]) func everyInvariantHoldsInRandomRuns(from first: UInt64) throws
+    {
+        let loop = try EventLoop()
+        var reached: Set<String> = []
+        var breaches: [String] = []
+        for seed in first..<first + 500 {
+            let simulation = ClusterSimulation(seed: seed, loop)
+            if let breach = try simulation.run(steps: 60) { breaches.append("\(breach)\nseed \(seed)") }
+            reached.formUnion(simulation.reached)
+        }
+        let kinds = Dictionary(grouping: breaches) { String($0.prefix { $0 != "\n" }.filter { !$0.isNumber }) }
+        for (_, runs) in kinds {
+            Issue.record("in \(runs.count) runs; the shortest:\n\(runs.min { $0.count < $1.count } ?? "")")
+        }
+        let requests = ["add", "remove", "start", "stop", "restart", "reset"].flatMap {
+            ["\($0) succeeds", "\($0) fails"]
+        }
+        let hooks = ["init", "ready", "adding", "added", "removed"].map { "the hook \($0) fails" }
+        #expect(
+            Set(requests + hooks + ["takeover", "crash without a daemon", "children exit"]).subtracting(reached) == []
+        )
+    }
+}

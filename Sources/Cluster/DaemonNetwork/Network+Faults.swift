@@ -19,7 +19,7 @@ extension Network {
         }
     }
 
-    /// Keeps what the faults that were just replaced have affected. Call the result once, after the next sync.
+    /// Starts collecting the effects of the faults that were just replaced. Call the result once, after the next sync.
     package func keepContacts() -> () -> Set<FaultContact> {
         let revision = faults.revision ?? 0
         connector.contacts.keep(before: revision)
@@ -43,7 +43,7 @@ extension Network {
         }
     }
 
-    /// Throws if two nodes have talked, and nothing that they have said could be dropped by its type.
+    /// Throws if two nodes have exchanged messages, and none had a type by which it could be dropped.
     private func requireTypes(between one: String, _ other: String) throws(APIError) {
         let (form, datagrams) = (links.streamProtocol(between: one, other), links.haveTypedDatagrams(one, other))
         if datagrams == true || form == .webSocket || form == nil && datagrams == nil { return }

@@ -100,6 +100,21 @@ def test_a_successor_starts_only_when_the_server_has_saved(wrapped: Start, scrip
     assert "goodbye" in cluster.do("logs")
 
 
+def test_an_adopted_server_is_stopped_as_it_was_started(wrapped: Start) -> None:
+    cluster = wrapped()
+    cluster.do("up")
+    eventually(lambda: "start_ticks" in (cluster.directory / ".supervisor/state.json").read_text(), "it is recorded")
+    kill_and_wait(cluster.status()["supervisor"]["pid"])
+    file = cluster.directory / "cluster.yaml"
+    file.write_text(file.read_text().replace("stop: {", "stop: {signal: HUP, "))
+    cluster.do("up")
+    let_save(cluster)
+    cluster.do("restart", 1)
+    assert diary(cluster) == ["started", "asked", "saved", "started"]
+    cluster.do("stop", 1)
+    assert cluster.node(1)["last_exit"]["signal"].endswith("HUP"), "its successor follows the file"
+
+
 @pytest.mark.parametrize("verb", ["stop 1", "remove 1", "down", "down --keep"])
 def test_a_verb_returns_when_the_server_has_saved(wrapped: Start, verb: str) -> None:
     cluster = wrapped()

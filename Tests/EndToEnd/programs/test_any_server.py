@@ -196,20 +196,6 @@ class TestHooks:
         result = cluster.run("up", 1)
         assert "timed out after 2 s; last output: y" in result.stderr
 
-    def test_what_was_prepared_is_undone(self, make: MakeCluster) -> None:
-        """The others know of a node that was announced to them, also if it never got ready."""
-        cluster = make(f"""
-overrides: {{node-2: {{command: ['false']}}}}
-restart: {{limit: {{count: 1}}}}
-mesh: {{links: none}}
-hooks: {{adding: {self.note("adding")}, removed: {self.note("removed")}}}
-""")
-        cluster.do("up", 1)
-        assert cluster.run("add", 2).returncode != 0
-        cluster.do("wait", "--node", "3")
-        cluster.do("remove", 2)
-        assert self.notes(cluster) == ["adding node-2", "adding node-3", "removed node-2"]
-
     def test_a_node_stays_if_its_removal_fails(self, make: MakeCluster) -> None:
         cluster = make("mesh: {links: none}\nhooks: {removed: ['false']}\n")
         cluster.do("up", 2)
@@ -227,15 +213,6 @@ hooks: {{adding: {self.note("adding")}, removed: {self.note("removed")}}}
         (cluster.directory / "allowed").touch()
         cluster.do("start", 2)
         cluster.do("wait", "--node", "all")
-
-
-def test_nodes_start_in_turn(make: MakeCluster) -> None:
-    cluster = make("mesh: {links: none, start: in turn}\n")
-    cluster.do("up", 3)
-    steps = [text for text in events(cluster) if ": started" in text or ": ready" in text]
-    assert [step.split(" after")[0] for step in steps] == [
-        f"node-{number}: {step}" for number in (1, 2, 3) for step in ("started", "ready")
-    ]
 
 
 def test_a_terminal_gets_each_line_at_once(make: MakeCluster) -> None:

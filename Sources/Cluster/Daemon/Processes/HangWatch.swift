@@ -48,7 +48,7 @@ final class HangWatch {
         return activity + (said.map { "; its last log line: \($0.text.prefix(Self.maxQuoteLength))" } ?? "")
     }
 
-    /// Returns for how long the program has been seen to hang; nil if its silence is evidence enough.
+    /// Returns how long the samples have shown the program to hang; nil if missing the deadline is enough for a kill.
     func hungTimeAtDeadline() -> Duration? {
         if let silence = node.lifecycle.silence, node.loop.now >= silence.overdueFrom, let pid = node.process?.pid {
             overdue = (
@@ -70,7 +70,7 @@ final class HangWatch {
         examination.detector.sampled(
             isStuck: ProcessTree.isStuck(Array(census.processes(of: node))),
             processorTime: census.processorTime(of: node) ?? .zero,
-            // The loop's time stands still during a turn, in which the daemon may have lost the processor.
+            // Read the clock: the loop's time is that of the turn's start, and the daemon may have been descheduled since.
             at: MonotonicClock.now()
         )
         // A late sample means that the daemon was suspended, and the answer to the check may be waiting.

@@ -14,7 +14,7 @@ final class Launcher {
     let network: Network
     let copy: TemporaryCopy?
     let templates: Templates
-    /// The programs of new processes, by node number. They are searched again when `up` or `add` selects the node.
+    /// The program for each node's next process, by number. `up` and `add` look it up in the PATH again.
     var programs: [Int: WorkerProgram] = [:]
     private let layout: Layout
     private let nodes: NodeRegistry

@@ -55,7 +55,7 @@ final class TemporaryCopy {
         (held, asked, foreign) = ([], [], SharedMemory.all())
     }
 
-    /// Lets what the hook `init` has written outside the nodes' folders, such as a common certificate, outlast each life.
+    /// Keeps the files that the hook `init` has written outside the nodes' folders, such as a certificate, for all lives.
     func keepChanges() throws(SystemCallError) {
         try baseline?.keepChanges(copyingTo: "\(root.path)/initialised")
     }

@@ -68,7 +68,7 @@ extension DiskStore: IDStore {
             all[index].id = .known(id)
             found.append((node, index, id, stage))
         }
-        // When a node joins a running copy, the changes are those of a life, and must not outlast it.
+        // Only the first nodes' hooks change a copy for good. Those of a node that joins belong to one life.
         if isFirst, let new = found.first(where: { $0.stage == .printed }) { try onDisk(new.node, copy?.keepChanges()) }
         for (node, index, _, stage) in found {
             let files = try templates.files(of: all[index], among: all)

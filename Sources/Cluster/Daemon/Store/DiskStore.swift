@@ -163,7 +163,7 @@ final class DiskStore: NodeStore {
         let files = try templates.files(of: node.settings, among: all)
         try withAPIError(.internalError, "cannot reset the cluster") {
             guard node.settings.hooks.givesIDs else { return try folders.renew(node.name, files) }
-            // With an id, `complete` renews the folder, so that a daemon which is killed meanwhile leaves no id without its keys.
+            // A node with an id is only marked here, and `complete` renews its folder. So a killed daemon leaves no id without keys.
             let record = initRecord(of: node.name)
             try record.read() == nil ? folders.renew(node.name, files + [InitRecord.empty]) : record.move(to: .reset)
         }

@@ -197,7 +197,7 @@ struct NodeFolders {
         try record(files, in: name)
     }
 
-    /// Records that the node got these files. A copy with other contents counts as edited, and is never replaced.
+    /// Records that the node got these files. One whose content differs later counts as edited, and is never replaced.
     func record(_ files: [NodeFile], in name: String) throws(SystemCallError) {
         var installed = InstalledFiles(in: layout.nodePath(name))
         for file in files { installed.files[file.path] = file.record }

@@ -47,7 +47,7 @@ final class NodeCalls: EventSource {
 
     var hasProcesses: Bool { !sockets.calls.descriptor.isHungUp }
 
-    /// Ends those of the connections that the node's processes hold, and returns how many there were.
+    /// Ends the given connections that belong to the node's processes, and returns their number.
     ///
     /// - Parameter sockets: the inodes of the sockets.
     @discardableResult
@@ -104,7 +104,7 @@ final class NodeCalls: EventSource {
         }
     }
 
-    /// Names a waiting sync to the wire process, which lets it proceed if the daemon is killed.
+    /// Tells the wire process of a delayed sync, so that it can release the call if the daemon is killed.
     private func announce(heldSync id: UInt64) {
         wire.send(.holding(pid: Int(pid), call: id))
     }
@@ -175,7 +175,7 @@ extension NodeCalls: NodeTraffic {
         try all.connector.connect(socket, dial, answer: answer)
     }
 
-    /// Only the wire process knows which datagrams wait, but none do without faults, traps and a network.
+    /// The daemon must not overtake datagrams that the wire process delays. It delays none without faults, traps or a network.
     func isClear(_ route: DatagramRoute) -> Bool {
         all.endpoints.faults.isEmpty && all.traps.isEmpty && wire.revision >= .byteCounts
             && all.book.places[route.from]?.delaysMessages != true

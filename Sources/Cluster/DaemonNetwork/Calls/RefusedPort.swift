@@ -10,7 +10,7 @@ struct RefusedPort {
     let transport: IPProtocol
     let error: SystemCallError
 
-    /// Returns what is in the way, and what to do; nil if the program's own error says as much.
+    /// Returns what blocks the address, with advice; nil if that would add nothing to the program's own error.
     func explanation(for node: Int, _ book: AddressBook) -> LastExit.Explanation? {
         let (number, isShared) = (asked.port ?? 0, book.loopback.hosts == nil)
         let port = "\(transport.rawValue.uppercased()) port \(number)"

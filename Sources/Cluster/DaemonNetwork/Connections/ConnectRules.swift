@@ -1,7 +1,7 @@
 import ClusterConfig
 import ControlAPI
 
-/// Decides what becomes of a call of `connect` from one node to another. ``Connector`` carries the decisions out.
+/// Decides whether a `connect` from one node to another is relayed, held or refused. ``Connector`` carries the decisions out.
 ///
 /// Nodes start at the same instant, which their programs may never have met when started by hand. So besides applying
 /// faults, the rules hide that in one of two ways:

@@ -136,7 +136,7 @@ final class Redirection {
 
     private func blackhole(for wanted: SocketAddress) throws(SystemCallError) -> Blackhole {
         if let known = blackholes[wanted.unmapped] { return known }
-        // Closing a blackhole would refuse the attempts that hang at it, so further addresses share one.
+        // Beyond the limit, addresses share a blackhole. Closing an old one would refuse the attempts that hang there.
         if blackholes.count >= Self.maxListeners,
             let other = blackholes.first(where: { $0.key.ipFamily == wanted.ipFamily })
         {

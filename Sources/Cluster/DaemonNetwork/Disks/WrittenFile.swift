@@ -14,9 +14,9 @@ final class WrittenFile {
 
     private let file: FileDescriptor
     var writers: Set<String> = []
-    /// Whether any writer has asked that its writes reach the disk at once. Then the file loses nothing.
+    /// Whether any writer has opened the file for synchronous writes. A power cut then takes nothing from it.
     var isSynchronous = false
-    /// How often nodes have opened the file for writing, less how often any writer has closed it.
+    /// The number of times that nodes have opened the file for writing, minus the closes by any writer.
     var openCount = 0
     /// The size that a node has last given to the file without writing.
     var presetSize = 0
@@ -68,7 +68,7 @@ final class WrittenFile {
             self.durable = nil
             return nil
         }
-        // A file that was sized in one step, by a call or by a write beyond its end, never had a size in between.
+        // Do not tear a file that one call or one write beyond its end has extended: it never had a size in between.
         let isSized = presetSize > durable.size || file.hasHole(in: durable.size..<max(durable.size, current.size))
         let torn = isSized ? nil : current.torn(since: durable, keeping: share)
         guard let lost = current.difference(from: torn ?? durable) else { return nil }

@@ -1,14 +1,14 @@
 import ControlAPI
 
-/// Gathers what the faults of links have affected, for the answer to the request that replaces them.
+/// Collects the effects of the faults of links. The request that replaces the faults gets them in its answer.
 ///
 /// The daemon records the dials that a cut blocks. The wire process reports all other effects when it receives new faults,
 /// before it confirms the change.
 struct FaultContacts {
-    /// What the daemon has seen of the current faults, and of those before the latest change.
+    /// The effects that the daemon has seen of the current faults, and of the previous ones.
     private var current: Set<FaultContact> = []
     private var replaced: Set<FaultContact> = []
-    /// The contacts for the requests that wait for their answer, by the revision that each request has made.
+    /// The contacts for each unanswered request, by the revision of the faults that it has set.
     private var awaited: [Int: Set<FaultContact>] = [:]
 
     mutating func cut(from: String, to: String) { current.insert(FaultContact(from: from, to: to, effect: .cut)) }

@@ -1,7 +1,7 @@
 import Basics
 import ControlAPI
 
-/// Adds up the lateness that the wire process reports, and knows whether the machine is in trouble now.
+/// Adds up the lateness that the wire process reports, and knows whether the machine is overloaded now.
 struct LatenessHistory {
     /// How long a report counts as recent.
     private static let window = Duration.seconds(5)

@@ -6,7 +6,7 @@ import WireModel
 
 /// Turns the connections and datagrams in the wire process into the links of the mesh, and explains lost links.
 ///
-/// A link of datagrams begins with the first one that finds a receiver. Nothing ends it but a cut or an exit.
+/// A link of datagrams begins with the first one that finds a receiver. Only a cut or an exit ends the link.
 final class RelayedLinks {
     private typealias Ends = LinkHistory.Ends
 

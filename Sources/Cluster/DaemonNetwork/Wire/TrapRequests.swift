@@ -70,7 +70,7 @@ package final class TrapRequests {
         for name in requests.keys { release(name) }
     }
 
-    /// Disarms the trap that a client was waiting for: nobody would learn that it holds a message.
+    /// Disarms the trap of a client that has gone. Otherwise it could hold a message that nobody releases.
     package func clientLeft(_ client: UInt64) {
         for (name, request) in requests where request.waiting?.client == client {
             requests[name]?.waiting = nil

@@ -15,7 +15,7 @@ final class WireSupervisor {
         case crashed
     }
 
-    /// How often the wire process may exit within ``exitWindow``. Beyond that it would only crash again.
+    /// How often the wire process may exit within ``exitWindow``. After that it is not restarted.
     private static let maxExits = 20
     private static let exitWindow: Duration = .seconds(1)
     static let renewal = "start again with: supervisor down --keep && supervisor up"

@@ -1,0 +1,68 @@
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import Testing
+
+@testable import Daemon
+@testable import EventLoop
+
+/// Single stories on the simulated machine, in which every program and hook answers at once.
+@Suite final class OrderOfStartsTests {
+    private let machine = SimulatedMachine()
+    private var crashing: Set<Int> = []
+    private var steps: [String] = []
+
+    private func up(_ nodes: Int, _ yaml: String) throws -> Cluster {
+        let plan = try ClusterPlan.parse(yaml, file: "cluster.yaml", variables: [:])
+        let parts = SharedParts(plan, Layout(directory: "/nonexistent/cluster"), try EventLoop())
+        let cluster = Cluster(parts, SimulatedPlatform(machine), machine, bootID: "boot")
+        add(.upTo(nodes), to: cluster)
+        return cluster
+    }
+
+    private func add(_ amount: AddNodes.Amount, to cluster: Cluster) {
+        cluster.adding.begin(AddNodes(amount), updates: false) { #expect((try? $0.get()) != nil) }
+        settle(cluster)
+    }
+
+    private func settle(_ cluster: Cluster) {
+        while cluster.turnEnded() {
+            let starting = machine.groups.filter { !$1.isListening && $1.status == nil }.sorted { $0.key < $1.key }
+            if !starting.isEmpty { steps.append("start \(starting.map(\.key))") }
+            for (number, group) in starting where !crashing.contains(number) {
+                group.isListening = true
+                group.spawner?.node.readinessChanged(true)
+            }
+            for (number, group) in machine.groups where crashing.contains(number) || group.wasAskedToStop {
+                group.status = .code(1)
+                group.spawner?.groupChanged()
+            }
+            guard let hook = machine.hook.take() else { continue }
+            steps.append("\(hook.name) \(hook.node)")
+            machine.folders[hook.node]?.isAnnounced = true
+            hook.done(NodeCommand.Result())
+        }
+    }
+
+    @Test func nodesStartInTurn() throws {
+        _ = try up(3, "mesh: {start: in turn}")
+        #expect(steps == ["start [1]", "start [2]", "start [3]"])
+    }
+
+    @Test func nodesStartTogetherOnceTheirKnownPeerIsReady() throws {
+        _ = try up(3, "nodes: 3")
+        #expect(steps == ["start [1]", "start [2, 3]"])
+    }
+
+    /// The others know of a node that was announced to them, even if it never got ready.
+    @Test func whatWasPreparedIsUndoneOnce() throws {
+        let cluster = try up(1, "restart: {policy: never}\nhooks: {adding: [adding], removed: [removed]}")
+        crashing = [2]
+        add(.more(2), to: cluster)
+        let node = try #require(cluster.parts.nodes["2"])
+        for _ in 1...2 { cluster.requests.remove(node, keepingFolder: false, isForced: false) { _ in } }
+        settle(cluster)
+        #expect(steps == ["start [1]", "adding 2", "start [2]", "adding 3", "start [3]", "removed 2"])
+        #expect(machine.breach == nil)
+    }
+}

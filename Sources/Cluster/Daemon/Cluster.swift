@@ -142,7 +142,7 @@ final class Cluster {
         switch event {
         case .added:
             if node.planned.awaitsID, let id = store.id(of: node.planned) { node.planned.id = .known(id) }
-            handle(.settingsChanged, of: node)
+            handle(.settingsChanged(from: node.settings), of: node)
         case .removed:
             parts.mesh.change { $0.remove(node.name) }
             parts.network.remove(node.settings)
@@ -157,7 +157,8 @@ final class Cluster {
         switch event {
         case .wantsProcess(let id): gate.admit(node, id)
         case .launched: nodes.hasRunNodes = true
-        case .settingsChanged:
+        case .settingsChanged(let old):
+            DaemonLog.noting { try store.movePort(of: node.stored, from: old.port, to: node.settings.port) }
             nodes.name(node)
             parts.mesh.change { $0.add(node.settings) }
             parts.network.add(node.settings)
@@ -206,6 +207,7 @@ final class Cluster {
             parts.mode.current = .goingDown
             gate.isOpen = false
             parts.network.willStop()
+            parts.mesh.isFrozen = true
             hooks.cancel(because: APIError.goingDown.message)
         case .ended(let keepsState):
             recordProgress()

@@ -29,10 +29,17 @@ final class Endpoints {
     var faults = Faults()
 
     /// Ordered by number.
-    var all: [Endpoint] { byName.values.sorted(on: \.settings.number) }
+    private(set) var all: [Endpoint] = []
 
     subscript(name: String) -> Endpoint? {
         get { byName[name] }
-        set { byName[name] = newValue }
+        set {
+            if let old = exchange(&byName[name], with: newValue) { all.removeAll { $0 === old } }
+            guard let newValue else { return }
+            all.insert(
+                newValue,
+                at: all.lastIndex { $0.settings.number < newValue.settings.number }.map { $0 + 1 } ?? 0
+            )
+        }
     }
 }

@@ -75,6 +75,18 @@ class TestProcesses:
         assert [node["restarts"] for node in nodes.values()] == [0, 0, 0]
         assert orphans.state.stat().st_ino == recorded, "what is as recorded needs no writing, which waits for the disk"
 
+    def test_a_port_that_is_changed_twice_between_two_starts_arrives(self, orphans: Orphans) -> None:
+        cluster = orphans.cluster
+        file = cluster.directory / "cluster.yaml"
+        text = file.read_text()
+        for port in (cluster.port(5), cluster.port(6)):
+            file.write_text(f"{text}\noverrides: {{node-3: {{port: {port}}}}}\n")
+            assert orphans.up()[3]["port"] == cluster.port(3), "it still listens where it was started"
+            kill_and_wait(cluster.status()["supervisor"]["pid"])
+        orphans.up()
+        cluster.do("restart", 3)
+        assert (cluster.node(3)["state"], cluster.node(3)["port"]) == ("ready", cluster.port(6))
+
     def test_what_died_meanwhile_is_restarted_with_its_exit_unknown(self, orphans: Orphans) -> None:
         kill_and_wait(orphans.pids[2])
         nodes = orphans.up()

@@ -11,8 +11,10 @@ final class MeshWatch {
     private let waiters: Waiters
     private lazy var timer = DeadlineTimer(waiters.loop) { [waiters] in waiters.hasChanged = true }
     private lazy var table = KernelLinks(self, nodes, network.book, waiters.loop)
-    private var kernel: KernelLinks? { current.isObserved && !network.hasWire ? table : nil }
+    private var kernel: KernelLinks? { current.isObserved && !network.hasWire && !isFrozen ? table : nil }
     private var readyCount = 0
+    /// Set when the cluster goes down. The links that end then say nothing about the shape of the mesh.
+    var isFrozen = false
 
     init(_ mesh: Mesh, _ nodes: NodeRegistry, _ network: Network, _ waiters: Waiters) {
         current = mesh
@@ -32,6 +34,7 @@ final class MeshWatch {
 
     /// Called at the end of each turn in which anything has changed.
     func advance() {
+        if isFrozen { return }
         current.advance(to: waiters.loop.now, hasDatagrams: network.hasDatagrams)
         timer.set(to: current.deadline)
     }

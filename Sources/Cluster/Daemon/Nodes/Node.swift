@@ -15,7 +15,7 @@ final class Node {
         case wantsProcess(SpawnID)
         /// A process was spawned or adopted.
         case launched
-        case settingsChanged
+        case settingsChanged(from: NodeSettings)
         /// The state may have changed.
         case changed
         /// The driver has news for somebody who waits.
@@ -209,11 +209,11 @@ final class Node {
         new.place = planned.place
         if new.isBuiltIn { new.place.isPublic = specification.isPublic }
         guard new != settings else { return }
-        settings = new
+        let old = exchange(&settings, with: new)
         lifecycle.policy.stop = new.lifecycle.stop
         lifecycle.policy.health = options.policy(of: new).health
         driver = services.platform.makeDriver(for: self)
-        report(.settingsChanged)
+        report(.settingsChanged(from: old))
     }
 
     func processEnded(_ id: SpawnID, _ status: ExitStatus) {

@@ -3,6 +3,9 @@ import Posix
 
 /// Deletes the folders of nodes whose last process has exited, and forgets the nodes.
 struct Disposal {
+    /// Why a folder is left, although the request was to delete it.
+    static let keptByOther = "another request has asked to keep it"
+
     let nodes: NodeRegistry
     let store: any NodeStore
     let platform: any Platform

@@ -92,7 +92,7 @@ struct NodeRequests {
                 return done(.failure(APIError(.conflict, "\(problem); \(node.name) was not removed\n\(advice)")))
             }
             node.remove()
-            answer(done) { Self.outcomeOfRemoval(of: node) }
+            answer(done) { Self.outcomeOfRemoval(of: node, keepingFolder: keepingFolder) }
         }
     }
 
@@ -104,9 +104,10 @@ struct NodeRequests {
         }
     }
 
-    private static func outcomeOfRemoval(of node: Node) -> Result<JSONValue, APIError>? {
+    private static func outcomeOfRemoval(of node: Node, keepingFolder: Bool) -> Result<JSONValue, APIError>? {
         guard node.lifecycle.isRemoved else { return nil }
-        guard let left = node.leftBehind else { return .success(NodeNames([node.name]).json) }
+        let kept = node.keepsFolder && !keepingFolder ? "\(node.folderPath): \(Disposal.keptByOther)" : nil
+        guard let left = node.leftBehind ?? kept else { return .success(NodeNames([node.name]).json) }
         return .failure(APIError(.conflict, "\(node.name) is removed, but its folder was not deleted: \(left)"))
     }
 }

@@ -22,7 +22,8 @@ struct Restoration {
         var homeless: [String] = []
         for recorded in record.nodes {
             let stored = StoredNode(settings: plan.node(recorded), folder: recorded.folder)
-            if try store.recover(stored, fromPort: recorded.port) {
+            if try store.recover(stored) {
+                try store.movePort(of: stored, from: recorded.port, to: stored.settings.port)
                 found.append((add(stored, recorded, at: now), recorded))
                 continue
             }

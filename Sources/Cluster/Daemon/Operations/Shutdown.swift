@@ -38,8 +38,13 @@ final class Shutdown: Operation {
 
     /// - Parameter done: called when everything is stopped and deleted; the daemon exits after that turn.
     func request(keepingData: Bool, done: @escaping (DownResult) -> Void) {
-        if let result { return done(result) }
-        answers.append(done)
+        let answer = { [unowned self] (result: DownResult) in
+            var result = result
+            if keepsData, !keepingData { result.failed = nodes.map { "\($0.folderPath): \(Disposal.keptByOther)" } }
+            done(result)
+        }
+        if let result { return answer(result) }
+        answers.append(answer)
         if keepingData { keepsData = true }
         guard stopping == nil else { return }
         stopping = nodes.filter { !$0.lifecycle.isAtRest }

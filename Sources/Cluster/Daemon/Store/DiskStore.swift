@@ -192,16 +192,19 @@ final class DiskStore: NodeStore {
         return found
     }
 
-    func recover(_ node: StoredNode, fromPort port: Int) throws(SystemCallError) -> Bool {
+    func recover(_ node: StoredNode) throws(SystemCallError) -> Bool {
         if try !folders.isOurs(node.name, node.folder) {
             guard try folders.isUnfinished(node.name, node.folder) else { return false }
             // The daemon was killed after recording the folder and before moving it into place.
             try folders.moveIntoPlace(node.name)
         }
-        if node.settings.port != port, node.folder != .original {
-            try DotEnv.movePort(from: port, to: node.settings.port, in: layout.nodePath(node.name))
-        }
         return true
+    }
+
+    func movePort(of node: StoredNode, from old: Int, to new: Int) throws(SystemCallError) {
+        if old != new, node.folder != .original {
+            try DotEnv.movePort(from: old, to: new, in: layout.nodePath(node.name))
+        }
     }
 
     func recordInstalledFiles(among all: [NodeSettings]) {

@@ -43,7 +43,9 @@ protocol NodeStore: AnyObject {
     func reclaimFolders(upTo size: Int, besides known: Set<Int>) throws(SystemCallError) -> [Int: FolderIdentity]
 
     /// Finds the folder of an earlier daemon's node, and returns false if it is gone.
-    func recover(_ node: StoredNode, fromPort port: Int) throws(SystemCallError) -> Bool
+    func recover(_ node: StoredNode) throws(SystemCallError) -> Bool
+    /// Changes the port in a node's `.env`, unless the user has set another one there.
+    func movePort(of node: StoredNode, from old: Int, to new: Int) throws(SystemCallError)
     /// Records the installed files in folders that the first release has made. An update needs that record.
     func recordInstalledFiles(among all: [NodeSettings])
     /// Returns whether a node's folder was deleted. One that was only moved may come back.

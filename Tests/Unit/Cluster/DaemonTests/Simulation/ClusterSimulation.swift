@@ -175,7 +175,14 @@ final class ClusterSimulation {
         guard allows(.removeNode) else { return }
         let answer = ask("remove", "\(node.name)\(keepingFolder ? " --keep" : "")\(isForced ? " --force" : "")")
         if keepingFolder { machine.toKeep.insert(node.number) }
-        cluster?.requests.remove(node, keepingFolder: keepingFolder, isForced: isForced) { answer($0.isSuccess) }
+        cluster?.requests.remove(node, keepingFolder: keepingFolder, isForced: isForced) { [unowned self] in
+            answer($0.isSuccess)
+            let isThere = machine.folders[node.number]?.identity == node.folder
+            machine.require(
+                !$0.isSuccess || isThere == keepingFolder,
+                "`remove` is wrong about the folder of \(node.name)"
+            )
+        }
     }
 
     private func reset() {
@@ -198,7 +205,11 @@ final class ClusterSimulation {
             machine.toKeep.subtract(staying)
         }
         machine.isGoingDown = true
-        cluster?.shutdown.request(keepingData: keepingData) { _ in answer(true) }
+        cluster?.shutdown.request(keepingData: keepingData) { [unowned self] result in
+            answer(result.failed.isEmpty)
+            let areDeleted = machine.folders.values.allSatisfy(\.isKept)
+            machine.require(keepingData || areDeleted == result.failed.isEmpty, "`down` is wrong about the folders")
+        }
     }
 
     // MARK: The machine

@@ -143,11 +143,12 @@ extension SimulatedMachine: NodeStore {
         isFounded = false
     }
 
-    func recover(_ node: StoredNode, fromPort port: Int) -> Bool {
+    func recover(_ node: StoredNode) -> Bool {
         folders[node.settings.number]?.identity == node.folder
     }
 
     // The simulated template never changes, and nobody but the daemon touches a folder.
+    func movePort(of node: StoredNode, from old: Int, to new: Int) {}
     func reloadTemplate(withData: Bool) {}
     func changedFiles(of node: StoredNode, among all: [NodeSettings], copying: Bool) -> [String] { [] }
     func requireOwnFolders(of nodes: [StoredNode]) {}

@@ -176,7 +176,11 @@ package struct ClusterWatch {
         while true {
             console?.noteNews(in: try events.drain() ?? [])
             let status = try currentStatus(until: deadline)
-            if try isDone(status) { return (true, status) }
+            if try isDone(status) {
+                // The answer to a request can overtake the warnings that it has caused. By now they have been sent.
+                console?.noteNews(in: try events.drain() ?? [])
+                return (true, status)
+            }
             let nextLook = interval.map { min(deadline, MonotonicClock.now() + $0) } ?? deadline
             switch try events.next(until: nextLook) {
             case .event(let event): console?.noteNews(in: [event])

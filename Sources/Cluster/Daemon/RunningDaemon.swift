@@ -28,7 +28,7 @@ struct RunningDaemon {
         hosts = needsHosts ? try HostClaim(layout, recorded: record?.hosts) : nil
         setup.plan.hostBlock = hosts?.block ?? record?.hosts ?? setup.plan.hostBlock
         let plan = setup.plan
-        // Servers of the machine see the gateways, so even a copy needs addresses of its own for them.
+        // Even a copy reserves its gateway addresses, because servers outside the cluster see them as source addresses.
         gateways =
             setup.canStart && plan.overrides.values.contains { $0.nat != nil }
             ? try HostClaim(layout, recorded: nil) : nil

@@ -53,7 +53,7 @@ struct SharedParts {
         followFiles(plan.allowsPowerCuts)
     }
 
-    /// Whether this is a copy that a hunt or a check drives, and not the user's own command.
+    /// Whether the cluster is a temporary copy for `hunt` or `check`, which reset it again and again.
     var hasLives: Bool { copy?.root.isForRun == false }
 
     /// Forgets what the nodes have not synchronised, and decides whether to follow the files of new processes.

@@ -7,7 +7,8 @@ import WireModel
 extension Network {
     package var faults: Faults { endpoints.faults }
 
-    /// Replaces the faults, and ends the attempts to connect that hang on a healed link, so that the programs dial again.
+    /// Replaces the faults. If a link has healed, aborts the `connect` calls that hang on it, so that the programs dial
+    /// again.
     package func apply(_ faults: Faults) {
         endpoints.faults = faults
         links.faultsChanged()
@@ -43,7 +44,7 @@ extension Network {
         }
     }
 
-    /// Throws if two nodes have exchanged messages, and none had a type by which it could be dropped.
+    /// Refuses to drop messages by type between two nodes whose messages so far have had no type.
     private func requireTypes(between one: String, _ other: String) throws(APIError) {
         let (form, datagrams) = (links.streamProtocol(between: one, other), links.haveTypedDatagrams(one, other))
         if datagrams == true || form == .webSocket || form == nil && datagrams == nil { return }

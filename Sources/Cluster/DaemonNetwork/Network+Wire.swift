@@ -5,7 +5,7 @@ import Posix
 import WireCalls
 import WireModel
 
-/// Starts and ends the wire process, makes requests of it, and passes its reports to the parts that need them.
+/// Controls the wire process: starts and stops it, sends it requests, and routes its reports.
 extension Network {
     /// Takes over the wire process of an earlier daemon, or starts one. Call this before any node is started or adopted.
     package func start(after record: ClusterRecord?, mayStartWire: Bool) {

@@ -69,6 +69,6 @@ extension ClusterStatus {
     var limitsOfFaults: [String] {
         let isSilent = wirePID != nil && sample == nil && nodes.allSatisfy { $0.state == .ready && $0.peers == nil }
         guard isSilent, unreached.isEmpty, mesh.faults.isEmpty else { return unreached }
-        return ["no TCP or UDP between the nodes has been seen so far, and faults reach nothing else"]
+        return ["no TCP or UDP between the nodes has been seen so far; faults affect only TCP and UDP"]
     }
 }

@@ -11,8 +11,7 @@ extension TemporaryMesh {
 
     /// Starts the daemon and the nodes, and waits for the mesh.
     ///
-    /// - Parameter reword: returns what to say if it does not form. The usual advice names verbs for a cluster that is
-    ///   about to be deleted.
+    /// - Parameter reword: turns a failure of the mesh into the error to throw. The usual advice does not fit a copy.
     package func form(_ invocation: Invocation, _ signals: SignalWatch, reword: (Failure, ControlClient) -> Failure)
         throws(Failure) -> ClusterStatus
     {

@@ -1,4 +1,5 @@
-// `send`, `wait` and `bench` write to a running cluster and read from it as hunt.yaml says, with the hunt's WorkloadClient.
+// This target writes values to a running cluster and reads them back, for `send`, `wait` and `bench`. It sends the
+// requests that hunt.yaml describes, through the hunt's WorkloadClient.
 //
 //     HuntPlan+Running   decides whether to do that, or to use TRANSACTION messages
 //     LiveCluster        connects a WorkloadClient to a running cluster

@@ -65,7 +65,8 @@ enum Send {
         try isTraced ? send.trace(value) : send.send(value)
     }
 
-    /// Returns nil if the daemon submits what the user has typed: a transaction, or a request in Maelstrom's protocol.
+    /// Returns the plan from hunt.yaml and the status, if the argument is to be written as a value. Returns nil if it
+    /// is a transaction or a Maelstrom request, which the daemon submits.
     private static func description(for text: String?, isTraced: Bool, _ invocation: Invocation) throws(Failure) -> (
         HuntPlan, ClusterStatus
     )? {

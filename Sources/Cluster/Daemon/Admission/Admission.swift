@@ -4,9 +4,9 @@ import Supervision
 
 // Admission decides who starts next, and which hook runs. The StartGate holds the nodes that wait, and Hooks runs the hooks.
 //
-// A node becomes a member of the cluster when its hook has succeeded. The first nodes share one run of the hook `ready`.
-// Each later node has its own run of `adding` before it starts, and of `added` when it is ready. If cluster.yaml lacks a
-// hook, that step takes no time.
+// Hooks decide when a node counts as a member of the cluster. The first nodes become members together, when the hook
+// `ready` succeeds. A later node runs `adding` before it starts, and becomes a member when `added` succeeds. A hook
+// that cluster.yaml does not define succeeds at once.
 
 /// What ``Admission`` knows of a node.
 protocol Candidate {

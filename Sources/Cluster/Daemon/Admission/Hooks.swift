@@ -95,8 +95,8 @@ final class Hooks {
 
     private var nodesWithoutID: [Node] { nodes.all.filter(\.planned.awaitsID) }
 
-    /// Takes the next step towards the ids. A node's files and command may name the ids of all others, so `init` runs in
-    /// each node before any gets its id.
+    /// Runs the hook `init` in the next node, or assigns the ids once it has run in all. The ids are assigned together,
+    /// because a node's files and command may contain those of other nodes.
     private func initialise() {
         let pending = nodesWithoutID
         do {

@@ -1,8 +1,8 @@
 import ControlAPI
 import Posix
 
-// The daemon keeps the faults of links in one value, Faults, and others apply it. ControlServer+LinkFaults checks a request,
-// ClusterFaults saves the new value, and the reply waits until everybody has confirmed it.
+// One value, Faults, describes all faults of links. ControlServer+LinkFaults validates a change, and ClusterFaults
+// saves it. The client gets its reply when the nodes and the wire process have applied the change.
 //
 //     links, without a wire   each ReportingNode sends its node's share, and the node applies it
 //     links, with a wire      the Connector blocks new connections on cut links; the wire process impairs open ones

@@ -3,8 +3,8 @@ import ClusterConfig
 import ControlAPI
 import Supervision
 
-// Mesh decides from reports and the time whether the nodes are formed and converged. MeshWatch is its shell, and has
-// KernelLinks look for links where there is no wire.
+// Mesh computes whether the nodes are formed and converged, and has no side effects. MeshWatch gives it the time. If no
+// wire process reports the links, MeshWatch reads them from the kernel with KernelLinks.
 
 /// The links and pools of the nodes, and how many links to expect.
 ///
@@ -101,7 +101,8 @@ struct Mesh {
 
     private mutating func reconsider(settlingAt end: Instant) {
         settleAt = nil
-        // Wait for all nodes: the first few may be fully linked even if the whole mesh never will be.
+        // Judge the shape only when all nodes are ready: the first two or three are often fully linked even in a sparse
+        // mesh.
         if seen.ready > 2, seen.ready == meantToRun.count, seen.links == formation.pairsExpected {
             linkedCompletely = seen.ready
             formation.isPartial = false

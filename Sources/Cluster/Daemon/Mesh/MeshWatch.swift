@@ -41,7 +41,8 @@ final class MeshWatch {
 
     func progress(during hook: String?) -> MeshProgress { current.progress(during: hook) }
 
-    /// Returns a node's observed peers; nil while they are unknown, or if no node has made a link.
+    /// Returns the peers to which a node has links. Returns nil if it has no process, or if no link has been seen in
+    /// the cluster.
     func peers(of node: Node) -> [String]? {
         current.hasHadLinks && node.hasProcess ? current.formation.peers(of: node.name) : nil
     }

@@ -3,7 +3,7 @@ import ControlAPI
 import Posix
 import Supervision
 
-/// Remembers what was done to a node's latest process, and decides whether its exit was a crash.
+/// Records the stops and kills of a node's latest process, to tell a crash from a requested exit.
 struct ExitHistory {
     enum StopMishap {
         case killed, crashed

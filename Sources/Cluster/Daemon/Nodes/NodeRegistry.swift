@@ -30,7 +30,8 @@ final class NodeRegistry {
     var planned: [NodeSettings] { all.map(\.planned) }
     var admission: Admission<Node> { Admission(nodes: all) }
 
-    /// Returns the nodes that the texts of a node may name. Those that wait for their hook `adding` are no members yet.
+    /// Returns the nodes that this node's placeholders can refer to. Omits other nodes that still wait for the hook
+    /// `adding`.
     func visible(to node: Node) -> [NodeSettings] {
         all.filter { $0 === node || !admission.holdsBack($0) }.map(\.planned)
     }

@@ -31,7 +31,7 @@ struct Reset: Operation {
     /// When the nodes were started, and the cursors of the logs then.
     typealias Start = (time: Instant, message: Int, event: Int)
 
-    /// A node keeps crashing after so many restarts and so much time. Some programs exit until their peers listen.
+    /// A node counts as crashing in a loop only after both limits, because some programs exit until their peers listen.
     private static let crashLoop: (restarts: Int, time: Duration) = (5, .seconds(2))
     /// How long killed processes may take to exit, and the wire process to answer.
     private static let timeout: Duration = .seconds(10)
@@ -138,7 +138,8 @@ struct Reset: Operation {
             throw APIError(.conflict, "\(node.name) has not exited, or another request has started it")
         }
         if let size = request.size {
-            // Deletes the nodes that have joined, and takes back those that have left. Their kept folders hold their ids.
+            // Restore the original members: delete the added nodes, and reuse the folders of removed ones, which hold
+            // their ids.
             for node in nodes where node.number > size { node.remove() }
             for (number, folder) in try onDisk(store.reclaimFolders(upTo: size, besides: Set(nodes.map(\.number)))) {
                 parts.nodes.add(StoredNode(settings: plan.node(number), folder: folder), isPrivateByRequest: false)

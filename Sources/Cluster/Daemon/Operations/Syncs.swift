@@ -35,6 +35,6 @@ final class Syncs {
 }
 
 extension Node {
-    /// Whether the program has answered this request or a later one; true if it is not ready.
+    /// Whether the node has answered this sync request or a later one. Nobody waits for a node that is not ready.
     func hasSynced(_ request: Int) -> Bool { state != .ready || driver.hasSynced(request) }
 }

@@ -129,8 +129,8 @@ final class Launcher {
             ),
             workingDirectory: node.folderPath,
             takesInput: settings.worker.takesInput,
-            // A paused node has to survive the daemon: when the last process of a session that looks after a stopped
-            // group ends, the kernel sends that group SIGHUP (POSIX.1-2017, _Exit).
+            // Each node leads its own session, so that a paused node survives the daemon. Otherwise the daemon's exit
+            // would orphan a stopped process group, which the kernel then sends SIGHUP (POSIX.1-2017, _Exit).
             standing: .sessionLeader
         )
         copy?.enclosure.enclose(&request)

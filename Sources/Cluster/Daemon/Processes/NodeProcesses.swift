@@ -18,7 +18,8 @@ final class NodeProcesses: Spawner {
     var orphans: Orphans?
     /// How the first process has exited, while the others still have time to stop.
     var pendingExit: ExitStatus?
-    /// The descendants that had left the group when the node got ready. After a crash, only their markers would identify them.
+    /// The descendants that were outside the process group when the node got ready. They are noted then, because a
+    /// crash of the first process cuts the chain of parents that leads to them.
     var detached: [ProcessStat] = []
     /// A process that exited while no daemon was running, and whose group has to be cleared.
     var lost: NodeRecord.Process?

@@ -2,13 +2,13 @@ import Basics
 import ClusterFiles
 import Posix
 
-/// Finds all processes of a node, to stop them, and to add up their memory and processor time.
+/// Lists a node's processes. The daemon uses the list to stop them, and to sum their memory and processor time.
 ///
 /// Most descend from the node's first process. One whose parent has exited, such as a server that a script has put into the
 /// background, can only be recognised by its ``ProcessMarker``.
 final class ProcessCensus {
-    /// Each measurement of memory makes the kernel walk through the process's pages. So a figure is kept for a while, and
-    /// a status renews only the oldest.
+    /// How long a memory figure is cached. Measuring is slow, because the kernel walks all pages of the process, so
+    /// each status refreshes only the oldest figures.
     private static let memoryLifetime: Duration = .seconds(1)
     private static let maxMeasurements = 16
 

@@ -35,7 +35,8 @@ protocol NodeStore: AnyObject {
     func changedFiles(of node: StoredNode, among all: [NodeSettings], copying: Bool) throws(APIError) -> [String]
     /// - Throws: if a reset would empty a folder that the supervisor did not make.
     func requireOwnFolders(of nodes: [StoredNode]) throws(APIError)
-    /// Gives a folder the template's files again. A node with an id has to await it anew.
+    /// Resets a node's folder to the template. If the node has an id, `complete` does that later, when it restores the
+    /// id.
     func renew(_ node: StoredNode, among all: [NodeSettings]) throws(APIError)
     /// Leaves the node with the files of the template and of the hook `init`, and with its log.
     func wipe(_ node: StoredNode, among all: [NodeSettings]) throws(APIError)

@@ -1,7 +1,7 @@
 import Basics
 import ControlAPI
 
-/// Adds up the lateness that the wire process reports, and knows whether the machine is overloaded now.
+/// Sums how late the wire process has delivered delayed messages, to detect an overloaded machine.
 struct LatenessHistory {
     /// How long a report counts as recent.
     private static let window = Duration.seconds(5)

@@ -80,7 +80,7 @@ final class WireSupervisor {
 
     // MARK: Start
 
-    /// Takes over the wire process of an earlier daemon, or starts one if the nodes need it.
+    /// Connects to the wire process that an earlier daemon has left. If there is none, starts one if the nodes need it.
     func takeOverOrStart(after record: ClusterRecord?, mayStart: Bool) {
         let isWanted = plan.needsWireProcess
         if process.takeOver() {

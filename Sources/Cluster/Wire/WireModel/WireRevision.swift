@@ -1,7 +1,8 @@
 /// What a wire process can do, named after the latest addition.
 ///
-/// An upgrade keeps the running wire process, because replacing it closes all connections, and some programs never dial
-/// again. So a daemon may meet any of these. The numbers are sent in ``WireReport/hello(version:pid:revision:)``.
+/// The daemon may talk to a wire process of any earlier revision, because an upgrade keeps that process running.
+/// Replacing it would close all connections, and some programs never reconnect. The process sends its number in
+/// ``WireReport/hello(version:pid:revision:)``.
 package enum WireRevision: Int, CaseIterable, Comparable, Sendable {
     case connections = 0
     /// Also retransmissions, and dropping lines of JSON.

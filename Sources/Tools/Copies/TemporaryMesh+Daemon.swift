@@ -11,7 +11,7 @@ extension TemporaryMesh {
 
     /// Starts the daemon and the nodes, and waits for the mesh.
     ///
-    /// - Parameter reword: turns a failure of the mesh into the error to throw. The usual advice does not fit a copy.
+    /// - Parameter reword: replaces a failure of the mesh, whose advice is about a cluster that will soon be deleted.
     package func form(_ invocation: Invocation, _ signals: SignalWatch, reword: (Failure, ControlClient) -> Failure)
         throws(Failure) -> ClusterStatus
     {

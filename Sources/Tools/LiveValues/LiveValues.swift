@@ -2,6 +2,7 @@
 // requests that hunt.yaml describes, through the hunt's WorkloadClient.
 //
 //     HuntPlan+Running   decides whether to do that, or to use TRANSACTION messages
+//     WebSocketProbe     tests whether the nodes accept WebSocket connections
 //     LiveCluster        connects a WorkloadClient to a running cluster
 //     ValueLedger        knows which node has shown which value, and when to ask again
 //     ValuePoller        writes values, and makes the reads that the ledger asks for

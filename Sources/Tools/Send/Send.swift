@@ -99,10 +99,12 @@ enum Send {
         }
     }
 
+    static func namedNode(_ invocation: Invocation) throws(Failure) -> String? {
+        try invocation.arguments[node].map { text throws(Failure) in try NodeSelection.name(text, of: invocation.verb) }
+    }
+
     private static func submit(_ invocation: Invocation) throws(Failure) {
-        let node = try invocation.arguments[node].map { text throws(Failure) in
-            try NodeSelection.name(text, of: invocation.verb)
-        }
+        let node = try namedNode(invocation)
         let text = invocation.arguments.operands.first
         if let text, text != "-" { try check(text, of: invocation.verb) }
         let isTraced = invocation.arguments.has(trace)

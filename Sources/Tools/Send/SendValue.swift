@@ -23,9 +23,7 @@ struct SendValue {
     init(_ cluster: LiveCluster, _ status: ClusterStatus, _ invocation: Invocation) throws(Failure) {
         self.invocation = invocation
         self.status = status
-        let named = try invocation.arguments[Send.node].map { text throws(Failure) in
-            [try NodeSelection.name(text, of: invocation.verb)]
-        }
+        let named = try Send.namedNode(invocation).map { [$0] }
         writers = try status.writers(named)
         // The command's own deadline ends the reads.
         poller = ValuePoller(cluster, timeout: .seconds(APICall.maxSeconds))

@@ -119,7 +119,8 @@ struct Reach: Equatable {
     /// - Parameter origin: the node that has the transaction first.
     init(_ status: ClusterStatus, from origin: String) {
         // A node that does not report its peers may be linked with any other.
-        let reached = status.readyNodes(reachableFrom: origin, unknownPeers: status.nodes.map(\.name))
+        let ready = status.nodes.filter { $0.state == .ready }.map(\.name)
+        let reached = status.readyNodes(reachableFrom: origin, unknownPeers: ready)
         nodes = status.nodes.map(\.name).filter(reached.contains)
         areAllEqual = status.mesh.isConverged == true && !status.hasUnknownPools
         others = status.nodes.filter { !reached.contains($0.name) }.map { node in

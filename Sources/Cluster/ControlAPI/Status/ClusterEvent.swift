@@ -162,7 +162,7 @@ package struct MeshProgress: Equatable, Sendable {
 }
 
 extension MeshProgress {
-    /// Whether no hook runs, and every node that should run is ready, apart from so many that have failed.
+    /// Whether no hook is running, and at most `failed` of the nodes that should run are not ready.
     package func isSettled(failed: Int) -> Bool { mesh.hook == nil && ready + failed >= nodes }
 
     /// Whether every node that should run is ready and linked.

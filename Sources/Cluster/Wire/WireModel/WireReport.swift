@@ -43,8 +43,9 @@ package enum WireReport: Equatable, Sendable {
     /// Messages between nodes: the bytes of a ``ControlAPI/MessageBatch``.
     case messages([UInt8])
 
-    /// The version in `hello`: the release that has last changed these messages. A daemon replaces a wire process with
-    /// another one. A further kind of report needs only a ``WireRevision``, because a daemon skips those that it does not know.
+    /// The version in `hello`: the release that has last changed these messages. A daemon replaces a wire process whose
+    /// version differs from its own. A further kind of report needs only a ``WireRevision``, because a daemon
+    /// skips those that it does not know.
     package static let version = Version.first
 
     /// The first byte of a batch, which is binary. No JSON text begins with it.

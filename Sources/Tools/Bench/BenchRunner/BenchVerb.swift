@@ -11,8 +11,9 @@ import LiveValues
 import Posix
 import Workload
 
-// `bench broadcast` joins the mesh as a peer, with the target BenchLoad. If the nodes take no transactions, PolledBench
-// writes and reads values instead, while Churn replaces nodes. Either way, a SpreadResult goes onto a SpreadPage.
+// `bench broadcast` joins the mesh as a peer, with the target BenchLoad. With `--poll` or `--churn`, or if it cannot join,
+// PolledBench writes and reads values instead. With `--churn`, Churn replaces nodes.
+// Either way, a SpreadResult goes onto a SpreadPage.
 
 extension Verb {
     package static let bench = Verb(

@@ -12,7 +12,7 @@ import Workload
 
 /// Writes values at a rate, and reads the nodes to see each arrive.
 final class PolledBench {
-    /// A `v` and one of ``ValuePoller.numbers``.
+    /// A `v` and one of ``ValuePoller/numbers``.
     static let minValueBytes = 8
     /// How many values may be on their way with `--rate max`. If each has its key, each needs reads of its own.
     private static let maxOpenKeys = 8

@@ -176,11 +176,7 @@ package struct ClusterWatch {
         while true {
             console?.noteNews(in: try events.drain() ?? [])
             let status = try currentStatus(until: deadline)
-            if try isDone(status) {
-                // The answer to a request can overtake the warnings that it has caused. By now they have been sent.
-                console?.noteNews(in: try events.drain() ?? [])
-                return (true, status)
-            }
+            if try isDone(status) { return try end(true, status) }
             let nextLook = interval.map { min(deadline, MonotonicClock.now() + $0) } ?? deadline
             switch try events.next(until: nextLook) {
             case .event(let event): console?.noteNews(in: [event])
@@ -188,10 +184,16 @@ package struct ClusterWatch {
             case .timeUp:
                 // Look once more: not every change, such as a growing pool, causes an event.
                 let last = try currentStatus(until: deadline)
-                return (try isDone(last), last)
+                return try end(isDone(last), last)
             case .end: throw .noDaemon(client.layout)
             }
         }
+    }
+
+    /// Prints the last warnings: a response can arrive before the warnings that its request has caused.
+    private func end(_ isDone: Bool, _ status: ClusterStatus) throws(Failure) -> (isDone: Bool, status: ClusterStatus) {
+        console?.noteNews(in: try events.drain() ?? [])
+        return (isDone, status)
     }
 
     private func currentStatus(until deadline: Instant) throws(Failure) -> ClusterStatus {

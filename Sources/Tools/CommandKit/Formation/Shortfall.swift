@@ -13,10 +13,10 @@ package struct Shortfall {
         self.status = status
     }
 
-    /// Whether every node that should run is ready and linked.
+    /// Whether every node that should run is ready or has failed, and the ready ones are linked.
     package var isFormed: Bool { status.mesh.isFormed && !isStarting }
 
-    /// Whether every node that should run is ready, and linked as far as faults allow.
+    /// The same, without the links that faults cut.
     package var isAsFormedAsCanBe: Bool { status.mesh.isAsFormedAsCanBe && !isStarting }
 
     /// Whether the mesh has formed and all nodes hold the same transactions.

@@ -23,7 +23,7 @@ private let values = {
     plan.lists = ["odd": list]
     var odd = plan.node(1)
     odd.address = "\"\\\u{1}{{port}}"
-    return plan.values(of: plan.node(2), among: [odd, plan.node(2)])
+    return plan.node(2).values(among: [odd, plan.node(2)])
 }()
 
 private func render(_ text: String) -> Result<[UInt8], TemplateError> {

@@ -268,3 +268,13 @@ extension JSONObject: ExpressibleByDictionaryLiteral {
         }
     }
 }
+
+extension JSONValue {
+    package static func strings(_ texts: [String]) -> JSONValue { .array(texts.map(JSONValue.string)) }
+
+    /// Returns an object of strings, ordered by name.
+    package static func variables(_ variables: [String: String]) -> JSONValue {
+        let members = variables.keys.sorted().map { JSONObject.Member(key: $0, value: .string(variables[$0] ?? "")) }
+        return .object(JSONObject(uniqueMembers: members))
+    }
+}

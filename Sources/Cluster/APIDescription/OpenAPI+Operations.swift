@@ -82,7 +82,7 @@ extension Route.Operation {
             let summary = "For how many seconds the node has no process; then it is restarted."
             return [OpenAPI.parameter("for", in: "query", summary, seconds)]
         case .start, .restart, .addNodes:
-            let summary = "Whether the nodes get the files that have changed in the template."
+            let summary = "Whether the nodes are brought up to date with cluster.yaml and the template."
             let ready = OpenAPI.parameter(
                 "ready",
                 in: "query",
@@ -90,6 +90,9 @@ extension Route.Operation {
                 seconds
             )
             return [OpenAPI.parameter("update", in: "query", summary, flag)] + (self == .addNodes ? [] : [ready])
+        case .compare:
+            let summary = "Whether variables that the body lacks count as unset, as they do in an update."
+            return [OpenAPI.parameter("exact", in: "query", summary, flag)]
         case .join, .leave, .wipe, .setCommand, .reportWave:
             return []
         case .submit, .submitBatch:
@@ -135,11 +138,12 @@ extension Route.Operation {
         case .reset, .clock, .disk, .cutPower, .writeBack, .nodes, .faults, .environment, .join, .leave, .wipe: nil
         case .setCommand: ("OtherCommand", true)
         case .addNodes: ("AddNodes", false)
+        case .start, .restart, .compare: ("ShellVariables", false)
         case .reportWave: ("Wave", true)
         case .submit: ("Transaction", true)
         case .setFaults: ("Faults", true)
         case .down, .removeNode: ("DownRequest", false)
-        case .status, .node, .start, .stop, .restart, .kill, .pause, .resume, .rebind, .events, .logs, .messages,
+        case .status, .node, .stop, .kill, .pause, .resume, .rebind, .events, .logs, .messages,
             .submitBatch, .heal, .setTrap, .releaseTrap, .metrics, .openAPI, .link, .page:
             nil
         }
@@ -160,6 +164,7 @@ extension Route.Operation {
         case .writeBack: .json("NodeNames", "The nodes whose files are written back.")
         case .reset: .json("ResetResult", "The new nodes are ready.")
         case .addNodes: .json("NodeNames", "The nodes that are being started.")
+        case .compare: .json("Comparison", "The differences.")
         case .removeNode: .json("NodeNames", "The node that is gone.")
         case .events: .text("text/event-stream", "Server-sent events; the data of each is an Event.")
         case .messages:
@@ -195,13 +200,13 @@ extension Route.Operation {
         case .node: [.nodeNotFound]
         case .addNodes: [.badRequest, .conflict, .portInUse, .configuration, .internalError]
         case .removeNode: [.badRequest, .nodeNotFound, .conflict]
-        case .start, .restart: [.badRequest, .nodeNotFound, .conflict, .configuration]
+        case .start, .restart: [.badRequest, .nodeNotFound, .conflict, .portInUse, .configuration, .internalError]
         case .wipe: [.badRequest, .nodeNotFound, .conflict, .configuration, .internalError]
         case .setCommand: [.badRequest, .conflict, .configuration]
         case .resume, .join: [.nodeNotFound, .conflict]
         case .reset: [.badRequest, .conflict, .configuration, .internalError]
         case .stop, .pause, .kill, .clock, .disk, .setTrap, .leave, .rebind: [.badRequest, .nodeNotFound, .conflict]
-        case .status, .events, .down, .submitBatch, .releaseTrap, .reportWave: [.badRequest]
+        case .status, .events, .down, .submitBatch, .releaseTrap, .reportWave, .compare: [.badRequest]
         case .messages: [.badRequest, .conflict]
         case .logs: [.badRequest, .nodeNotFound, .internalError]
         case .submit: [.badRequest, .rejected, .nodeNotFound, .notStored]

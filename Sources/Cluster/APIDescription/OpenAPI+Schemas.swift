@@ -18,13 +18,12 @@ extension OpenAPI {
             "NodeWithDisk": object(node.adding(["delayed": count]), optional: occasionalNodeMembers),
             "LastExit": lastExit, "NodeState": words(NodeState.allCases.map(\.rawValue)),
             "Nodes": object(["nodes": list(reference("Node"))]),
-            "NodeSurroundings": object([
-                "directory": text, "variables": ["type": "object", "additionalProperties": text],
-            ]),
+            "NodeSurroundings": object(["directory": text, "variables": variables]),
             "NodeNames": object(
-                ["nodes": list(text), "skipped": list(text), "taken_back": list(text)],
-                optional: ["skipped", "taken_back"]
+                ["nodes": list(text), "skipped": list(text), "taken_back": list(text), "restarted": list(text)],
+                optional: ["skipped", "taken_back", "restarted"]
             ),
+            "ShellVariables": object(["environment": variables], optional: ["environment"]), "Comparison": comparison,
             "AddNodes": addNodes,
             "DownRequest": object(["keep": flag], optional: ["keep"]),
             "DownResult": object(
@@ -143,7 +142,7 @@ extension OpenAPI {
             "ports": ["type": "object", "additionalProperties": count], "address": optional("string"),
             "peers": ["type": ["array", "null"], "items": text], "transactions": optional("integer"),
             "restarts": count, "last_exit": ["anyOf": [reference("LastExit"), ["type": "null"]]],
-            "reason": optional("string"), "updated": list(text), "outdated": list(text),
+            "reason": optional("string"), "updated": list(text), "outdated": list(text), "out_of_date": list(text),
             "next_restart_seconds": optional("number"), "stored_nothing": flag, "slow_start": flag,
             "uptime_seconds": optional("number"), "cpu_seconds": optional("number"),
             "memory_bytes": optional("integer"), "directory": text, "maelstrom_id": text, "id": optional("string"),
@@ -167,8 +166,22 @@ extension OpenAPI {
 
     private static var addNodes: JSONValue {
         let amount: JSONValue = ["type": "integer", "minimum": 1, "maximum": .integer(AddNodes.maxCount)]
-        let total: JSONValue = ["anyOf": [amount, ["const": "configured"]]]
-        return object(["count": amount, "up_to": total, "public": flag], optional: ["count", "up_to", "public"])
+        let total: JSONValue = ["anyOf": [amount, words(["configured", "present"])]]
+        return object(
+            ["count": amount, "up_to": total, "public": flag, "environment": variables],
+            optional: ["count", "up_to", "public", "environment"]
+        )
+    }
+
+    private static var variables: JSONValue { ["type": "object", "additionalProperties": text] }
+
+    private static var comparison: JSONValue {
+        let node = object(["name": text, "out_of_date": list(text), "changed": list(text), "kept": list(text)])
+        return object([
+            "file": text, "problem": optional("string"), "settings": list(text), "configured_nodes": count,
+            "template": text, "build": ["type": ["array", "null"], "items": text], "build_seconds": seconds,
+            "nodes": list(node), "paths": list(text),
+        ])
     }
 
     private static var event: JSONValue {

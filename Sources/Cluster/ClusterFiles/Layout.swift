@@ -2,7 +2,7 @@ import Posix
 
 // The files of a cluster, as both the daemon and the commands use them. Layout names their paths.
 //
-//     Discovery/   finds the cluster that a user means, and a program of their own in it
+//     Discovery/   finds the cluster that a user means, a program of their own in it, and its sources
 //     Loading/     loads cluster.yaml and a node's `.env`
 //     Template/    makes a node's folder from the template
 //     State/       state.json, the recent events and the saved pools, which outlive a daemon

@@ -135,6 +135,13 @@ package struct FieldReader {
         return readers
     }
 
+    /// Returns all members, which must be strings.
+    package func variables() throws(DocumentError) -> [String: String] {
+        var variables: [String: String] = [:]
+        for name in names { variables[name] = try string(name) }
+        return variables
+    }
+
     package func lists(_ name: String) throws(DocumentError) -> [[String]] {
         try array(name, of: "arrays of strings") { element -> [String]? in
             let strings = element.array?.compactMap(\.string)

@@ -8,7 +8,7 @@ package struct Route: Equatable, Sendable {
         case submitBatch, setFaults, heal, logs, messages, metrics, openAPI, link, page
         case reset, clock, disk, cutPower, writeBack
         case setTrap, releaseTrap
-        case nodes, faults, environment, reportWave
+        case nodes, faults, environment, reportWave, compare
         case join, leave, wipe, setCommand
 
         /// Whether the operation deletes, replaces or stops something. Such a request is refused unless all of it is
@@ -20,7 +20,7 @@ package struct Route: Equatable, Sendable {
                 true
             case .status, .node, .nodes, .faults, .environment, .addNodes, .start, .resume, .events, .submit,
                 .submitBatch, .logs, .messages, .metrics, .openAPI, .link, .page, .setTrap, .writeBack, .join,
-                .reportWave:
+                .reportWave, .compare:
                 false
             }
         }
@@ -32,7 +32,7 @@ package struct Route: Equatable, Sendable {
             case .status, .node, .addNodes, .removeNode, .start, .stop, .restart, .kill, .pause, .resume, .events,
                 .submit, .setFaults, .heal, .logs, .messages, .openAPI, .nodes, .faults, .rebind:
                 true
-            case .setTrap, .releaseTrap, .submitBatch, .down, .metrics, .link, .page, .reportWave: false
+            case .setTrap, .releaseTrap, .submitBatch, .down, .metrics, .link, .page, .reportWave, .compare: false
             }
         }
     }
@@ -61,6 +61,7 @@ package struct Route: Equatable, Sendable {
         Route(.nodes, "GET", "/v1/nodes", "All nodes."),
         Route(.environment, "GET", "/v1/nodes/{name}/environment", "The folder and the variables of a node's program."),
         Route(.addNodes, "POST", "/v1/nodes", "Start missing nodes, or make new ones."),
+        Route(.compare, "POST", "/v1/compare", "How the cluster differs from its files; changes nothing."),
         Route(.removeNode, "DELETE", "/v1/nodes/{name}", "Stop a node and delete its folder, unless keep=true."),
         Route(.start, "POST", "/v1/nodes/{name}/start", "Start a node that does not run."),
         Route(.stop, "POST", "/v1/nodes/{name}/stop", "Stop a node; it stays stopped."),

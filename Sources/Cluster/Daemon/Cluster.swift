@@ -16,6 +16,8 @@ final class Cluster {
     let store: any NodeStore & IDStore
     /// The address of the page, for the next daemon.
     var page: PageRecord? { didSet { saver.changed() } }
+    /// Called when cluster.yaml gives the page another address.
+    var pageChanged: () -> Void = {}
     /// Called when the cluster is down, with whether its state is kept.
     var ended: (_ keepsState: Bool) -> Void = { _ in }
 
@@ -30,7 +32,8 @@ final class Cluster {
     )
     private(set) lazy var hooks = Hooks(parts, gate, store, saver)
     private(set) lazy var faults = ClusterFaults(nodes, parts.events, saver) { [unowned self] in handle($0) }
-    private(set) lazy var adding = Adding(parts, store, platform, hooks, saver)
+    private(set) lazy var comparer = Comparer(parts, store, platform)
+    private(set) lazy var adding = Adding(parts, update, hooks)
     private(set) lazy var shutdown = Shutdown(disposal, parts.waiters) { [unowned self] in handle($0) }
     private var nodes: NodeRegistry { parts.nodes }
     private var disposal: Disposal { Disposal(nodes: nodes, store: store, platform: platform, events: parts.events) }
@@ -48,10 +51,11 @@ final class Cluster {
             loopback: parts.network.book.loopback,
             events: parts.events,
             platform: platform,
-            configuration: gate.isOpen ? parts.plan.yaml : nil,
+            mayStart: gate.isOpen,
             report: { [unowned self] in handle($1, of: $0) }
         )
         nodes.report = { [unowned self] in handle($1, of: $0) }
+        parts.applied.changed = { [unowned self] in planChanged(from: $0) }
         parts.network.report = { [unowned self] in handle($0) }
         parts.messages.rateChanged = { [unowned self] in reportRateChanged() }
         parts.messages.catchUp = { [syncs = parts.syncs] start in
@@ -61,9 +65,21 @@ final class Cluster {
 
     // MARK: Operations
 
+    private var update: Update {
+        Update(
+            applied: parts.applied,
+            nodes: nodes,
+            comparer: comparer,
+            store: store,
+            platform: platform,
+            gate: gate,
+            saver: saver,
+            events: parts.events
+        )
+    }
+
     var requests: NodeRequests {
-        let update = Update(plan: parts.plan, nodes: nodes, store: store, events: parts.events)
-        return NodeRequests(
+        NodeRequests(
             nodes: nodes,
             mode: parts.mode,
             waiters: parts.waiters,
@@ -91,7 +107,7 @@ final class Cluster {
         let hasMoved = !record.isFrom(parts.layout)
         try Restoration(
             record: record,
-            plan: parts.plan,
+            configuration: parts.applied.current,
             hasMoved: hasMoved,
             mayStart: gate.isOpen,
             disposal: disposal,
@@ -133,6 +149,17 @@ final class Cluster {
         parts.events.record(.mesh, message: progress.sentence, mesh: progress)
     }
 
+    private func planChanged(from old: ClusterPlan) {
+        let plan = parts.plan
+        parts.mesh.change { $0.follow(plan) }
+        parts.network.follow(plan)
+        platform.follow(plan)
+        guard plan.pagePort != old.pagePort || plan.pageAccess != old.pageAccess else { return }
+        // A node may need the page's old port at once, and may hold its new one for a while.
+        pageChanged()
+        if !gate.areMovesOver { parts.waiters.once({ [gate] in gate.areMovesOver }, then: pageChanged) }
+    }
+
     private func reportRateChanged() {
         parts.network.setHasReaders(parts.messages.isWatched)
         for node in nodes.all { node.driver.reportRateChanged() }
@@ -162,6 +189,8 @@ final class Cluster {
             nodes.name(node)
             parts.mesh.change { $0.add(node.settings) }
             parts.network.add(node.settings)
+            // Nodes that apply faults themselves know their peers by address.
+            if old.address != node.settings.address, !faults.current.isEmpty { handle(faults.current) }
             if parts.syncs.latest > 0 { node.driver.sync(request: parts.syncs.latest) }
         case .changed:
             parts.mesh.change { $0.update(node.name, state: node.state) }

@@ -29,10 +29,9 @@ struct RunningDaemon {
         setup.plan.hostBlock = hosts?.block ?? record?.hosts ?? setup.plan.hostBlock
         let plan = setup.plan
         // Even a copy reserves its gateway addresses, because servers outside the cluster see them as source addresses.
-        gateways =
-            setup.canStart && plan.overrides.values.contains { $0.nat != nil }
-            ? try HostClaim(layout, recorded: nil) : nil
+        gateways = setup.canStart && plan.hasNAT ? try HostClaim(layout, recorded: nil) : nil
         if setup.canStart {
+            record?.holdBackNodes(movedBy: plan, in: layout)
             try Preflight(plan: plan, layout: layout, loopback: Loopback(hosts: plan.separateHosts)).checkRestart(
                 of: record
             )
@@ -49,11 +48,12 @@ struct RunningDaemon {
                 plan,
                 layout,
                 transport.loop,
+                environment: CurrentProcess.environment(),
                 mayStart: setup.canStart,
                 copy: copy,
                 gateways: gateways?.block
             )
-            let (templates, program) = (Templates(setup, layout), try CurrentProcess.executablePath())
+            let (templates, program) = (Templates(setup.template, layout), try CurrentProcess.executablePath())
             platform = try LinuxPlatform(parts, templates, transport, program: program)
             let store = DiskStore(parts, templates, FolderSync(program: program, parts))
             let cluster = Cluster(parts, platform, store, bootID: try ProcessIdentity.currentBootID())

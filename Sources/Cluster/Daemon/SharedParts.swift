@@ -6,7 +6,7 @@ import WireCalls
 
 /// The parts that exist before the platform and the store. An initialiser takes those that it uses, and drops the rest.
 struct SharedParts {
-    let plan: ClusterPlan
+    let applied: AppliedConfiguration
     let layout: Layout
     let loop: EventLoop
     /// Nil unless the cluster ends with the command that made it. Then nothing has to survive a power cut.
@@ -25,11 +25,12 @@ struct SharedParts {
         _ plan: ClusterPlan,
         _ layout: Layout,
         _ loop: EventLoop,
+        environment: [String: String] = [:],
         mayStart: Bool = true,
         copy: TemporaryCopy? = nil,
         gateways: HostBlock? = nil
     ) {
-        self.plan = plan
+        applied = AppliedConfiguration(Configuration(plan, environment: environment))
         self.layout = layout
         self.loop = loop
         self.copy = copy
@@ -52,6 +53,8 @@ struct SharedParts {
         nodes.options.warnsOfKills = !hasLives
         followFiles(plan.allowsPowerCuts)
     }
+
+    var plan: ClusterPlan { applied.current.plan }
 
     /// Whether the cluster is a temporary copy for `hunt` or `check`, which reset it again and again.
     var hasLives: Bool { copy?.root.isForRun == false }

@@ -33,7 +33,7 @@ package final class Network {
     /// The bytes that the wire process has counted, by node.
     package internal(set) var traffic = TrafficPoll<[String: PeerTraffic]>()
 
-    let plan: ClusterPlan
+    private(set) var plan: ClusterPlan
     let layout: Layout
     let loop: EventLoop
     let endpoints = Endpoints()
@@ -67,6 +67,12 @@ package final class Network {
     package var needsWire: Bool { wire.isNeeded }
     /// Whether the calls of new processes are intercepted. Addresses are translated even without a wire process.
     package var intercepts: Bool { wire.isActive && plan.observesConnections || !book.loopback.isPlain }
+
+    /// Takes a plan that needs the same wire as the present one.
+    package func follow(_ plan: ClusterPlan) {
+        self.plan = plan
+        connector.follow(plan)
+    }
 
     // MARK: Nodes
 

@@ -2,6 +2,7 @@ import Basics
 import ClusterFiles
 import CommandKit
 import ControlAPI
+import Posix
 
 extension Verb {
     static let add = Verb(
@@ -41,12 +42,17 @@ enum Add {
         let before = try client.status()
         let wanted = before.nodes.count(where: \.state.isMeantToRun) + count
         let formation = try Formation(client, invocation.console)
-        let added = try client.addNodes(AddNodes(.more(count), isPublic: !arguments.has(isPrivate)))
+        let added = try client.addNodes(
+            AddNodes(.more(count), isPublic: !arguments.has(isPrivate), environment: CurrentProcess.environment())
+        )
         for path in added.skipped {
             invocation.console.note("skipped \(path): \(FolderOrigin(of: path).text)")
         }
         let progress = FormationProgress(wanted: wanted, before: before)
         let cluster = try formation.wait(from: progress, added: added.names, until: invocation.deadlineForNodes())
+        // The comparison comes last, so that the daemon is not busy with it while the new nodes join.
+        let news = try client.compare(isExact: false).map(ChangeNews.init)
+        for note in news?.arrears(paused: before.pausedNodes) ?? [] { invocation.console.note(note) }
         try cluster.show(invocation)
     }
 }

@@ -5,15 +5,14 @@ import Inspect
 import Posix
 import Supervision
 
-/// The part of `up` that stays: follows the logs and the crashes, and with `--watch` restarts the nodes when their
-/// program was edited.
+/// The part of `up` that stays: follows the logs and the crashes, and with `--watch` applies each save.
 struct Foreground {
     private let client: ControlClient
     private let invocation: Invocation
     /// Explains a crash that most nodes have in common.
     private var crashes: CrashWatch
     private var news: CrashNews
-    private var sources: SourceWatch?
+    private let watch: Watch?
     /// When the nodes were started, until their mesh has formed.
     private var startedAt: Instant?
     private var printer: LogPrinter
@@ -30,23 +29,21 @@ struct Foreground {
     }
 
     private static let maxHold: Duration = .seconds(3)
-    /// The time for all nodes to exit and start again.
-    private static let maxRestartTime: Duration = .seconds(60)
 
     /// - Parameters:
-    ///   - sources: what to watch; nil without `--watch`.
+    ///   - watch: nil without `--watch`.
     ///   - startedAt: when the nodes were started, unless somebody else has waited for them.
     init(
         _ client: ControlClient,
         _ invocation: Invocation,
         _ news: CrashNews,
-        _ sources: SourceWatch?,
+        _ watch: Watch?,
         startedAt: Instant? = nil
     ) throws(Failure) {
         self.client = client
         self.invocation = invocation
         self.news = news
-        self.sources = sources
+        self.watch = watch
         self.startedAt = startedAt
         printer = try LogPrinter(invocation)
         if let startedAt { output = .held([], until: startedAt + Self.maxHold) }
@@ -56,12 +53,12 @@ struct Foreground {
     /// Returns when the daemon exits, or throws ``Failure/interrupted`` on Ctrl-C.
     mutating func stay(until interruption: SignalWatch) throws(Failure) {
         let console = invocation.console
-        let watching = sources == nil ? "" : ", and restarting the nodes when their program changes"
+        let watching = watch.map { ", and watching \($0.summary)" } ?? ""
         console.note("following the logs\(watching); Ctrl-C stops the cluster and keeps its data")
         // Following a log takes several descriptors.
         CurrentProcess.raiseDescriptorLimit()
-        let logs = try reporting(LogFollower(client.layout, nodes: nil))
-        try reporting(logs.follow())
+        var logs = try followLogs()
+        var directory = client.layout.directory
         guard let daemon = try client.daemon() else { return }
         let ends = [interruption.rawValue, daemon.descriptor.rawValue]
         try reportFormation()
@@ -70,26 +67,36 @@ struct Foreground {
         defer { Readable.endWaitsWithReaderOfOutput(false) }
         while true {
             try reportCrashes(in: logs)
-            let others = [crashes.descriptor, isHeld ? nil : news.descriptor, sources?.descriptor].compactMap(\.self)
-            if let lines = try reporting(logs.next(orUntil: ends + others, before: endOfHold)) {
-                try show(lines)
-            } else if try reporting(Readable.which(of: ends, until: .origin)).isEmpty {
-                if try crashes.look(isSilent: isMuted), startedAt != nil, sources != nil {
-                    console.note("waiting for the next change of the program")
-                    output = .muted
-                }
-                try reportFormation()
-                try restartIfChanged()
-                // Show the logs here too: while files keep changing, the wait may never return for the logs.
-                try show(try reporting(logs.readNewLines()))
-            } else {
-                break
+            let others = [crashes.descriptor, isHeld ? nil : news.descriptor, watch?.descriptor].compactMap(\.self)
+            let deadline = min(endOfHold, watch?.nextLook ?? .distantFuture)
+            let lines = try reporting(logs.next(orUntil: ends + others, before: deadline))
+            if let lines { try show(lines) }
+            if lines != nil, MonotonicClock.now() < watch?.nextLook ?? .distantFuture { continue }
+            guard try reporting(Readable.which(of: ends, until: .origin)).isEmpty else { break }
+            if try crashes.look(isSilent: isMuted), startedAt != nil, watch != nil {
+                console.note("waiting for the next change of the program")
+                output = .muted
             }
+            if exchange(&directory, with: client.layout.directory) != client.layout.directory {
+                console.note("the cluster has moved to \(directory)")
+                logs = try followLogs(fromEnd: true)
+            }
+            try reportFormation()
+            try applyChanges()
+            // Show the logs here too: while files keep changing, the wait may never return for the logs.
+            try show(try reporting(logs.readNewLines()))
         }
         if try reporting(Readable.wait(for: [interruption.rawValue], until: .origin)) { throw .interrupted }
         try release()
         try printer.printRest(of: logs)
         console.note(client.layout.hasSocket ? "the daemon was killed" : "the cluster was taken down")
+    }
+
+    private func followLogs(fromEnd: Bool = false) throws(Failure) -> LogFollower {
+        let logs = try reporting(LogFollower(client.layout, nodes: nil))
+        try reporting(logs.follow())
+        if fromEnd { _ = try reporting(logs.readNewLines()) }
+        return logs
     }
 
     private var isMuted: Bool { if case .muted = output { true } else { false } }
@@ -124,20 +131,11 @@ struct Foreground {
         output = .flowing
     }
 
-    /// Restarts the nodes with the files that were saved since the last call.
-    private mutating func restartIfChanged() throws(Failure) {
-        let changed = try sources?.changes() ?? []
-        if changed.isEmpty { return }
-        let nodes = try client.status().nodes.filter(\.state.isMeantToRun)
-        let console = invocation.console
-        console.note("\(ReadableText.few(changed)) changed; restarting \(ReadableText.count(nodes.count, "node"))")
-        // Use a deadline of its own, because --timeout applies only to the start of the cluster.
-        let deadline = MonotonicClock.now() + Self.maxRestartTime
-        let report = try Restart.action.updating(true).begin(on: nodes.map(\.name), client, until: deadline)
-        // Report the failures and keep watching: the template may have a mistake, which the next save may correct.
-        for failure in Set(report.failures.map(\.failure.message)) { console.note(failure) }
+    private mutating func applyChanges() throws(Failure) {
+        guard try watch?.applyChanges(with: client) == true else { return }
         let now = MonotonicClock.now()
         startedAt = now
+        if isHeld { try release() }
         output = .held([], until: now + Self.maxHold)
         crashes.forget()
         try reportFormation()
@@ -148,7 +146,7 @@ struct Foreground {
         guard let start = startedAt else { return }
         let cluster = try FormedCluster(document: client.statusDocument(), duration: MonotonicClock.now() - start)
         let (progress, mesh) = (cluster.status.progress, cluster.status.mesh)
-        guard progress.nodes > 0, progress.ready == progress.nodes, mesh.isAsFormedAsCanBe else { return }
+        guard progress.nodes > 0, progress.isSettled(failed: 0), mesh.isAsFormedAsCanBe else { return }
         startedAt = nil
         try release()
         cluster.tell(invocation)

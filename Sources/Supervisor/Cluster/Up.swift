@@ -7,8 +7,7 @@ import Inspect
 import Posix
 
 // `up` has DaemonStart find or start the daemon, asks it for the nodes, and has Formation wait for the mesh; both are
-// in CommandKit. With `--foreground` or `--watch`, Foreground then follows the logs, and restarts the nodes when
-// SourceWatch reports an edit.
+// in CommandKit. With `--foreground` or `--watch`, Foreground then follows the logs, and a Watch applies each save.
 
 extension Verb {
     static let up = Verb(
@@ -16,7 +15,7 @@ extension Verb {
         summary: "start the cluster, or add nodes to it until there are N",
         operands: "[N]",
         operandCount: 0...1,
-        options: [Up.nodes, Up.foreground, Up.watch, Up.noWait, TemplateNews.option],
+        options: [Up.nodes, Up.foreground, Up.watch, Up.noWait, ChangeNews.option],
         details: """
             Starts the daemon if none is running, creates the folders up to node-N, starts the nodes, and returns when all are
             linked. Without N, cluster.yaml says how many nodes there are. --timeout limits the start; it does not end
@@ -25,8 +24,9 @@ extension Verb {
         examples: [
             ("up 3", "three nodes, linked with each other"),
             ("up 5 --timeout 1m", "two more"),
+            ("up --update", "restart the nodes whose settings, files or program have changed"),
             ("up --foreground", "follow the logs; Ctrl-C stops the cluster and keeps its data"),
-            ("up 3 --watch", "the same, and restart the nodes whenever you save their program"),
+            ("up 3 --watch", "the same, and apply each change when you save it"),
         ],
         run: Up.run
     )
@@ -35,26 +35,43 @@ extension Verb {
 enum Up {
     static let nodes = CommandOption("nodes", letter: "n", value: "N", "the same as `up N`")
     static let foreground = CommandOption("foreground", "follow the logs until Ctrl-C, which acts like `down --keep`")
-    static let watch = CommandOption("watch", "like --foreground, and restart the nodes when their program changes")
+    static let watch = CommandOption("watch", "like --foreground, with --update at each save")
     static let noWait = CommandOption("no-wait", "return before the nodes are linked")
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let arguments = invocation.arguments
         let count = try count(arguments, of: invocation.verb)
-        let layout = try invocation.announcedLayout()
+        var layout = try invocation.announcedLayout()
         try refuseNodeFolder(layout)
         let interruption = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
         let stays = arguments.has(foreground) || arguments.has(watch)
-        // With SIGPIPE the command would die, and leave the cluster running, when whoever reads the logs exits.
-        if stays { CurrentProcess.ignoreBrokenPipes() }
-        let sources = arguments.has(watch) ? try SourceWatch(layout) : nil
+        if stays {
+            // With SIGPIPE the command would die, and leave the cluster running, when whoever reads the logs exits.
+            CurrentProcess.ignoreBrokenPipes()
+            // The user may move the cluster's directory while this command runs.
+            try reporting(CurrentProcess.changeWorkingDirectory(to: layout.directory))
+            layout = .ofWorkingDirectory(file: layout.file)
+        }
+        // A daemon reports the errors of the file, and a running one may have variables that this shell lacks.
+        let plan = try? layout.loadPlan()
+        let watch = arguments.has(watch) ? try Watch(layout, plan, invocation.console, interruption) : nil
+        let build = { (current: () throws(Failure) -> Build?) throws(Failure) in
+            if let watch { return try watch.buildUntilRight(current) }
+            try current()?.run(in: layout, invocation.console, until: invocation.deadline, interruption)
+        }
         let start = DaemonStart(layout, invocation.console, DaemonWaiter(invocation, layout, interruption))
-        let daemon = try start.findOrStart()
+        let daemon = try start.findOrStart { () throws(Failure) in
+            try build { (watch == nil ? plan : try? layout.loadPlan()).flatMap(Build.init) }
+        }
+        var before: Comparison?
         if let found = daemon.found {
             if let count { try refuseToShrink(found.nodes, to: count) }
-            try reportOldConfiguration(found, invocation.console)
-        } else if let plan = try? layout.loadPlan() {
-            // The new daemon has read the same file, and would have reported its errors.
+            try build { () throws(Failure) in
+                before = try daemon.client.compare(isExact: true)
+                try checkFile(of: before, layout, invocation)
+                return before.flatMap(Build.init)
+            }
+        } else if let plan {
             invocation.noteUnused(by: plan, in: layout)
             if plan.original != nil {
                 invocation.console.note(
@@ -67,18 +84,11 @@ enum Up {
         do {
             let start = MonotonicClock.now()
             let news = stays ? try CrashNews(layout, waiter) : nil
-            // Under --watch nobody waits for the mesh: a program with a mistake shows it in the logs, and may be mended.
-            try grow(daemon.client, count.map(AddNodes.Amount.upTo) ?? .configured, invocation, waits: sources == nil)
+            try grow(daemon.client, to: count, before: before, watch, invocation)
             UI.mention(daemon.client, invocation)
             if let news {
                 let client = try ControlClient(layout, waiter)
-                var foreground = try Foreground(
-                    client,
-                    invocation,
-                    news,
-                    sources,
-                    startedAt: sources == nil ? nil : start
-                )
+                var foreground = try Foreground(client, invocation, news, watch, startedAt: watch == nil ? nil : start)
                 try foreground.stay(until: interruption)
             }
         } catch {
@@ -86,6 +96,22 @@ enum Up {
             try reporting(interruption.clear())
             try endEarly(error, layout, waiter, startedDaemon: daemon.found == nil, invocation)
         }
+    }
+
+    private static func updates(_ invocation: Invocation) -> Bool {
+        invocation.arguments.has(ChangeNews.option) || invocation.arguments.has(watch)
+    }
+
+    /// Tells the user if `--file` names another file than the running daemon reads, and refuses to update from the wrong one.
+    private static func checkFile(of running: Comparison?, _ layout: Layout, _ invocation: Invocation) throws(Failure) {
+        guard let file = layout.file, let running,
+            Directory.resolved(layout.configFile) != Directory.resolved(layout.path(of: running.file))
+        else { return }
+        let problem = "the running cluster follows \(running.file), not \(file)"
+        let advice =
+            "Change the file with: supervisor down --keep && supervisor up --file \(ReadableText.forShell(file))"
+        if updates(invocation) { throw Failure(.failed, problem, advice: advice) }
+        invocation.console.note("\(problem)\n\(advice)")
     }
 
     /// Returns how many nodes there should be; nil for as many as cluster.yaml says.
@@ -125,26 +151,49 @@ enum Up {
         if !isInterruption { throw failure }
     }
 
+    /// - Parameter before: how the cluster has differed from its files; nil if this command has started the daemon.
     private static func grow(
         _ client: ControlClient,
-        _ amount: AddNodes.Amount,
-        _ invocation: Invocation,
-        waits: Bool
+        to count: Int?,
+        before: Comparison?,
+        _ watch: Watch?,
+        _ invocation: Invocation
     ) throws(Failure) {
-        let formation = try Formation(client, invocation.console)
+        let console = invocation.console
+        let formation = try Formation(client, console)
         let hadNodes = client.layout.hasRecord || OriginalNode(client.layout) != nil
-        let updates = invocation.arguments.has(TemplateNews.option) || invocation.arguments.has(watch)
-        let added = try client.addNodes(AddNodes(amount), updates: updates)
+        let amount = count.map(AddNodes.Amount.upTo) ?? .configured
+        // A new daemon has this command's variables already.
+        let request = AddNodes(amount, environment: before.map { _ in CurrentProcess.environment() })
+        let added = try client.addNodes(request, updates: updates(invocation))
         let names = added.names
         for name in added.takenBack {
-            invocation.console.note("took \(name) back with the data that was kept; the next `down` deletes it, too")
+            console.note("took \(name) back with the data that was kept; the next `down` deletes it, too")
         }
-        if hadNodes || !added.takenBack.isEmpty {
-            let news = TemplateNews(of: names, in: try client.status())
-            for line in news.sentences + [news.hint].compactMap(\.self) { invocation.console.note(line) }
+        if hadNodes || !added.takenBack.isEmpty || watch != nil, let after = try client.compare(isExact: true) {
+            let (news, status) = (ChangeNews(comparison: after), try client.status())
+            var notes =
+                news.restarts(of: added.restarted) + news.renewals(of: names.filter { !added.restarted.contains($0) })
+            if updates(invocation), watch == nil, notes.isEmpty, names.isEmpty, let before, news.arrears().isEmpty {
+                notes.append(
+                    before.settings.isEmpty
+                        ? "found no change that needs a restart"
+                        : "applied \(ReadableText.few(before.settings)) without a restart"
+                )
+            }
+            let standing =
+                news.keptFiles(of: updates(invocation) ? nil : names) + news.arrears(paused: status.pausedNodes)
+            notes += standing
+            if count != nil || (try? FileInfo(at: client.layout.path(of: after.file))) != nil {
+                notes += news.surplus(over: count, among: status.nodes.map(\.name))
+            }
+            for note in notes { console.note(note) }
+            try watch?.follow(after)
+            watch?.hasSaid(standing)
         }
-        for note in DotEnv.notes(about: names, in: client.layout) { invocation.console.note(note) }
-        if !waits || invocation.arguments.has(noWait) { return try NodeReport(names, "started").show(invocation) }
+        for note in DotEnv.notes(about: names, in: client.layout) { console.note(note) }
+        // Under --watch nobody waits for the mesh: a program with a mistake shows it in the logs, and may be mended.
+        if watch != nil || invocation.arguments.has(noWait) { return try NodeReport(names, "started").show(invocation) }
         let progress = try progress(of: amount, starting: names, client)
         try formation.wait(from: progress, until: invocation.deadlineForNodes()).show(invocation)
     }
@@ -181,16 +230,5 @@ enum Up {
             "the cluster already has \(ReadableText.count(nodes.count, "node")), and `up` removes none",
             advice: "Remove some with: supervisor remove \(surplus.joined(separator: " "))"
         )
-    }
-
-    /// Tells the user that a change of cluster.yaml has no effect yet: the daemon reads the file only when it starts.
-    ///
-    /// - Throws: if all nodes have failed, since they would only fail again.
-    private static func reportOldConfiguration(_ found: ClusterStatus, _ console: Console) throws(Failure) {
-        guard let unapplied = UnappliedConfiguration(found) else { return }
-        if !found.nodes.isEmpty, found.nodes.allSatisfy({ $0.state == .failed }) {
-            throw Failure(.failed, "all nodes have failed, and \(unapplied.change)", advice: unapplied.advice)
-        }
-        console.note(unapplied.note)
     }
 }

@@ -87,7 +87,7 @@ enum Export {
         }
         let template: NodeTemplate
         do {
-            template = try TemplateFolder.load(plan, layout).template
+            template = try TemplateFolder.load(plan.template, layout).template
         } catch {
             throw Failure(error)
         }

@@ -29,7 +29,7 @@ struct NodeExporter {
     mutating func node(_ number: Int) throws(TemplateError) -> ExportedNode {
         let settings = plan.node(number)
         let own = ownSettings(number)
-        let filled = try plan.filled(own, among: nodes)
+        let filled = try own.filled(among: nodes)
         let command = placed(filled.program.command, of: settings)
         var variables = try dotEnv(own).merging(filled.environment) { _, stronger in stronger }
         if settings.program.isBuiltIn, variables.removeValue(forKey: "INSECURE") != nil {
@@ -70,7 +70,7 @@ struct NodeExporter {
     ///
     /// - Parameter isInside: whether the command runs beside the node, so that the node's own address stays as it is.
     func command(_ command: [String], of number: Int, isInside: Bool) throws(TemplateError) -> [String] {
-        let filled = try plan.values(of: ownSettings(number), among: nodes).fill(command)
+        let filled = try ownSettings(number).values(among: nodes).fill(command)
         let placed = filled.map { replacingPorts(in: $0, of: number, keepsOwnHost: isInside).text }
         guard !isInside, let shared = place.shared, let host = place.host else { return placed }
         return placed.map {
@@ -86,7 +86,7 @@ struct NodeExporter {
 
     /// Returns the variables in the `.env` of the template.
     private mutating func dotEnv(_ own: NodeSettings) throws(TemplateError) -> [String: String] {
-        let files = try template.render(plan.values(of: own, among: nodes))
+        let files = try template.render(own.values(among: nodes))
         let settings = DotEnv(files.first { $0.path == ".env" }?.contents ?? [])
         for remark in settings.remarks {
             note(".env:\(remark.line): check the line against the output: \(remark.reason)")

@@ -48,7 +48,8 @@ extension NodeExporter {
     }
 
     private func hooks() throws(TemplateError) -> [String] {
-        var notes: [String] = []
+        var notes =
+            plan.hooks.build.map { _ in ["hooks.build: run its command yourself before you copy the program"] } ?? []
         for name in HookPlan.Name.allCases {
             guard let command = plan.hooks.commands[name] else { continue }
             let time =

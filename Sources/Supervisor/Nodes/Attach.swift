@@ -70,7 +70,7 @@ enum Attach {
 
     private static func input(of name: String, _ client: ControlClient) throws(Failure) -> FileDescriptor {
         guard let node = try client.status().nodes.first(where: { $0.name == name }) else { throw .noNodes([name]) }
-        let advice = "Write `worker: {stdin: true}` into cluster.yaml, then: supervisor down --keep && supervisor up"
+        let advice = "Write `worker: {stdin: true}` into cluster.yaml, then: supervisor up --update"
         guard let pid = node.pid else {
             throw Failure(.failed, node.stateText, advice: "Start it with: supervisor start \(name)")
         }

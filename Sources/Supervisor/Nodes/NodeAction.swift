@@ -4,6 +4,7 @@ import ClusterFiles
 import CommandKit
 import ControlAPI
 import JSON
+import Posix
 
 /// The common part of `start`, `stop`, `restart`, `kill`, `pause` and their like: requests the operation for each node, then
 /// waits until the status shows its effect.
@@ -21,6 +22,7 @@ struct NodeAction: Sendable {
 
     let operation: Route.Operation
     var parameters: APICall.Parameters = [:]
+    var body: [UInt8] = []
     /// The past participle for reports, such as `stopped`.
     let participle: String
     /// Compares a node's status before the operation with the present one.
@@ -36,12 +38,30 @@ struct NodeAction: Sendable {
             let behindNAT = try client.status().nodes.filter { $0.nat != nil }.map(\.name)
             names = behindNAT.isEmpty ? Array(names.prefix(1)) : behindNAT
         }
-        try perform(on: names, client, invocation.console, until: invocation.deadlineForNodes()).show(invocation)
+        let action = try prepared(client, invocation)
+        var report = try action.perform(on: names, client, invocation.console, until: invocation.deadlineForNodes())
+        if startsNodes { try report.compare(client) }
+        try report.show(invocation)
     }
 
-    /// Returns the same start or restart, after which the nodes have the template's changes if `updates` is set.
-    func updating(_ updates: Bool) -> NodeAction {
-        NodeAction(operation: operation, parameters: ["update": updates], participle: participle, outcome: outcome)
+    private var startsNodes: Bool { operation == .start || operation == .restart }
+
+    /// Runs the build before a restart, and returns the action with what `--update` needs.
+    func prepared(_ client: ControlClient, _ invocation: Invocation) throws(Failure) -> NodeAction {
+        let updates = startsNodes && invocation.arguments.has(ChangeNews.option)
+        guard updates || operation == .restart else { return self }
+        let comparison = try client.compare(isExact: updates)
+        if updates, comparison == nil { try client.requireLaterRelease() }
+        if operation == .restart {
+            let build = comparison.map(Build.init) ?? (try? client.layout.loadPlan()).flatMap(Build.init)
+            try build?.run(in: client.layout, invocation.console, until: invocation.deadline)
+        }
+        var action = self
+        action.parameters = ["update": updates]
+        if updates, comparison != nil {
+            action.body = ShellVariables(environment: CurrentProcess.environment()).json.bytes()
+        }
+        return action
     }
 
     func perform(
@@ -51,10 +71,8 @@ struct NodeAction: Sendable {
         until deadline: Instant
     ) throws(Failure) -> NodeReport {
         let watch = try ClusterWatch(client, console: console)
-        let status = try client.status()
-        let before = Self.byName(status)
+        let before = Self.byName(try client.status())
         var report = try begin(on: names, client, until: deadline)
-        if operation == .start || operation == .restart { report.unapplied = UnappliedConfiguration(status) }
         if !report.done.isEmpty { try wait(for: &report, before, watch, until: deadline) }
         return report
     }
@@ -83,7 +101,7 @@ struct NodeAction: Sendable {
     ) throws(Failure) {
         let requests = try names.map { name throws(Failure) in
             let client = try ControlClient(layout, waiter)
-            try client.send(APICall(operation, on: name, parameters))
+            try client.send(APICall(operation, on: name, parameters, body: body))
             return (name, client)
         }
         for (name, client) in requests {
@@ -113,9 +131,6 @@ struct NodeAction: Sendable {
         }
         let (_, status) = try watch.look(until: deadline) { status in
             outcomes(status).allSatisfy { if case .waiting = $0.1 { false } else { true } }
-        }
-        if operation == .start || operation == .restart {
-            report.template = TemplateNews(of: accepted, in: status)
         }
         for (name, outcome) in outcomes(status) {
             let advice = "Find out why with: supervisor logs \(name)"
@@ -154,9 +169,9 @@ struct NodeReport {
     private let participle: String
     private(set) var done: [String]
     private(set) var failures: [(node: String, failure: Failure)] = []
-    var template = TemplateNews()
-    /// The edit of cluster.yaml without which the nodes were started.
-    var unapplied: UnappliedConfiguration?
+    /// The cluster after a start or a restart.
+    private var status: ClusterStatus?
+    private var news: ChangeNews?
 
     init(_ done: [String], _ participle: String) {
         self.done = done
@@ -180,17 +195,22 @@ struct NodeReport {
         failures.append((node, failure))
     }
 
+    /// Finds out what the started nodes have got, and what is out of date.
+    mutating func compare(_ client: ControlClient) throws(Failure) {
+        news = try client.compare(isExact: false).map(ChangeNews.init)
+        status = try client.status()
+    }
+
     /// Prints the successes, and throws the failures as one.
     func show(_ invocation: Invocation) throws(Failure) {
         if invocation.wantsJSON {
             try invocation.console.print(json)
         } else if !done.isEmpty {
-            invocation.console.note("\(participle) \(ReadableText.list(done))\(news)")
+            invocation.console.note("\(participle) \(ReadableText.list(done))\(news?.suffix(for: done) ?? "")")
         }
-        if let hint = template.hint { invocation.console.note(hint) }
-        if let unapplied { invocation.console.note(unapplied.note) }
+        for note in notes { invocation.console.note(note) }
         guard let first = failures.first?.failure else { return }
-        if done.isEmpty, failures.count == 1 { throw first }
+        if done.isEmpty, failures.allSatisfy({ $0.failure == first }) { throw first }
         let lines = failures.map { node, failure in
             failure.message.contains(node) ? failure.message : "\(node): \(failure.message)"
         }
@@ -198,20 +218,28 @@ struct NodeReport {
         throw Failure(code, lines.joined(separator: "\n"), advice: first.advice)
     }
 
-    private var news: String {
-        let updates = template.updates
-        if updates.count == 1, updates[0].nodes == done { return " with the new \(ReadableText.few(updates[0].files))" }
-        return template.sentences.map { "; " + $0 }.joined()
+    private var notes: [String] {
+        guard let status else { return [] }
+        guard let news else {
+            let isBehind = status.unappliedConfiguration != nil || status.nodes.contains { !$0.outdated.isEmpty }
+            return isBehind ? ["the nodes lack changes of their files. To apply them: supervisor up --update"] : []
+        }
+        let problem = news.comparison.problem ?? ""
+        // A refused update has the problem as its failure.
+        if failures.contains(where: { $0.failure.message == problem }) { return [] }
+        return news.keptFiles(of: done + failures.map(\.node)) + news.arrears(paused: status.pausedNodes)
     }
 
     private var json: JSONValue {
         let failed = failures.map { failure -> JSONValue in
             ["node": .string(failure.node), "message": .string(failure.failure.message)]
         }
+        let named = Set(done + failures.map(\.node))
+        let updated = status?.nodes.filter { named.contains($0.name) }.flatMap(\.updated)
         return [
             "nodes": .array(done.map(JSONValue.string)), "failed": .array(failed),
-            "updated": .array(Set(template.updates.flatMap(\.files)).sorted().map(JSONValue.string)),
-            "unapplied_configuration": .optional(unapplied?.file, JSONValue.string),
+            "updated": .strings(Set(updated ?? []).sorted()),
+            "unapplied_configuration": .optional(status?.unappliedConfiguration, JSONValue.string),
         ]
     }
 }

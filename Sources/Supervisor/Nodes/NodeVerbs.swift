@@ -7,12 +7,10 @@ extension Verb {
         summary: "start nodes that are not running",
         operands: "NODE…",
         operandCount: 1...1_000,
-        options: [TemplateNews.option],
+        options: [ChangeNews.option],
         details: "Forgets the earlier crashes of a node that has failed. Returns when the nodes are ready.",
         examples: [("start node-2", "start node-2 again"), ("start all", "start all that are not running")],
-        run: { invocation throws(Failure) in
-            try NodeAction.start.updating(invocation.wantsUpdate()).run(invocation)
-        }
+        run: NodeAction.start.run
     )
 
     static let stop = forNodes(
@@ -89,11 +87,11 @@ extension Verb {
         summary: "stop nodes and start them again",
         operands: "NODE…",
         operandCount: 1...1_000,
-        options: [Restart.rolling, TemplateNews.option],
+        options: [Restart.rolling, ChangeNews.option],
         details: "Returns when the nodes are ready again.",
         examples: [
             ("restart node-2", "restart node-2"),
-            ("restart all --update", "with the files that you have changed in the template"),
+            ("restart all --update", "with what you have changed in cluster.yaml and the template"),
             ("restart all --rolling", "one after the other, so that the mesh stays up"),
         ],
         run: Restart.run
@@ -116,16 +114,15 @@ enum Restart {
     }
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
-        let action = action.updating(try invocation.wantsUpdate())
         guard invocation.arguments.has(rolling) else { return try action.run(invocation) }
         let selection = try NodeSelection(invocation)
         let client = try ControlClient(invocation)
+        let names = try selection.names(in: client)
+        let action = try action.prepared(client, invocation)
         var all = NodeReport([], action.participle)
-        for name in try selection.names(in: client) {
+        for name in names {
             let deadline = invocation.deadlineForNodes()
             let one = try action.perform(on: [name], client, invocation.console, until: deadline)
-            all.template.nodes += one.template.nodes
-            all.unapplied = one.unapplied
             try all.note(name) { () throws(Failure) in
                 if let failure = one.failures.first?.failure { throw failure }
             }
@@ -135,15 +132,7 @@ enum Restart {
             if !isFormed { throw Shortfall(status).timeout(after: "the restart of \(name)") }
             invocation.console.note("restarted \(name)")
         }
+        try all.compare(client)
         try all.show(invocation)
-    }
-}
-
-extension Invocation {
-    /// Whether the command line has `--update`; throws if the daemon would ignore that.
-    fileprivate func wantsUpdate() throws(Failure) -> Bool {
-        guard arguments.has(TemplateNews.option) else { return false }
-        try ControlClient(self).requireLaterRelease()
-        return true
     }
 }

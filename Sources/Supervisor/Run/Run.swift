@@ -123,7 +123,7 @@ struct Run {
         self.invocation = invocation
         let layout = try invocation.announcedLayout()
         try Up.refuseNodeFolder(layout)
-        let original = try layout.loadPlan()
+        let original = try invocation.builtPlan(in: layout)
         var plan = original
         plan.nodes = count ?? plan.nodes
         invocation.noteUnused(by: plan, in: layout)

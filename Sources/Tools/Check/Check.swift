@@ -78,7 +78,7 @@ enum Check {
             return CheckReport(subject: text, verdicts: verdicts, duration: MonotonicClock.now() - start)
         }
         let layout = try invocation.announcedLayout()
-        let plan = try layout.loadPlan()
+        let plan = try invocation.builtPlan(in: layout)
         if let spoken = plan.carrier.onlyProtocol {
             throw Failure(
                 .configuration,

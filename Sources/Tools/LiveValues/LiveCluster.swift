@@ -76,7 +76,7 @@ package final class LiveCluster {
                 .configuration,
                 "\(node.name) runs at other addresses than the configuration gives it",
                 advice:
-                    "Name the cluster's file with --file, or apply your change with: supervisor down --keep && supervisor up"
+                    "Name the cluster's file with --file, or apply your change with: supervisor up --update"
             )
         }
     }

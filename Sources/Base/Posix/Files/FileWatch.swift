@@ -39,11 +39,15 @@ package final class FileWatch {
         try add(path, UInt32(IN_CREATE) | UInt32(IN_MOVED_TO))
     }
 
-    /// Watches a folder for files that are written and closed, and for new names. Does nothing if it does not exist.
+    /// Watches a folder for files that are written and closed, for new modes, and for names that come or go. Does nothing
+    /// if it does not exist.
     ///
     /// Without a watch the folder is reported at every interval, since writing a file does not change its folder.
     package func addSaves(in path: String) throws(SystemCallError) {
-        try add(path, UInt32(IN_CLOSE_WRITE) | UInt32(IN_CREATE) | UInt32(IN_MOVED_TO))
+        try add(
+            path,
+            UInt32(IN_CLOSE_WRITE | IN_ATTRIB | IN_CREATE | IN_DELETE | IN_MOVED_TO | IN_MOVED_FROM | IN_MOVE_SELF)
+        )
     }
 
     /// Watches a folder for deleted names, and for being moved itself.

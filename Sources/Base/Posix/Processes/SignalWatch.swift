@@ -37,6 +37,14 @@ package final class SignalWatch {
         return signals
     }
 
+    /// Gives signals their default effect again.
+    package static func unblock(_ signals: [Signal]) {
+        var mask = sigset_t()
+        sigemptyset(&mask)
+        for signal in signals { sigaddset(&mask, signal.rawValue) }
+        pthread_sigmask(SIG_UNBLOCK, &mask, nil)
+    }
+
     /// Lets a watched signal have its default effect on this process after all. Returns if that is none, or when the
     /// process has been resumed.
     package static func obey(_ signal: Signal) {

@@ -123,6 +123,9 @@ package struct HookPlan: Equatable, Sendable {
     package var commands: [Name: [String]] = [:]
     /// How long a command may take.
     package var timeout: Duration = .seconds(30)
+    /// The command that makes the program. It runs in the cluster's directory, not in a node.
+    package var build: [String]?
+    package var buildTimeout: Duration = .seconds(600)
 
     package init() {}
 

@@ -23,6 +23,8 @@ package struct NetworkPlan: Equatable, Sendable {
 }
 
 extension ClusterPlan {
+    package var hasNAT: Bool { overrides.values.contains { $0.nat != nil } }
+
     /// Whether any node, existing or not, has a NAT, a region, an uplink or jitter.
     package var hasNetwork: Bool {
         network.place(of: 1, NodeOverride()).delaysMessages

@@ -1,3 +1,4 @@
+import Basics
 import Supervision
 
 /// Converts between node numbers and names: 3 and `node-3`.
@@ -13,6 +14,17 @@ package enum NodeName {
     package static func number(ofName name: String) -> Int? {
         guard name.hasPrefix("node-") else { return nil }
         return number(ofDigits: name.dropFirst(5))
+    }
+
+    /// Names nodes in a sentence, with runs of three or more as `node-1 to node-3`.
+    package static func text(of names: [String]) -> String {
+        var runs: [[Int]] = []
+        for number in names.compactMap(number(ofName:)).sorted() {
+            if runs.last?.last == number - 1 { runs[runs.count - 1].append(number) } else { runs.append([number]) }
+        }
+        return ReadableText.few(
+            runs.flatMap { $0.count < 3 ? $0.map(name) : ["\(name(of: $0[0])) to \(name(of: $0[$0.count - 1]))"] }
+        )
     }
 
     /// The node numbers for which there is a port above `basePort`.
@@ -111,7 +123,10 @@ package struct NodeSettings: Equatable, Sendable {
     /// The port that the node would have without its override; nil unless that sets ``port``.
     package var usualPort: Int?
     package var id = ID.unused
+    /// Whether the node was added with `--private`, whatever the configuration says.
+    package var isPrivateByRequest: Bool
     package var template: String
+    package var lists: [String: NodeList]
     package var lifecycle: LifecyclePolicy
     package var readiness: [String]?
     package var hooks: HookPlan
@@ -143,8 +158,6 @@ package struct NodeSettings: Equatable, Sendable {
 }
 
 extension ClusterPlan {
-    private static let substitutePeers = 2
-
     /// The node numbers of this cluster: 1 to 1000, as long as there are ports.
     package var nodeNumbers: ClosedRange<Int> { NodeName.numbers(basePort: basePort, named: worker.derivedPortCount) }
 
@@ -152,16 +165,16 @@ extension ClusterPlan {
     package var separateHosts: HostBlock? { hosts == .separate ? hostBlock : nil }
 
     /// - Parameter number: one of ``nodeNumbers``.
-    package func node(_ number: Int) -> NodeSettings { node(number, createdWithPort: nil, isPrivate: false) }
+    package func node(_ number: Int) -> NodeSettings { node(number, isPrivate: false) }
 
-    /// Returns the settings of a node that keeps the port it was created with, unless cluster.yaml names one.
-    ///
-    /// - Parameter isPrivate: whether the node was added with `--private`.
-    package func node(_ number: Int, createdWithPort earlier: Int?, isPrivate: Bool) -> NodeSettings {
+    /// - Parameters:
+    ///   - isPrivate: whether the node was added with `--private`.
+    ///   - earlier: the port that the node still has, whatever cluster.yaml says.
+    package func node(_ number: Int, isPrivate: Bool, port earlier: Int? = nil) -> NodeSettings {
         let override = overrides[number] ?? NodeOverride()
         let host = separateHosts?.host(of: number) ?? NodeSettings.sharedHost
         let usualPort = worker.port ?? basePort + number
-        let port = override.port ?? worker.port ?? earlier ?? usualPort
+        let port = earlier ?? override.port ?? usualPort
         var place = network.place(of: number, override)
         if isPrivate { place.isPublic = false }
         var own = worker
@@ -179,7 +192,9 @@ extension ClusterPlan {
             commandKey: override.command == nil ? "worker.command" : "overrides.\(NodeName.name(of: number)).command",
             usualPort: override.port == nil ? nil : usualPort,
             id: hooks.givesIDs ? .awaited : .unused,
+            isPrivateByRequest: isPrivate,
             template: template,
+            lists: lists,
             lifecycle: lifecycle,
             readiness: readiness,
             hooks: hooks,
@@ -241,8 +256,15 @@ extension ClusterPlan {
 
     /// Returns the numbers of the nodes that a node knows when it starts.
     package func knownNumbers(of number: Int, existing: some Sequence<Int>) -> [Int] {
-        let reachable = Set(existing).filter { overrides[$0]?.canBeDialled ?? true }
-        var known = mesh.knownPeers.filter(reachable.contains)
+        mesh.knownNumbers(of: number, reachable: Set(existing).filter { overrides[$0]?.canBeDialled ?? true })
+    }
+}
+
+extension MeshPolicy {
+    private static let substitutePeers = 2
+
+    package func knownNumbers(of number: Int, reachable: Set<Int>) -> [Int] {
+        var known = knownPeers.filter(reachable.contains)
         if known.allSatisfy({ $0 == number }) {
             known += reachable.subtracting([number]).sorted().prefix(Self.substitutePeers)
         }

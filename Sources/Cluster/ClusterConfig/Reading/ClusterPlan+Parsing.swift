@@ -129,6 +129,7 @@ extension ClusterPlan {
         checkKnownPeers(file)
         checkNodeID(file)
         checkInitHook(file)
+        checkBuildHook(file)
         var placeholders = PlaceholderCheck(self, file.problems)
         placeholders.check(file)
         warnings = problems.warnings
@@ -202,7 +203,7 @@ extension ClusterPlan {
     private func checkInitHook(_ file: ConfigSection) {
         guard let command = hooks.commands[.initialise] else { return }
         let position = file.node("hooks")?["init"]?.position ?? file.position
-        if command.contains(where: { values(of: node(1), among: []).usesIDs($0) }) {
+        if command.contains(where: { node(1).values(among: []).usesIDs($0) }) {
             let message = "hooks.init prints the ids, so it cannot use {{id}}, or a list or variable that contains it; "
             file.problems.report(message + "use them in worker.command, a template or a later hook", at: position)
         }
@@ -210,6 +211,17 @@ extension ClusterPlan {
             let message = "hooks.init cannot run while node-1 is the template, because its clones would get its keys; "
             file.problems.report(message + "move node-1 to templates/node", at: position)
         }
+    }
+
+    private func checkBuildHook(_ file: ConfigSection) {
+        // Braces that are no placeholder stay as they are, as in `go list -f {{.Dir}}`.
+        guard let command = hooks.build, (try? node(1).values(among: [node(1)]).fill(command)) != command else {
+            return
+        }
+        file.problems.report(
+            "hooks.build runs once for all nodes, so it has no placeholders; use them in hooks.init or worker.command",
+            at: file.node("hooks")?["build"]?.position ?? file.position
+        )
     }
 
     /// Reports known peers that are private and so cannot be dialled. Those of the default list are skipped silently.
@@ -279,12 +291,14 @@ extension ConfigSection {
 
 extension HookPlan {
     private static let keys: ConfigKeys = [
+        ("build", "Runs in the cluster's directory before nodes are started, such as [make]."),
+        ("build_timeout", "How long the build may take."),
         ("init", "Runs once in each new node before it starts, and prints its id."),
         ("ready", "Runs once in the first node, when all nodes of a new cluster are ready."),
         ("adding", "Runs in an added node before it starts."),
         ("added", "Runs in an added node when it is ready."),
         ("removed", "Runs in a node that is about to be stopped and removed."),
-        ("timeout", "How long a hook may take."),
+        ("timeout", "How long each other hook may take."),
     ]
 
     fileprivate init(in file: ConfigSection) {
@@ -292,6 +306,8 @@ extension HookPlan {
         let section = file.section("hooks", keys: Self.keys)
         for name in Name.allCases { commands[name] = section.command(name.rawValue, example: "[redis-cli, ping]") }
         timeout = section.value("timeout", as: .duration(ConfigLimits.period), default: timeout)
+        build = section.command("build", example: "[make]")
+        buildTimeout = section.value("build_timeout", as: .duration(ConfigLimits.period), default: buildTimeout)
     }
 }
 

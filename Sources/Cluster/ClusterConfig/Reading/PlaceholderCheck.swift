@@ -17,7 +17,7 @@ struct PlaceholderCheck {
         check(file.node("worker")?["env"], in: .variable)
         check(file.node("worker")?["command"])
         check(file.node("health")?["ready"], isStrict: true)
-        check(file.node("hooks"), isStrict: true)
+        for hook in file.node("hooks")?.entries ?? [] where hook.key != "build" { check(hook.value, isStrict: true) }
         for entry in file.node("overrides")?.entries ?? [] {
             guard let number = NodeName.number(ofName: entry.key) else { continue }
             check(entry.value["env"], in: .variable, of: number)
@@ -42,7 +42,7 @@ struct PlaceholderCheck {
             for entry in entries { check(entry.value, in: place, of: number, isStrict: isStrict) }
         case .scalar(let scalar) where scalar.text.contains("{{"):
             do throws(TemplateError) {
-                let values = plan.values(of: plan.node(number), among: nodes)
+                let values = plan.node(number).values(among: nodes)
                 guard let doubt = try values.check(scalar.text, in: place) else { return }
                 if isStrict { throw doubt }
                 problems.warn("passed on as written: \(doubt.message)", at: yaml.position)

@@ -1,10 +1,10 @@
 /// Follows the quotes in the script of a command such as `[sh, -c, "…"]`, to know where the shell replaces variables
 /// (POSIX.1-2017, Shell Command Language, section 2.2).
-struct ShellScript {
-    private static let shells: Set<Substring> = ["sh", "ash", "bash", "dash", "ksh", "mksh", "zsh"]
+package struct ShellScript {
+    package static let shells: Set<Substring> = ["sh", "ash", "bash", "dash", "ksh", "mksh", "zsh"]
 
     /// Returns the index of the script among the words of a command; nil if the command runs none.
-    static func index(in command: [String]) -> Int? {
+    package static func index(in command: [String]) -> Int? {
         let words = command.drop { !shells.contains($0.split(separator: "/").last ?? "") }.dropFirst()
         var hasScript = false
         for (index, word) in zip(words.indices, words) {

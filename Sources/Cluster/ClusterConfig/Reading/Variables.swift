@@ -17,7 +17,7 @@ import YAML
 /// Commands and `env` are texts for the nodes' programs, which have their own use for `${…}`; see ``Reader``.
 struct Variables {
     private static let maxDepth = 8
-    private static let programKeys = ["command", "env", "ready"] + HookPlan.Name.allCases.map(\.rawValue)
+    private static let programKeys = ["command", "env", "ready", "build"] + HookPlan.Name.allCases.map(\.rawValue)
 
     /// The final consumer of a value, which decides how its variables are replaced.
     private enum Reader {

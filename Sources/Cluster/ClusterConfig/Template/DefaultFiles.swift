@@ -33,7 +33,7 @@ package enum DefaultConfiguration {
 
         health: {check: auto, interval: 1s, timeout: 5s, startup: 30s}  # a changed limit kills, hung or not
 
-        hooks: {timeout: 30s}       # commands: `init`, `ready`, `adding`, `added`, `removed`
+        hooks: {timeout: 30s}       # commands: `build`, `init`, `ready`, `adding`, `added`, `removed`
 
         logs: {max_size: 10MiB, keep: 3}
 

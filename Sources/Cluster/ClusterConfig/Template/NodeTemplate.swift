@@ -16,7 +16,7 @@ package struct NodeTemplate: Equatable, Sendable {
     package static let filesRecord = ".supervisor-files"
     /// The folder in a node's folder that holds the results of the hook `init`.
     package static let initRecord = ".supervisor-init"
-    private static let settingsFile = ".env"
+    package static let settingsFile = ".env"
 
     private let files: [TemplateFile]
 
@@ -89,9 +89,7 @@ package struct NodeTemplate: Equatable, Sendable {
     }
 
     /// Whether nodes write the file themselves, so that a change of the template never replaces it.
-    package static func isWrittenByNodes(_ path: String) -> Bool {
-        path == settingsFile || path == "transactions.json" || isLog(path)
-    }
+    package static func isWrittenByNodes(_ path: String) -> Bool { path == "transactions.json" || isLog(path) }
 
     /// Whether the supervisor writes the node's output to a file of this name, has rotated it there, or has noted there when
     /// it grew.
@@ -110,6 +108,27 @@ package struct NodeTemplate: Equatable, Sendable {
     package static func isCode(_ name: String) -> Bool {
         name.lastIndex(of: ".").map { codeEndings.contains(name[name.index(after: $0)...]) } ?? false
     }
+
+    /// Whether editors or interpreters leave a file of this name beside the user's files.
+    package static func isLitter(_ name: some StringProtocol) -> Bool {
+        // Vim tests whether it may write to a folder with a file called 4913.
+        ["__pycache__", "4913", ".DS_Store"].contains(String(name)) || name.hasSuffix("~") || name.hasPrefix(".#")
+            || name.hasPrefix("#") && name.hasSuffix("#")
+            || name.hasPrefix(".") && [".swp", ".swo", ".swx", ".kate-swp"].contains { name.hasSuffix($0) }
+            || name.hasSuffix("___jb_tmp___") || name.hasSuffix("___jb_old___")
+    }
+
+    /// Whether the name is that of a program's settings. Most other JSON is data.
+    package static func isSettings(_ path: String) -> Bool {
+        let name = path.split(separator: "/").last ?? ""
+        guard name.contains("."), let ending = name.split(separator: ".").last else { return false }
+        return settingsEndings.contains(ending)
+            || ending == "json" && ["conf", "setting", "package"].contains { name.contains($0) }
+    }
+
+    private static let settingsEndings: Set<Substring> = [
+        "env", "conf", "config", "cfg", "ini", "toml", "yaml", "yml", "xml", "properties", "hcl", "template",
+    ]
 
     private static let codeEndings: Set<Substring> = [
         "js", "mjs", "cjs", "jsx", "ts", "mts", "cts", "tsx", "py", "rb", "php", "pl", "lua", "sh", "ex", "exs",

@@ -25,10 +25,10 @@ package struct TemplateValues: Equatable, Sendable {
 
     var node: NodeSettings
     /// All nodes of the cluster, by number.
-    fileprivate let nodes: [NodeSettings]
+    package let nodes: [NodeSettings]
     /// The numbers of the nodes that `node` knows when it starts.
     fileprivate let known: [Int]
-    fileprivate let lists: [String: NodeList]
+    private var lists: [String: NodeList] { node.lists }
     fileprivate var place = Place.anywhere
     /// Whether the text is run as code, so that an id in it must be harmless.
     var isInScript = false
@@ -186,7 +186,7 @@ package struct TemplateValues: Equatable, Sendable {
         var parts: [String] = []
         // A node may restart while an added one still runs its hook `init`, and must not get a part with an empty id.
         for member in members where !(member.awaitsID && usesIDs(list.each, in: .list)) {
-            let values = TemplateValues(node: member, nodes: [], known: [], lists: [:], isInScript: isInScript)
+            let values = TemplateValues(node: member, nodes: [], known: [], isInScript: isInScript)
             parts.append(try values.fill(list.each, in: .list))
         }
         return parts
@@ -231,34 +231,27 @@ package struct TemplateValues: Equatable, Sendable {
     }
 }
 
-extension ClusterPlan {
-    /// Returns a node's settings with the placeholders in its command and its environment replaced.
+extension NodeSettings {
+    /// Returns these settings with the placeholders in the command and the environment replaced.
     ///
     /// - Parameter nodes: all nodes of the cluster by number, including this one. Evaluated only if there is a placeholder.
-    package func filled(
-        _ node: NodeSettings,
-        among nodes: @autoclosure () -> [NodeSettings]
-    ) throws(TemplateError) -> NodeSettings {
-        let texts = [node.worker.command, Array(node.environment.values)].joined()
-        guard texts.contains(where: { $0.contains("{{") }) else { return node }
-        let values = values(of: node, among: nodes())
-        var filled = node
-        filled.worker.command = try values.fill(node.worker.command)
-        for (name, text) in node.environment { filled.worker.environment[name] = try values.fill(text, in: .variable) }
+    package func filled(among nodes: @autoclosure () -> [NodeSettings]) throws(TemplateError) -> NodeSettings {
+        guard [worker.command, Array(environment.values)].joined().contains(where: { $0.contains("{{") }) else {
+            return self
+        }
+        let values = values(among: nodes())
+        var filled = self
+        filled.worker.command = try values.fill(worker.command)
+        for (name, text) in environment { filled.worker.environment[name] = try values.fill(text, in: .variable) }
         return filled
     }
 
-    /// Returns the values of the placeholders in a node's texts.
+    /// Returns the values of the placeholders in the node's texts.
     ///
     /// - Parameter nodes: all nodes of the cluster by number, including this one.
-    package func values(of node: NodeSettings, among nodes: [NodeSettings]) -> TemplateValues {
-        let reachable = nodes.indices.compactMap { nodes[$0].isPublic ? nodes[$0].number : nil }
-        return TemplateValues(
-            node: node,
-            nodes: nodes,
-            known: knownNumbers(of: node.number, existing: reachable),
-            lists: lists
-        )
+    package func values(among nodes: [NodeSettings]) -> TemplateValues {
+        let reachable = nodes.indices.compactMap { nodes[$0].place.canBeDialled ? nodes[$0].number : nil }
+        return TemplateValues(node: self, nodes: nodes, known: mesh.knownNumbers(of: number, reachable: Set(reachable)))
     }
 }
 

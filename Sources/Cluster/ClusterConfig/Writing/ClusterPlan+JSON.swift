@@ -15,7 +15,7 @@ extension ClusterPlan {
     private func json(health: JSONObject?) -> JSONValue {
         var members: JSONObject = [
             "name": .string(name), "nodes": .number(JSONNumber(nodes)), "base_port": .number(JSONNumber(basePort)),
-            "hosts": .string(hosts.rawValue), "template": .string(template), "worker": worker.json,
+            "hosts": .string(hosts.rawValue), "template": .string(template), "worker": .object(worker.members),
             "lists": .members(lists.sorted(on: \.key).map { ($0, $1.json) }),
             "wire": .string(wire.rawValue), "power_cuts": .bool(allowsPowerCuts),
             "ui": page,
@@ -51,7 +51,7 @@ extension ClusterPlan {
 }
 
 extension WorkerPlan {
-    fileprivate var json: JSONValue {
+    var members: JSONObject {
         var members: JSONObject = ["command": .strings(command), "env": .variables(environment)]
         members["port"] = port.map { .number(JSONNumber($0)) }
         let numbered = ports.compactMap { name in portNumbers[name].map { (name, JSONValue.number(JSONNumber($0))) } }
@@ -59,7 +59,7 @@ extension WorkerPlan {
         (members["tty"], members["stdin"], members["reports"]) = (
             .bool(usesTerminal), .bool(takesInput), .bool(reports)
         )
-        return .object(members)
+        return members
     }
 }
 
@@ -76,6 +76,8 @@ extension HookPlan {
         var members: JSONObject = [:]
         for name in Name.allCases { members[name.rawValue] = commands[name].map(JSONValue.strings) }
         members["timeout"] = .duration(timeout)
+        members["build"] = build.map(JSONValue.strings)
+        members["build_timeout"] = build.map { _ in .duration(buildTimeout) }
         return .object(members)
     }
 }
@@ -143,13 +145,7 @@ extension NodeOverride {
 }
 
 extension JSONValue {
-    package static func strings(_ texts: [String]) -> JSONValue { .array(texts.map(JSONValue.string)) }
-
     fileprivate static func duration(_ duration: Duration) -> JSONValue { .string(DurationFormat.text(duration)) }
-
-    fileprivate static func variables(_ variables: [String: String]) -> JSONValue {
-        members(variables.sorted(on: \.key).map { ($0, .string($1)) })
-    }
 
     fileprivate static func members(_ members: [(key: String, value: JSONValue)]) -> JSONValue {
         .object(JSONObject(uniqueMembers: members.map(JSONObject.Member.init)))

@@ -10,19 +10,21 @@ extension ClusterPlan {
     /// If there is none, but a node-1 of the user's own whose program is recognised, the plan is to run that. Otherwise
     /// the defaults hold.
     /// - Throws: ``ControlAPI/APIError/Code/configuration`` with file, line and column of every error.
-    package static func load(_ layout: Layout) throws(APIError) -> ClusterPlan {
+    package static func load(_ layout: Layout, variables: [String: String] = CurrentProcess.environment())
+        throws(APIError) -> ClusterPlan
+    {
         guard let bytes = try read(layout) else {
             return OriginalNode(layout).flatMap { $0.command == nil ? nil : $0.plan } ?? ClusterPlan()
         }
         let file = layout.file ?? "cluster.yaml"
-        let plan = try parse(bytes, file, ClusterPlan())
+        let plan = try parse(bytes, file, variables, ClusterPlan())
         guard let node = OriginalNode(layout) else { return plan }
         // A file that only sets something else, such as `ui`, does not turn the user's node off.
         let namesNoOther =
             plan.template == ClusterPlan().template && (try? FileInfo(at: layout.path(of: plan.template))) == nil
         guard plan.original != nil || namesNoOther && node.command != nil else { return plan }
         // The keys that the file omits follow from the node.
-        let own = try parse(bytes, file, node.plan)
+        let own = try parse(bytes, file, variables, node.plan)
         try node.check(own, file: file)
         return own
     }
@@ -37,10 +39,10 @@ extension ClusterPlan {
         }
     }
 
-    private static func parse(_ bytes: [UInt8], _ file: String, _ defaults: ClusterPlan) throws(APIError) -> ClusterPlan
+    private static func parse(_ bytes: [UInt8], _ file: String, _ variables: [String: String], _ defaults: ClusterPlan)
+        throws(APIError) -> ClusterPlan
     {
         do {
-            let variables = CurrentProcess.environment()
             return try ClusterPlan.parse(bytes.span, file: file, variables: variables, defaults: defaults)
         } catch {
             throw APIError(.configuration, "\(error.explained(by: bytes))")

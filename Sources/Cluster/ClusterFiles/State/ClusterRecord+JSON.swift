@@ -13,12 +13,16 @@ extension ClusterRecord {
         for case let text? in nodes.lazy.map(\.configuration) where !configurations.contains(text) {
             configurations.append(text)
         }
+        // The same holds for their inputs, apart from each node's own `.env`.
+        var inputs: [[String: Fingerprint]] = []
+        for case let shared? in nodes.lazy.map(\.sharedInputs) where !inputs.contains(shared) { inputs.append(shared) }
         return [
             "schema": .integer(Self.schema), "version": .string(version), "directory": .string(directory),
             "boot_id": .string(bootID), "name": .string(name),
-            "nodes": .array(nodes.map { $0.json(among: configurations) }), "faults": faults.json,
+            "nodes": .array(nodes.map { $0.json(among: configurations, inputs) }), "faults": faults.json,
             "page": page?.json ?? .null,
             "hosts": .optional(hosts?.base, JSONValue.integer), "configurations": .strings(configurations),
+            "inputs": .array(inputs.map { .variables($0.mapValues(\.text)) }),
         ]
     }
 }
@@ -28,7 +32,9 @@ extension PageRecord {
 }
 
 extension NodeRecord {
-    fileprivate func json(among configurations: [String]) -> JSONValue {
+    fileprivate var sharedInputs: [String: Fingerprint]? { inputs?.filter { $0.key != NodeTemplate.settingsFile } }
+
+    fileprivate func json(among configurations: [String], _ shared: [[String: Fingerprint]]) -> JSONValue {
         [
             "name": .string(name), "number": .integer(number), "port": .integer(port),
             "private": .bool(isPrivateByRequest), "folder": folder.json, "process": process?.json ?? .null,
@@ -37,6 +43,8 @@ extension NodeRecord {
             "last_exit": lastExit?.json ?? .null, "keeps_folder": .bool(keepsFolder),
             "membership": .string(membership.rawValue),
             "configuration": .optional(configuration.flatMap(configurations.firstIndex), JSONValue.integer),
+            "inputs": .optional(sharedInputs.flatMap(shared.firstIndex), JSONValue.integer),
+            "dot_env": .optional(inputs?[NodeTemplate.settingsFile]?.text, JSONValue.string),
         ]
     }
 }
@@ -114,7 +122,10 @@ extension ClusterRecord {
         name = try reader.string("name")
         nodes = []
         let configurations = try reader.optional("configurations", reader.strings) ?? []
-        for node in try reader.objects("nodes") { nodes.append(try NodeRecord(node, configurations)) }
+        let inputs = try (reader.optional("inputs", reader.objects) ?? []).map { files throws(DocumentError) in
+            try files.variables().mapValues(Fingerprint.init(text:))
+        }
+        for node in try reader.objects("nodes") { nodes.append(try NodeRecord(node, configurations, inputs)) }
         if reader.has("faults") { faults = try Faults(try reader.object("faults")) }
         if reader.has("page") { page = try PageRecord(try reader.object("page")) }
         if reader.has("hosts") {
@@ -133,7 +144,9 @@ extension PageRecord {
 }
 
 extension NodeRecord {
-    fileprivate init(_ reader: FieldReader, _ configurations: [String]) throws(DocumentError) {
+    fileprivate init(_ reader: FieldReader, _ configurations: [String], _ shared: [[String: Fingerprint]])
+        throws(DocumentError)
+    {
         number = try reader.integer("number", in: 1...1_000)
         name = try reader.string("name")
         guard name == "node-\(number)" else { throw reader.bad("name", "node-\(number)") }
@@ -148,8 +161,10 @@ extension NodeRecord {
         keepsFolder = reader.has("keeps_folder") ? try reader.bool("keeps_folder") : false
         membership = try reader.optional("membership", reader.string).flatMap(Membership.init) ?? .member
         configuration = try reader.optionalInteger("configuration").flatMap {
-            configurations.dropFirst(max(0, $0)).first
+            configurations.dropFirst($0).first
         }
+        inputs = try reader.optionalInteger("inputs").flatMap { shared.dropFirst($0).first }
+        inputs?[NodeTemplate.settingsFile] = try reader.optional("dot_env", reader.string).map(Fingerprint.init(text:))
     }
 }
 

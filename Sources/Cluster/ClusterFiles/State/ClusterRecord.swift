@@ -119,9 +119,11 @@ package struct NodeRecord: Equatable, Sendable {
     /// Whether to keep the folder when the node is removed.
     package var keepsFolder = false
     package var membership = Membership.member
-    /// The cluster.yaml that specifies the node's process, with all defaults and variables filled in; nil if an earlier
-    /// release has written the record.
+    /// The text of the cluster.yaml with which its latest process was started, with defaults and variables filled in;
+    /// nil in records of earlier releases.
     package var configuration: String?
+    /// The files and variables that its latest process was started from; nil if that is not recorded.
+    package var inputs: [String: Fingerprint]?
 
     package init(
         number: Int,

@@ -7,8 +7,10 @@ import Posix
 ///
 /// So a later start knows which files have changed in the template, and which of the node's copies somebody has edited.
 package struct InstalledFiles: Equatable, Sendable {
-    /// The file in a node's folder with the record: a line `SOURCE CONTENT PATH` for each file.
+    /// The file in a node's folder with the record: a line `SOURCE CONTENT PATH` for each file, and one with the roster.
+    /// That one has no space, so earlier releases skip it.
     static let fileName = NodeTemplate.filesRecord
+    private static let rosterMark = "among\t"
     private static let limitInBytes = 64 << 20
 
     package struct File: Equatable, Sendable {
@@ -25,8 +27,16 @@ package struct InstalledFiles: Equatable, Sendable {
 
     /// The files by their path in the node's folder.
     package var files: [String: File] = [:]
+    /// The nodes that the files' placeholders were filled with; nil if an earlier release has written the record.
+    package var roster: NodeRoster?
 
     package init() {}
+
+    /// Records that the node has got a file.
+    package mutating func insert(_ file: NodeFile) {
+        files[file.path] = file.record
+        roster = file.roster ?? roster
+    }
 
     /// Reads the record of a node's folder. Without a readable one no file counts as ours, and none is replaced.
     package init(in folder: String) {
@@ -34,7 +44,11 @@ package struct InstalledFiles: Equatable, Sendable {
             return
         }
         for line in bytes.split(separator: UInt8(ascii: "\n")) {
-            let parts = String(decoding: line, as: UTF8.self).split(separator: " ", maxSplits: 2).map(String.init)
+            let line = String(decoding: line, as: UTF8.self)
+            if line.hasPrefix(Self.rosterMark) {
+                roster = NodeRoster(text: String(line.dropFirst(Self.rosterMark.count)))
+            }
+            let parts = line.split(separator: " ", maxSplits: 2).map(String.init)
             guard parts.count == 3 else { continue }
             files[parts[2]] = File(source: Fingerprint(text: parts[0]), content: Fingerprint(text: parts[1]))
         }
@@ -47,7 +61,7 @@ package struct InstalledFiles: Equatable, Sendable {
 
     /// Writes the record into a node's folder. It may be lost in a power cut; then the files stay as they are.
     package func write(in folder: String) throws(SystemCallError) {
-        var text = ""
+        var text = roster.map { "\(Self.rosterMark)\($0.text)\n" } ?? ""
         for (path, file) in files.sorted(on: \.key) where !path.contains("\n") {
             text += "\(file.source.text) \(file.content.text) \(path)\n"
         }
@@ -55,7 +69,11 @@ package struct InstalledFiles: Equatable, Sendable {
     }
 
     /// Whether the supervisor may replace the file: it is missing, or still as the supervisor has written it.
-    package func mayReplace(_ path: String, in folder: String) throws(SystemCallError) -> Bool {
+    ///
+    /// - Parameter new: what is to be written. A file that has this content already loses nothing.
+    package func mayReplace(_ path: String, in folder: String, by new: Fingerprint? = nil) throws(SystemCallError)
+        -> Bool
+    {
         // Never replace a file behind a symbolic link, which may lie outside the node's folder.
         var place = folder
         for part in path.split(separator: "/").dropLast() {
@@ -64,16 +82,17 @@ package struct InstalledFiles: Equatable, Sendable {
             guard info.kind == .folder else { return false }
         }
         guard let info = try FileInfo.ifExists(at: "\(folder)/\(path)") else { return true }
-        guard info.kind == .regular, let file = files[path] else { return false }
-        return Fingerprint(of: try Posix.File.read("\(folder)/\(path)", limitInBytes: .max - 1)) == file.content
+        guard info.kind == .regular, info.sizeInBytes <= TemplateWalk.maxBytes else { return false }
+        let present = Fingerprint(of: try Posix.File.read("\(folder)/\(path)", limitInBytes: .max - 1))
+        return present == files[path]?.content || present == new
     }
 }
 
 /// Tells contents of files apart: the first half of their SHA-256.
 package struct Fingerprint: Hashable, Sendable {
-    fileprivate let text: String
+    package let text: String
 
-    fileprivate init(text: String) {
+    package init(text: String) {
         self.text = text
     }
 

@@ -20,6 +20,12 @@ package struct NodeFile: Equatable, Sendable {
     /// What to record about the file; nil for one that is never replaced, such as those that nodes write themselves.
     package var record: InstalledFiles.File?
 
+    /// The nodes that its placeholders were filled with; nil for a file that is the same in every node.
+    package var roster: NodeRoster?
+
+    /// Whether a change of it in the user's running node-1 is an edit, and not data that the program has written.
+    package var isSource: Bool { isCode || roster != nil || NodeTemplate.isSettings(path) }
+
     /// Whether it is a part of the program, and not data that the program might write.
     package var isCode: Bool {
         // On exFAT and on drives of Windows, every file is executable.

@@ -12,9 +12,8 @@ import Posix
 
 /// The template of the nodes, with the permissions of its files.
 package struct TemplateFolder: Sendable {
-
-    /// The folder's name in the configuration, for error messages.
-    private let name: String
+    /// The folder's name in the configuration.
+    package let name: String
     package let template: NodeTemplate
     /// The permission bits of the files, by path in a node's folder.
     private let modes: [String: UInt32]
@@ -31,34 +30,46 @@ package struct TemplateFolder: Sendable {
         }
     }
 
-    /// The files when they were read, without those that nodes write themselves.
+    /// The files when they were read.
     private var versions: [TemplateWalk.Entry] = []
     private var structure: [NodeFile] = []
+    /// False if there is no such folder, and the template is the built-in or an empty one.
+    package private(set) var isOnDisk = false
+
+    /// Which changes of files make it worth reading a template again.
+    package enum Interest {
+        /// All but the pool and the log.
+        case edits
+        /// The same, except that data in the user's running node-1 does not count.
+        case sources
+    }
 
     /// Loads the configured folder, or the built-in template if the default folder does not exist.
-    ///
-    /// - Parameter known: the template to return if it is still up to date, except for files that nodes write themselves.
-    package static func load(
-        _ plan: ClusterPlan,
-        _ layout: Layout,
-        unlessLike known: TemplateFolder? = nil
-    ) throws(APIError) -> TemplateFolder {
-        let path = layout.path(of: plan.template)
-        var walk = TemplateWalk(plan, at: path)
-        if plan.template == ClusterPlan().template, try !walk.exists() {
-            return try builtIn()
-        }
-        if plan.template == ClusterPlan.noTemplate, try !walk.exists() {
-            return try make([], modes: [:], plan.template)
-        }
+    package static func load(_ name: String, _ layout: Layout) throws(APIError) -> TemplateFolder {
+        var walk = TemplateWalk(name, in: layout)
+        if name == ClusterPlan().template, try !walk.exists() { return try builtIn() }
+        if name == ClusterPlan.noTemplate, try !walk.exists() { return try make([], modes: [:], name) }
         try walk.list()
-        let versions = walk.entries.filter { !NodeTemplate.isWrittenByNodes($0.path) }
-        if let known, known.versions == versions { return known }
         try walk.readAll()
-        var template = try make(walk.files, modes: walk.modes, plan.template)
-        template.versions = versions
+        var template = try make(walk.files, modes: walk.modes, name)
+        template.versions = walk.entries
         template.structure = walk.structure
+        template.isOnDisk = true
         return template
+    }
+
+    /// Returns whether the folder still has these files, without reading them.
+    package func isCurrent(in layout: Layout, for interest: Interest) throws(APIError) -> Bool {
+        var walk = TemplateWalk(name, in: layout)
+        guard isOnDisk else { return try !walk.exists() }
+        try walk.list()
+        let takesData = interest == .edits || !walk.isNode
+        let counts = { (file: TemplateWalk.Entry) in
+            !NodeTemplate.isWrittenByNodes(file.path)
+                && (takesData || NodeTemplate.isCode(file.path) || NodeTemplate.isSettings(file.path)
+                    || file.info.mode & 0o111 != 0)
+        }
+        return walk.entries.filter(counts) == versions.filter(counts) && (walk.isNode || walk.structure == structure)
     }
 
     /// Returns the template that comes with the supervisor.
@@ -82,7 +93,7 @@ package struct TemplateFolder: Sendable {
         to folder: String,
         except isLeftOut: (String) -> Bool
     ) throws(APIError) {
-        var walk = TemplateWalk(plan, at: layout.path(of: plan.template))
+        var walk = TemplateWalk(plan.template, in: layout)
         try walk.list()
         try walk.readAll()
         let files = walk.files.map {
@@ -95,6 +106,7 @@ package struct TemplateFolder: Sendable {
 
     /// Returns the files of one node's folder.
     package func render(_ values: TemplateValues) throws(APIError) -> [NodeFile] {
+        let roster = NodeRoster(values.nodes)
         do {
             return try structure
                 + template.render(values).map { file in
@@ -102,7 +114,8 @@ package struct TemplateFolder: Sendable {
                         path: file.path,
                         contents: file.contents,
                         mode: mode(of: file.path),
-                        record: sources[file.path]?.record(of: file.contents)
+                        record: sources[file.path]?.record(of: file.contents),
+                        roster: sources[file.path]?.isRendered == true ? roster : nil
                     )
                 }
         } catch {
@@ -117,13 +130,19 @@ package struct TemplateFolder: Sendable {
     ) throws(APIError) -> TemplateFolder {
         do {
             let template = try NodeTemplate(files: files)
-            let sources = files.filter { !NodeTemplate.isWrittenByNodes($0.outputPath) }
-                .map { ($0.outputPath, Source(fingerprint: Fingerprint(of: $0.contents), isRendered: $0.isRendered)) }
+            // Every node has a `.env` with its own port, even if the template has none.
+            var sources = [NodeTemplate.settingsFile: Source(fingerprint: Fingerprint(of: []), isRendered: true)]
+            for file in files where !NodeTemplate.isWrittenByNodes(file.outputPath) {
+                sources[file.outputPath] = Source(
+                    fingerprint: Fingerprint(of: file.contents),
+                    isRendered: file.isRendered || file.outputPath == NodeTemplate.settingsFile
+                )
+            }
             return TemplateFolder(
                 name: name,
                 template: template,
                 modes: modes,
-                sources: Dictionary(uniqueKeysWithValues: sources)
+                sources: sources
             )
         } catch {
             throw APIError(.configuration, "\(name)/\(error)")

@@ -8,7 +8,7 @@ import Posix
 struct TemplateWalk {
     private static let maxDepth = 32
     private static let maxFiles = 10_000
-    private static let maxBytes = 256 << 20
+    static let maxBytes = 256 << 20
     private static let ending = ".template"
 
     /// A file of the template, before it is read.
@@ -19,7 +19,7 @@ struct TemplateWalk {
 
     private let root: String
     /// Whether a node runs in the folder. Its log is not part of the template, and its files may come and go.
-    private let isNode: Bool
+    let isNode: Bool
     /// The folder's name in the configuration, for error messages.
     private let name: String
     private(set) var entries: [Entry] = []
@@ -30,10 +30,10 @@ struct TemplateWalk {
     private(set) var modes: [String: UInt32] = [:]
     private var bytes = 0
 
-    init(_ plan: ClusterPlan, at root: String) {
-        self.root = root
-        name = plan.template
-        isNode = plan.template.split(separator: "/").last { $0 != "." } == "node-1"
+    init(_ name: String, in layout: Layout) {
+        root = layout.path(of: name)
+        self.name = name
+        isNode = name.split(separator: "/").last { $0 != "." } == "node-1"
     }
 
     func exists() throws(APIError) -> Bool {
@@ -63,7 +63,7 @@ struct TemplateWalk {
             throw problem(folder, "folders are nested deeper than \(Self.maxDepth) levels; does a link lead back?")
         }
         let names = try reading { () throws(SystemCallError) in try Directory.list("\(root)/\(folder)") }
-        for name in names {
+        for name in names where !NodeTemplate.isLitter(name) {
             let path = folder.isEmpty ? name : "\(folder)/\(name)"
             if isNode, NodeTemplate.isLog(path) { continue }
             if let target = keptLink(at: path) {
@@ -94,7 +94,8 @@ struct TemplateWalk {
 
     /// Returns the target that a link has in the copy; nil if the path is no link, or each node needs a file of its own.
     private func keptLink(at path: String) -> String? {
-        guard isNode, !NodeTemplate.isWrittenByNodes(path), !path.hasSuffix(Self.ending),
+        guard isNode, path != NodeTemplate.settingsFile, !NodeTemplate.isWrittenByNodes(path),
+            !path.hasSuffix(Self.ending),
             let target = try? Directory.linkTarget("\(root)/\(path)")
         else { return nil }
         if leadsToOutsideData(path) { return nil }

@@ -9,15 +9,20 @@ package struct AddNodes: Equatable, Sendable {
         case upTo(Int)
         /// The same, with the total from cluster.yaml.
         case configured
+        /// No new nodes, unless `nodes` in cluster.yaml has grown. Stopped nodes stay stopped.
+        case present
     }
 
     package static let maxCount = 1000
-    private static let configured = "configured"
+    private static let words: [String: Amount] = ["configured": .configured, "present": .present]
 
     package var amount: Amount
     package var isPublic: Bool
+    /// The variables of the user's shell; nil for those that the cluster has.
+    package var environment: [String: String]?
 
-    package init(_ amount: Amount, isPublic: Bool = true) {
+    package init(_ amount: Amount, isPublic: Bool = true, environment: [String: String]? = nil) {
+        self.environment = environment
         self.amount = amount
         self.isPublic = isPublic
     }
@@ -27,25 +32,34 @@ package struct AddNodes: Equatable, Sendable {
     }
 
     package init(_ fields: FieldReader) throws(DocumentError) {
-        try fields.expect(["count", "up_to", "public"])
+        try fields.expect(["count", "up_to", "public", "environment"])
         if fields.has("up_to") {
             guard !fields.has("count") else {
                 throw .senseless(path: "up_to", problem: "cannot be combined with count")
             }
-            let isConfigured = fields.json("up_to") == .string(Self.configured)
-            amount = isConfigured ? .configured : .upTo(try fields.integer("up_to", in: 1...Self.maxCount))
+            if let named = fields.json("up_to")?.string.flatMap({ Self.words[$0] }) {
+                amount = named
+            } else {
+                amount = .upTo(try fields.integer("up_to", in: 1...Self.maxCount))
+            }
         } else {
             amount = .more(try fields.optionalInteger("count", in: 1...Self.maxCount) ?? 1)
         }
         isPublic = try fields.optional("public", fields.bool) ?? true
+        environment = try ShellVariables(fields).environment
     }
 
     package var json: JSONValue {
-        switch amount {
-        case .more(let count): ["count": .integer(count), "public": .bool(isPublic)]
-        case .upTo(let total): ["up_to": .integer(total), "public": .bool(isPublic)]
-        case .configured: ["up_to": .string(Self.configured), "public": .bool(isPublic)]
-        }
+        var members: JSONObject =
+            switch amount {
+            case .more(let count): ["count": .integer(count)]
+            case .upTo(let total): ["up_to": .integer(total)]
+            case .configured: ["up_to": "configured"]
+            case .present: ["up_to": "present"]
+            }
+        members["public"] = .bool(isPublic)
+        members["environment"] = environment.map(JSONValue.variables)
+        return .object(members)
     }
 }
 
@@ -56,8 +70,11 @@ package struct NodeNames: Equatable, Sendable {
     package var skipped: [String]
     /// The nodes that run again in folders that `remove --keep` has left.
     package var takenBack: [String]
+    /// The nodes whose running processes an update replaces.
+    package var restarted: [String]
 
-    package init(_ names: [String], skipped: [String] = [], takenBack: [String] = []) {
+    package init(_ names: [String], skipped: [String] = [], takenBack: [String] = [], restarted: [String] = []) {
+        self.restarted = restarted
         self.names = names
         self.skipped = skipped
         self.takenBack = takenBack
@@ -68,6 +85,7 @@ package struct NodeNames: Equatable, Sendable {
         names = try fields.strings("nodes")
         skipped = try fields.optional("skipped", fields.strings) ?? []
         takenBack = try fields.optional("taken_back", fields.strings) ?? []
+        restarted = try fields.optional("restarted", fields.strings) ?? []
     }
 
     package var json: JSONValue {
@@ -75,6 +93,7 @@ package struct NodeNames: Equatable, Sendable {
             "nodes": .array(names.map(JSONValue.string)), "skipped": .array(skipped.map(JSONValue.string)),
         ]
         if !takenBack.isEmpty { document["taken_back"] = .array(takenBack.map(JSONValue.string)) }
+        if !restarted.isEmpty { document["restarted"] = .strings(restarted) }
         return .object(document)
     }
 }

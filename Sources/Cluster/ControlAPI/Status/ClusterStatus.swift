@@ -30,7 +30,7 @@ package struct ClusterStatus: Equatable, Sendable {
     package var unreached: [String] = []
     /// Those that name something else that the programs meet only under the supervisor.
     package var caveats: [String] = []
-    /// The name of the configuration file, if its settings have changed since the daemon read it.
+    /// The name of the configuration file, if some of its settings are not in force.
     package var unappliedConfiguration: String?
     /// The request to submit in place of a sample transaction; nil if the nodes take transactions.
     package var sample: JSONValue?

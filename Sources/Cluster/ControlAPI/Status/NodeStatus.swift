@@ -44,6 +44,8 @@ package struct NodeStatus: Equatable, Sendable {
     package var updated: [String] = []
     /// The files that had changed in the template at that start, and that the node has kept as they were.
     package var outdated: [String] = []
+    /// The keys of cluster.yaml, the programs and the files that have changed since the node was started.
+    package var outOfDate: [String] = []
     package var nextRestartSeconds: Double?
     package var uptimeSeconds: Double?
     /// How long the node's processes have computed, on all processors together.
@@ -99,6 +101,7 @@ package struct NodeStatus: Equatable, Sendable {
         reason = try fields.optional("reason", fields.string)
         updated = try fields.optional("updated", fields.strings) ?? []
         outdated = try fields.optional("outdated", fields.strings) ?? []
+        outOfDate = try fields.optional("out_of_date", fields.strings) ?? []
         nextRestartSeconds = try fields.optional("next_restart_seconds", fields.double)
         uptimeSeconds = try fields.optional("uptime_seconds", fields.double)
         cpuSeconds = try fields.optional("cpu_seconds", fields.double)
@@ -120,7 +123,7 @@ package struct NodeStatus: Equatable, Sendable {
             "transactions": .optional(transactions, JSONValue.integer), "restarts": .integer(restarts),
             "stored_nothing": .bool(hasStoredNothing),
             "last_exit": .optional(lastExit, \.json), "reason": .optional(reason, JSONValue.string),
-            "updated": .array(updated.map(JSONValue.string)), "outdated": .array(outdated.map(JSONValue.string)),
+            "updated": .strings(updated), "outdated": .strings(outdated), "out_of_date": .strings(outOfDate),
             "next_restart_seconds": .optional(nextRestartSeconds, JSONValue.seconds),
             "uptime_seconds": .optional(uptimeSeconds, JSONValue.seconds),
             "cpu_seconds": .optional(cpuSeconds, JSONValue.seconds),

@@ -9,6 +9,8 @@ struct ControlRequest {
     let body: [UInt8]
     /// Whether parts that the operation does not know are refused instead of ignored.
     private let isStrict: Bool
+    /// Whether the variables in the body count.
+    var takesShell = false
 
     /// - Throws: if the operation destroys something, and the request has a part that the operation does not take.
     init(_ request: IncomingRequest, for operation: Route.Operation) throws(APIError) {
@@ -20,6 +22,7 @@ struct ControlRequest {
         guard isStrict else { return }
         try checkQuery(allowing: operation.queryNames)
         if !operation.takesDocument { try checkEmptyBody(of: operation) }
+        if [.start, .restart].contains(operation) { _ = try shell() }
     }
 
     private func checkQuery(allowing names: [String]) throws(APIError) {
@@ -33,10 +36,14 @@ struct ControlRequest {
         }
     }
 
-    /// Accepts `{}` and `null` too, which many clients send with every request.
-    private func checkEmptyBody(of operation: Route.Operation) throws(APIError) {
+    /// True for `{}` and `null` too, which many clients send with every request.
+    private var isBodyEmpty: Bool {
         let text = body.filter { !" \t\r\n".utf8.contains($0) }
-        if ["", "{}", "null"].contains(where: { $0.utf8.elementsEqual(text) }) { return }
+        return ["", "{}", "null"].contains { $0.utf8.elementsEqual(text) }
+    }
+
+    private func checkEmptyBody(of operation: Route.Operation) throws(APIError) {
+        if isBodyEmpty { return }
         let names = operation.queryNames
         let place = names.isEmpty ? "and no parameters" : "only \(names.joined(separator: ", ")) in the query"
         throw Self.refusal("this route takes no body, \(place)")
@@ -49,8 +56,23 @@ struct ControlRequest {
     /// An empty body asks for one node.
     func addNodes() throws(APIError) -> AddNodes {
         if body.isEmpty { return AddNodes(.more(1)) }
-        return try document { try AddNodes(FieldReader(parsing: body, isStrict: isStrict)) }
+        var request = try document { try AddNodes(FieldReader(parsing: body, isStrict: isStrict)) }
+        if !takesShell { request.environment = nil }
+        return request
     }
+
+    /// Returns the variables of the client's shell; nil if it has sent none.
+    func shell() throws(APIError) -> [String: String]? {
+        if isBodyEmpty { return nil }
+        let shell = try document { () throws(DocumentError) in
+            let fields = try FieldReader(parsing: body, isStrict: isStrict)
+            try fields.expect(["environment"])
+            return try ShellVariables(fields)
+        }
+        return takesShell ? shell.environment : nil
+    }
+
+    var isMinimal: Bool { head.fields["Prefer"] == "return=minimal" }
 
     /// Whether the query or the body asks to keep the folders. If the values disagree, true wins.
     func keeps() throws(APIError) -> Bool {

@@ -20,7 +20,15 @@ extension ControlServer {
         let spawns = operation == .restart || operation == .start && !node.hasProcess
         let updates = spawns ? try request.flag("update") : false
         if spawns { for port in node.planned.listeningPorts { BorrowedPort.claim(port) } }
-        try cluster.requests.change(node, operation, updates: updates, downtime: downtime, timeToReady: timeToReady) {
+        let shell = updates ? try request.shell() : nil
+        try cluster.requests.change(
+            node,
+            operation,
+            updates: updates,
+            shell: shell,
+            downtime: downtime,
+            timeToReady: timeToReady
+        ) {
             reply($0)
         }
     }

@@ -29,11 +29,15 @@ final class ControlServer: ConnectionDelegate {
         eventStreams = EventStreams(parts.loop)
         logStreams = LogStreams(parts.layout, parts.loop)
         memory = MemoryTrimmer(parts.loop)
-        status = StatusReport(parts, cluster.platform, cluster.hooks)
+        status = StatusReport(parts, cluster.platform, cluster.hooks, cluster.comparer)
         page = PageListener(directory: parts.layout.directory)
         page.moved = { [unowned cluster] address, note in
             cluster.page = address
             parts.events.record(.warning, message: "the page has moved, because \(note); see: supervisor ui")
+        }
+        cluster.pageChanged = { [unowned self] in
+            page.open(self.parts.plan, last: self.cluster.page, on: transport)
+            self.cluster.page = page.address ?? self.cluster.page
         }
         transport.delegate = self
         transport.report = DaemonLog.write
@@ -127,7 +131,9 @@ final class ControlServer: ConnectionDelegate {
             throw RequestRefusal(.forbidden, "\(path) is for the control socket only")
         case .operation(let operation, let name):
             do throws(APIError) {
-                let request = try ControlRequest(request, for: operation)
+                var request = try ControlRequest(request, for: operation)
+                // Variables such as LD_PRELOAD would let the page run any program, and root's are not the user's.
+                request.takesShell = client != nil && (try? connection.peerCredentials())?.uid == CurrentProcess.uid
                 // A refused `up` may have to end the daemon, so `Adding` checks the mode itself.
                 if operation != .addNodes { try parts.mode.check(operation) }
                 try perform(operation, name ?? "", request, from: client, on: connection, reply)
@@ -145,9 +151,16 @@ final class ControlServer: ConnectionDelegate {
         on connection: Connection,
         _ reply: Reply
     ) throws(APIError) {
+        // The other verbs and the page ask for the status often, and get the result of the latest comparison.
+        if [.status, .node, .nodes].contains(operation), client != nil, !request.isMinimal, parts.copy == nil {
+            cluster.comparer.compareAll()
+        }
         switch operation {
         case .status: try answerStatus(request, reply)
         case .node: status.of(try findNode(name)) { reply(.success($0.json)) }
+        case .compare:
+            let comparison = cluster.comparer.compareAll(in: try request.shell(), isExact: try request.flag("exact"))
+            reply(.success(comparison.json))
         case .nodes: status.ofCluster { reply(.success(["nodes": .array($0.nodes.map(\.json))])) }
         case .environment: reply(.success(try findNode(name).spawner.surroundings().json))
         case .addNodes: try addNodes(request, reply)
@@ -207,8 +220,7 @@ final class ControlServer: ConnectionDelegate {
 
     /// With `sync`, answers only when every worker has reported its current pool or the time is up.
     private func answerStatus(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        let isMinimal = request.head.fields["Prefer"] == "return=minimal"
-        let measures = try request.flag("measure", default: !isMinimal && status.measuresByDefault)
+        let measures = try request.flag("measure", default: !request.isMinimal && status.measuresByDefault)
         let answer = { [status] sync in status.ofCluster(since: sync, measuring: measures) { reply(.success($0.json)) }
         }
         guard let timeout = try request.seconds("sync") else { return answer(0) }

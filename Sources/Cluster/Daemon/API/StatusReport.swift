@@ -15,16 +15,16 @@ final class StatusReport {
     private let platform: any Platform
     private let hooks: Hooks
     private let startedAt: Instant
-    private var configurationCheck: ConfigurationCheck
+    private let comparer: Comparer
     private var nodes: [Node] { parts.nodes.all }
     private var network: Network { parts.network }
 
-    init(_ parts: SharedParts, _ platform: any Platform, _ hooks: Hooks) {
+    init(_ parts: SharedParts, _ platform: any Platform, _ hooks: Hooks, _ comparer: Comparer) {
         self.parts = parts
         self.platform = platform
         self.hooks = hooks
         startedAt = parts.loop.now
-        configurationCheck = ConfigurationCheck(parts.layout, parts.plan)
+        self.comparer = comparer
     }
 
     /// Whether the counts of bytes are cheap enough for every status. `up`, `add` and `down` do without them.
@@ -81,7 +81,7 @@ final class StatusReport {
         if !formation.isPartial || !formation.isFormed { status.notes += network.notesOnLostLinks }
         status.notes += hooks.notes + [noteOnOldWorkers].compactMap(\.self)
         if parts.mesh.current.isObserved { describePools(in: &status) }
-        status.unappliedConfiguration = configurationCheck.unappliedFile()
+        status.unappliedConfiguration = comparer.unappliedFile()
         for (index, node) in nodes.enumerated() where !node.hasSynced(sync) {
             status.nodes[index].transactions = nil
             status.mesh.isConverged = false

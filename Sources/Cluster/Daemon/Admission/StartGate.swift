@@ -13,6 +13,8 @@ final class StartGate {
     private let loop: EventLoop
     private var waiting: [(node: Node, id: SpawnID)] = []
     private lazy var portCheck = DeadlineTimer(loop) { [unowned self] in releaseWaiting() }
+    /// The nodes whose old processes hold ports that others may need.
+    private var moving: [Node] = []
     /// False once the cluster is going down.
     var isOpen = true
 
@@ -30,6 +32,7 @@ final class StartGate {
 
     /// Creates the processes that no longer have to wait.
     func releaseWaiting() {
+        if areMovesOver { moving = [] }
         while let index = waiting.firstIndex(where: { !$0.node.isWanted || mayStart($0.node) }) {
             let (node, id) = waiting.remove(at: index)
             if node.isWanted {
@@ -40,6 +43,11 @@ final class StartGate {
         }
     }
 
+    /// Starts no process until these nodes have left their old ports.
+    func awaitMoves(of nodes: [Node]) { moving += nodes }
+
+    var areMovesOver: Bool { !moving.contains { $0.planned.leavesPorts(of: $0.settings) } }
+
     /// Gives up the start of a node that waits.
     func refuse(_ node: Node, _ reason: String) {
         guard let index = waiting.firstIndex(where: { $0.node === node }) else { return }
@@ -47,7 +55,7 @@ final class StartGate {
     }
 
     private func mayStart(_ node: Node) -> Bool {
-        switch isOpen ? nodes.admission.verdict(on: node) : .wait {
+        switch isOpen && areMovesOver ? nodes.admission.verdict(on: node) : .wait {
         case .start: return true
         case .wait: return false
         case .startIfListening(let peers):

@@ -19,7 +19,7 @@ final class LogRotator: EventSource {
     /// The pause after a failed rotation, since the next one would probably fail, too.
     private static let pauseAfterFailure: Duration = .seconds(60)
 
-    let policy: LogPolicy
+    var policy: LogPolicy
     private let loop: EventLoop
     private let watch: FileWatch
     private let program: String

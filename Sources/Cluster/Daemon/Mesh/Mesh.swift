@@ -15,8 +15,8 @@ struct Mesh {
     /// How long the links have to stay the same, and how long ready programs may take to make their first one.
     private static let timeout: Duration = .seconds(2)
 
-    private let policy: MeshPolicy
-    private let expected: MeshPolicy.Links
+    private var policy: MeshPolicy
+    private var expected: MeshPolicy.Links
     /// Whether the daemon finds the links. Otherwise the nodes report them.
     let isObserved: Bool
     var formation: ClusterFormation
@@ -40,6 +40,17 @@ struct Mesh {
         expected = plan.expectedLinks
         isObserved = plan.observesLinks
         formation = ClusterFormation(isPartial: policy.topology == .partial || expected == .connected)
+    }
+
+    mutating func follow(_ plan: ClusterPlan) {
+        let old = exchange(&policy, with: plan.mesh)
+        guard old.topology != policy.topology || expected != plan.expectedLinks else { return }
+        expected = plan.expectedLinks
+        formation.isPartial = policy.topology == .partial || expected == .connected
+        linksCut = nil
+        linkedCompletely = 0
+        seen = (0, 0)
+        settleAt = nil
     }
 
     /// When to call ``advance(to:hasDatagrams:)`` although nothing has changed.

@@ -35,7 +35,9 @@ extension Node {
         }
         status.restarts = lifecycle.restarts
         status.lastExit = lastExit
-        (status.updated, status.outdated) = templateChanges
+        status.updated = renewal.updated
+        status.outdated = renewal.outdated
+        status.outOfDate = outOfDate
         if let remark = spawner.hangWatch?.remark(after: status.reason) {
             status.isSlowToStart = state == .starting && status.reason == nil
             status.reason = remark
@@ -66,7 +68,7 @@ extension Node {
             number: number,
             name: name,
             port: settings.port,
-            isPrivateByRequest: isPrivateByRequest,
+            isPrivateByRequest: planned.isPrivateByRequest,
             folder: folder,
             process: spawner.record,
             intent: lifecycle.intent,
@@ -77,7 +79,8 @@ extension Node {
         )
         // Membership matters only to hooks. Without them, a constant saves a write when the nodes get ready.
         record.membership = planned.hooks.commands.isEmpty ? .member : membership
-        record.configuration = configuration
+        record.configuration = started?.configuration.text ?? (services.mayStart ? configuration.text : nil)
+        record.inputs = started?.inputs
         return record
     }
 }

@@ -36,22 +36,47 @@ final class Node {
         let loopback: Loopback
         let events: EventLog
         unowned let platform: any Platform
-        /// The text of the plan, for the records; nil if the daemon only stops nodes.
-        let configuration: String?
+        /// False if the daemon only stops nodes. Its configuration is then not worth recording.
+        let mayStart: Bool
         let report: (Node, Event) -> Void
+    }
+
+    /// What a process was started with.
+    struct Start {
+        var settings: NodeSettings
+        var configuration: Configuration
+        /// The fingerprints of its ``ProgramInputs``; nil if they are unknown.
+        var inputs: [String: Fingerprint]?
+    }
+
+    /// What the latest requested start has done about changes.
+    struct Renewal {
+        /// The keys, programs and files that it has brought up to date.
+        var reasons: [String] = []
+        /// The files of the template that the node has got, and those that it has not.
+        var updated: [String] = []
+        var outdated: [String] = []
+        /// The files that it has not got because its copies were changed.
+        var kept: [String] = []
     }
 
     private static let healthGrain: Duration = .milliseconds(100)
 
     let services: Services
-    /// The specification of the node's next process. It is constant, except for the id that the hook `init` gives.
-    var planned: NodeSettings { didSet { settings.id = planned.id } }
-    /// The specification of the present process. It differs from ``planned`` only for one that was adopted.
+    /// The specification of the node's next process.
+    var planned: NodeSettings {
+        didSet {
+            settings.id = planned.id
+            started?.settings.id = planned.id
+        }
+    }
+    /// The configuration from which ``planned`` derives.
+    private(set) var configuration: Configuration
+    /// The specification of the present process. It differs from ``planned`` for one that was adopted, or that an update
+    /// is about to replace.
     private(set) var settings: NodeSettings
-    /// The text from which ``settings`` derive.
-    private(set) var configuration: String?
-    /// Whether the node was added with `--private`, whatever the configuration says.
-    let isPrivateByRequest: Bool
+    /// The latest start, also that of an earlier daemon; nil if none is known.
+    var started: Start?
     let folder: FolderIdentity
     private(set) var options: SupervisionOptions
     private(set) var lifecycle: NodeLifecycle
@@ -64,8 +89,9 @@ final class Node {
     var history = ExitHistory()
     /// How many power cuts are in progress. Until they have put its files back, the node gets no process.
     var powerCuts = 0
-    /// The files that had changed in the template at the latest requested start: those taken over, and those not.
-    var templateChanges: (updated: [String], outdated: [String]) = ([], [])
+    var renewal = Renewal()
+    /// What has changed since its start, according to the latest comparison.
+    var outOfDate: [String] = []
     /// How far the node has joined the cluster, according to the hooks.
     var membership = Membership.new
     /// How far the hook `removed` has come, if it was begun ahead of the removal.
@@ -77,7 +103,7 @@ final class Node {
 
     init(
         _ settings: NodeSettings,
-        isPrivateByRequest: Bool,
+        from configuration: Configuration,
         folder: FolderIdentity,
         past: LifecycleRecord,
         _ options: SupervisionOptions,
@@ -85,11 +111,10 @@ final class Node {
     ) {
         planned = settings
         self.settings = settings
-        self.isPrivateByRequest = isPrivateByRequest
+        self.configuration = configuration
         self.folder = folder
         self.options = options
         self.services = services
-        configuration = services.configuration
         lifecycle = NodeLifecycle(policy: options.policy(of: settings), record: past)
     }
 
@@ -125,6 +150,7 @@ final class Node {
     }
 
     func start() { handle { $0.startRequested(at: loop.now) } }
+    func restart() { handle { $0.restartRequested(at: loop.now) } }
     func remove() { handle { $0.removeRequested(at: loop.now) } }
 
     func stop(for purpose: StopPurpose) {
@@ -137,7 +163,7 @@ final class Node {
     func restartIfWanted(warning: String) {
         guard isWanted else { return }
         services.events.record(.warning, node: name, message: "\(name): \(warning)")
-        handle { $0.restartRequested(at: loop.now) }
+        restart()
     }
 
     /// Forgets the restarts, exits and membership of a stopped node, as if it had never run.
@@ -146,9 +172,81 @@ final class Node {
         let past = LifecycleRecord(lastSpawn: lifecycle.record.lastSpawn)
         lifecycle = NodeLifecycle(policy: options.policy(of: settings), record: past)
         history = ExitHistory()
-        templateChanges = ([], [])
+        renewal = Renewal()
         membership = .new
         departure = nil
+    }
+
+    // MARK: Settings
+
+    /// Returns the settings that a configuration gives this node.
+    func wanted(by configuration: Configuration) -> NodeSettings {
+        var wanted = configuration.plan.node(number, isPrivate: planned.isPrivateByRequest)
+        wanted.id = planned.id
+        return wanted
+    }
+
+    /// Sets what the next process is started with.
+    func plan(_ wanted: NodeSettings, from configuration: Configuration) {
+        planned = wanted
+        self.configuration = configuration
+        // The spawner also has a record of an exited process that has left others.
+        if !hasProcess, spawner.record == nil { return use(wanted) }
+        // A user who has raised `stop.timeout` wants that for this stop, unless it is meant for another program.
+        guard wanted.worker.command == settings.worker.command else { return }
+        var policy = lifecycle.policy
+        policy.stop = wanted.lifecycle.stop
+        setPolicy(policy)
+    }
+
+    /// Takes settings that differ only in what the present process can follow, such as `health`.
+    func follow(_ wanted: NodeSettings, from configuration: Configuration) {
+        plan(wanted, from: configuration)
+        started?.settings = wanted
+        started?.configuration = configuration
+        guard wanted != settings else { return }
+        let old = exchange(&settings, with: wanted)
+        setPolicy(options.policy(of: wanted))
+        report(.settingsChanged(from: old))
+        if old.lifecycle.health != wanted.lifecycle.health || old.readiness != wanted.readiness {
+            driver.healthPolicyChanged()
+        }
+    }
+
+    /// Changes the ``settings``. The node must have no process.
+    private func use(_ specification: NodeSettings) {
+        var new = specification
+        new.id = planned.id
+        // The place is the network's, and changes at once. Only the built-in node is told whether it is public.
+        new.place = planned.place
+        if new.isBuiltIn { new.place.isPublic = specification.isPublic }
+        guard new != settings else { return }
+        let old = exchange(&settings, with: new)
+        var policy = options.policy(of: planned)
+        policy.stop = new.lifecycle.stop
+        policy.health = options.policy(of: new).health
+        setPolicy(policy)
+        driver = services.platform.makeDriver(for: self)
+        report(.settingsChanged(from: old))
+    }
+
+    private func setPolicy(_ policy: LifecyclePolicy) {
+        let actions = lifecycle.policyChanged(to: policy, at: loop.now)
+        if !actions.isEmpty { _ = carryOut(actions) }
+    }
+
+    private func noteStart() {
+        let inputs = services.platform.inputs(of: settings, environment: configuration.environment)
+        started = Start(settings: settings, configuration: configuration, inputs: inputs.mapValues(\.fingerprint))
+        outOfDate = []
+    }
+
+    /// Assumes that a process without a record has today's files, except those that were written after its start.
+    private func guessInputs(ofStartAt start: Timestamp) {
+        let inputs = services.platform.inputs(of: settings, environment: configuration.environment)
+        let since = start.milliseconds + 1...max(start.milliseconds + 1, Timestamp.now().milliseconds)
+        started = started ?? Start(settings: settings, configuration: configuration)
+        started?.inputs = inputs.mapValues { since.contains($0.modifiedMilliseconds) ? .replaced : $0.fingerprint }
     }
 
     // MARK: Processes
@@ -158,8 +256,10 @@ final class Node {
         do {
             try spawner.spawn(id)
         } catch {
+            noteStart()
             return spawnFailed(id, error)
         }
+        noteStart()
         report(.launched)
         handle { $0.spawned(id, at: loop.now) }
         if let process { driver.attach(to: process) }
@@ -171,18 +271,17 @@ final class Node {
     }
 
     /// Takes over the processes that an earlier daemon has left, and returns whether there are any.
-    ///
-    /// - Parameter earlier: what they were started with; nil if that is not recorded.
-    func adopt(_ recorded: NodeRecord, in record: ClusterRecord, startedWith earlier: NodeSettings?)
-        throws(SystemCallError) -> Bool
-    {
-        if let earlier, recorded.process != nil { use(earlier, from: recorded.configuration) }
+    func adopt(_ recorded: NodeRecord, in record: ClusterRecord) throws(SystemCallError) -> Bool {
+        if let started, recorded.process != nil { use(started.settings) }
         let survivor = try spawner.adopt(recorded, in: record)
         // The record tells nothing of a process that is newer than it.
-        if survivor == nil || survivor?.kind == .unrecorded { use(planned, from: services.configuration) }
+        if survivor == nil || survivor?.kind == .unrecorded { use(planned) }
         guard let survivor else { return false }
         let (now, isPaused) = (loop.now, recorded.intent == .paused && process != nil)
-        if process != nil { report(.launched) }
+        if process != nil {
+            if started?.inputs == nil, services.mayStart { guessInputs(ofStartAt: survivor.startedAt) }
+            report(.launched)
+        }
         handle {
             $0.adopted(survivor.spawn, startedAt: Instant(of: survivor.startedAt, now: now), paused: isPaused, at: now)
         }
@@ -198,22 +297,6 @@ final class Node {
             spawner.firstProcessEnded(survivor.spawn, .unknown)
         }
         return true
-    }
-
-    /// Changes the ``settings``. The node must have no process.
-    private func use(_ specification: NodeSettings, from text: String?) {
-        configuration = text
-        var new = specification
-        new.id = planned.id
-        // The place is the network's, and changes at once. Only the built-in node is told whether it is public.
-        new.place = planned.place
-        if new.isBuiltIn { new.place.isPublic = specification.isPublic }
-        guard new != settings else { return }
-        let old = exchange(&settings, with: new)
-        lifecycle.policy.stop = new.lifecycle.stop
-        lifecycle.policy.health = options.policy(of: new).health
-        driver = services.platform.makeDriver(for: self)
-        report(.settingsChanged(from: old))
     }
 
     func processEnded(_ id: SpawnID, _ status: ExitStatus) {
@@ -235,7 +318,7 @@ final class Node {
             handle { $0.groupNotEmpty(id, at: loop.now) }
             return
         }
-        if configuration != services.configuration { use(planned, from: services.configuration) }
+        use(planned)
         handle { $0.groupEmptied(id, at: loop.now) }
     }
 

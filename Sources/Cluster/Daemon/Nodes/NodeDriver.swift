@@ -11,7 +11,7 @@ import Supervision
 /// and the files. A ``PipedNode`` has the wire talk to the program on its standard input and output. The node, the
 /// cluster and the API do not know which of them they talk to.
 ///
-/// A node keeps its driver for as long as its settings stay the same. The driver announces readiness with
+/// A node gets a new driver with the first process that has other settings. The driver announces readiness with
 /// ``Node/readinessChanged(_:)``, pools and links to the ``MeshWatch``, and messages to the ``MessageLog``.
 protocol NodeDriver: AnyObject {
     typealias Answer = (Result<Receipt, APIError>) -> Void
@@ -27,6 +27,8 @@ protocol NodeDriver: AnyObject {
     func willSpawn(_ request: inout SpawnRequest) throws(SpawnError)
     /// A process was spawned or adopted.
     func attach(to process: LatestProcess)
+    /// The section `health` has changed, while the process goes on.
+    func healthPolicyChanged()
     /// The process has missed a deadline and is being killed.
     func hung(_ reason: KillReason)
     func exited(_ status: ExitStatus)
@@ -62,6 +64,7 @@ protocol NodeDriver: AnyObject {
 }
 
 extension NodeDriver {
+    func healthPolicyChanged() {}
     var cannotGetReady: Bool { false }
     var isHealthChecked: Bool { true }
     var traffic: TrafficPoll<PeerTraffic>? { nil }

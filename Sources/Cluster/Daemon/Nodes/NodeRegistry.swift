@@ -37,11 +37,12 @@ final class NodeRegistry {
     }
 
     @discardableResult
-    func add(_ stored: StoredNode, isPrivateByRequest: Bool, past: LifecycleRecord = LifecycleRecord()) -> Node {
+    func add(_ stored: StoredNode, from configuration: Configuration, past: LifecycleRecord = LifecycleRecord()) -> Node
+    {
         guard let services else { preconditionFailure("the cluster sets the services first") }
         let node = Node(
             stored.settings,
-            isPrivateByRequest: isPrivateByRequest,
+            from: configuration,
             folder: stored.folder,
             past: past,
             options,

@@ -20,9 +20,13 @@ protocol Platform: AnyObject {
     /// Checks that the selected nodes have programs, ports and enough open files.
     ///
     /// - Parameter isInUse: whether this daemon has run nodes, so that it stays if the check fails.
-    func check(_ changes: Changes, isInUse: Bool) throws(APIError)
+    func check(_ changes: Changes, in configuration: Configuration, isInUse: Bool) throws(APIError)
     /// Checks that a program exists which is to run in place of the configured one.
     func check(_ program: NodeProgram) throws(APIError)
+    /// Returns what a process with these settings would be made of now.
+    func inputs(of node: NodeSettings, environment: [String: String]) -> ProgramInputs
+    /// Takes the settings of the cluster as a whole from a new plan.
+    func follow(_ plan: ClusterPlan)
     /// Kills the hooks of an earlier daemon, and the processes of nodes that have lost their folders.
     func killRemains(of record: ClusterRecord, withoutFolder: [String]) throws(SystemCallError)
     /// Kills the background processes of nodes, hooks and clients. Returns true when none is left.

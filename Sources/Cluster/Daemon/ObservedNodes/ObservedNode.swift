@@ -78,6 +78,16 @@ final class ObservedNode: NodeDriver {
             mesh.change { $0.formation.poolReported(by: name, report) }
         }
         harm = ProbeHarm()
+        startProbe(of: process)
+    }
+
+    func healthPolicyChanged() {
+        guard let process = node.process, !process.isReaped else { return }
+        probe.take()?.cancel()
+        startProbe(of: process)
+    }
+
+    private func startProbe(of process: LatestProcess) {
         probe = makeProbe(of: process.pid)
         mayOnlyDial = !node.settings.isPublic && probe is PortProbe
         if probe == nil { node.readinessChanged(true) }

@@ -6,38 +6,36 @@ import DaemonNetwork
 import Posix
 import Supervision
 
-/// Carries out `up` and `add`: starts existing nodes that are not running, and creates new ones.
+/// Carries out `up` and `add`: starts existing nodes that are not running, creates new ones, and with `--update` restarts
+/// those that are out of date.
 final class Adding {
-    private let plan: ClusterPlan
+    private let update: Update
     private let layout: Layout
     private let nodes: NodeRegistry
     private let network: Network
     private let mode: Mode
     private let events: EventLog
     private let waiters: Waiters
-    private let store: any NodeStore
-    private let platform: any Platform
     private let hooks: Hooks
-    private let saver: StateSaver
+    private var store: any NodeStore { update.store }
+    private var saver: StateSaver { update.saver }
+    private var comparer: Comparer { update.comparer }
     /// The nodes that were removed because their folders were deleted.
     private var deleted: Set<Int> = []
 
-    init(_ parts: SharedParts, _ store: any NodeStore, _ platform: any Platform, _ hooks: Hooks, _ saver: StateSaver) {
-        plan = parts.plan
+    init(_ parts: SharedParts, _ update: Update, _ hooks: Hooks) {
         layout = parts.layout
         nodes = parts.nodes
         network = parts.network
         mode = parts.mode
         events = parts.events
         waiters = parts.waiters
-        self.store = store
-        self.platform = platform
+        self.update = update
         self.hooks = hooks
-        self.saver = saver
     }
 
     /// - Parameters:
-    ///   - updates: whether existing nodes get the files that have changed in the template.
+    ///   - updates: whether existing nodes are brought up to date, running or not.
     ///   - done: gets the nodes that are being started, and the paths that were skipped.
     func begin(_ request: AddNodes, updates: Bool, done: @escaping (Result<NodeNames, APIError>) -> Void) {
         removeIfFolderIsLost(nodes.all)
@@ -64,34 +62,99 @@ final class Adding {
     private func perform(_ request: AddNodes, updates: Bool) throws(APIError) -> NodeNames {
         try mode.check(.addNodes)
         try network.requireForNodes()
-        let folders = try store.survey(besides: Set(nodes.all.map(\.number)))
-        let present = nodes.all.map { ($0.planned, $0.state, $0.membership) }
-        let changes = try Reconciler(plan: plan, layout: layout, nodes: present, folders: folders, deleted: deleted)
-            .changes(for: request)
-        try platform.check(changes, isInUse: nodes.hasRunNodes)
-        let waiting = nodes.all.filter { changes.start.contains($0.number) }
-        let new = try create(changes, isPrivate: !request.isPublic)
+        let covered = nodes.all.filter { $0.isCovered(by: request.amount, updates: updates) }
+        let (latest, obstacle) = try configuration(for: request, covering: covered, updates: updates)
+        let folders = try store.survey(besides: Set(nodes.all.map(\.number)), by: latest.plan)
+        let drifts = obstacle == nil ? try comparer.compare(covered, with: latest) : []
+        if updates { try update.requirePrograms(of: drifts) }
+        let changes = try reconcile(request, latest, folders, drifts, updates: updates)
+        // Nodes that have failed would only fail again with their old settings.
+        if let obstacle, !changes.create.isEmpty || nodes.all.allSatisfy({ $0.state == .failed }) { throw obstacle }
+        try update.platform.check(changes, in: latest, isInUse: nodes.hasRunNodes)
+
+        let chosen = changes.start.union(changes.restart)
+        let waiting = nodes.all.filter { chosen.contains($0.number) }
+        let isAlone = covered.count == nodes.all.count
+        let new = try create(changes, from: latest)
         deleted.subtract(new.map(\.number))
-        for node in waiting { node.templateChanges = ([], []) }
-        let inPlace = zip(new, changes.create).filter { $1.source != .template }.map(\.0)
-        try Update(plan: plan, nodes: nodes, store: store, events: events).compare(waiting + inPlace, copying: updates)
-        for node in waiting + new { node.start() }
+        let renewed = drifts.filter { chosen.contains($0.node.number) || !$0.reasons.isEmpty }
+        for node in waiting + renewed.map(\.node) { node.renewal = Node.Renewal() }
+        if obstacle == nil {
+            // The lists in the files have to name the new nodes, too.
+            let inPlace = zip(new, changes.create).filter { $1.source != .template }.map(\.0)
+            let final = new.isEmpty ? renewed : try comparer.compare(renewed.map(\.node) + inPlace, with: latest)
+            try update.renew(final, from: latest, isRequested: updates)
+            // Without --update, nothing changes for nodes that run.
+            if updates || isAlone || latest.keys(differingFrom: update.applied.current).isEmpty {
+                update.apply(latest, to: drifts.filter { !chosen.contains($0.node.number) })
+            }
+        } else {
+            try update.keepSettings(of: waiting)
+        }
+        for node in waiting + new {
+            if changes.restart.contains(node.number) { node.restart() } else { node.start() }
+        }
         hooks.retry()
         saver.saveChanges()
-        let takenBack = changes.create.filter { if case .kept = $0.source { true } else { false } }.map(\.settings.name)
-        let skipped = changes.skipped.map { layout.nodePath(NodeName.name(of: $0)) }
-        return NodeNames((waiting + new).map(\.name), skipped: skipped, takenBack: takenBack)
+        return NodeNames(
+            (waiting + new).map(\.name),
+            skipped: changes.skipped.map { layout.nodePath(NodeName.name(of: $0)) },
+            takenBack: changes.create.filter { if case .kept = $0.source { true } else { false } }.map(\.settings.name),
+            restarted: changes.restart.sorted().map(NodeName.name)
+        )
+    }
+
+    /// Returns what the files say. If that cannot be applied, returns what is in force, and the reason.
+    private func configuration(for request: AddNodes, covering covered: [Node], updates: Bool) throws(APIError) -> (
+        Configuration, obstacle: APIError?
+    ) {
+        do {
+            let latest = try comparer.read(in: request.environment, isExact: updates)
+            try comparer.check(latest, for: covered)
+            return (latest, nil)
+        } catch {
+            if updates { throw error }
+            return (update.applied.current, error)
+        }
+    }
+
+    private func reconcile(
+        _ request: AddNodes,
+        _ latest: Configuration,
+        _ folders: FolderSurvey,
+        _ drifts: [Drift],
+        updates: Bool
+    ) throws(APIError) -> Changes {
+        let wanted = Dictionary(uniqueKeysWithValues: drifts.map { ($0.node.number, $0.wanted) })
+        let present = nodes.all.map { (wanted[$0.number] ?? $0.planned, $0.state, $0.membership) }
+        var reconciler = Reconciler(
+            plan: latest.plan,
+            layout: layout,
+            nodes: present,
+            folders: folders,
+            deleted: deleted
+        )
+        reconciler.hasGrown = latest.plan.nodes > update.applied.current.plan.nodes
+        // A node that waits for its process needs no restart to get the new one.
+        for drift in drifts
+        where updates && !drift.reasons.isEmpty && (drift.node.hasProcess || drift.node.state != .starting) {
+            reconciler.outOfDate[drift.node.number] = drift.node.settings
+        }
+        var changes = try reconciler.changes(for: request)
+        let page = update.applied.current.plan.pagePort
+        if let page, page != latest.plan.pagePort, drifts.count == nodes.all.count { changes.vacated.insert(page) }
+        return changes
     }
 
     /// Adds the new nodes to the cluster: all of them, or none.
-    private func create(_ changes: Changes, isPrivate: Bool) throws(APIError) -> [Node] {
+    private func create(_ changes: Changes, from configuration: Configuration) throws(APIError) -> [Node] {
         var new: [Node] = []
         if changes.create.isEmpty { return new }
         do throws(APIError) {
             try store.create(changes) { folders throws(SystemCallError) in
                 for (stored, added) in folders {
-                    let node = nodes.add(stored, isPrivateByRequest: isPrivate)
-                    node.templateChanges.updated = added
+                    let node = nodes.add(stored, from: configuration)
+                    node.renewal = Node.Renewal(reasons: added, updated: added)
                     new.append(node)
                 }
                 try saver.saveNow()
@@ -104,5 +167,17 @@ final class Adding {
             events.record(.nodeAdded, node: node.name, message: "\(node.name): created", state: .created)
         }
         return new
+    }
+}
+
+extension Node {
+    /// Whether a request may give this node other settings. A paused node would have to be resumed for its stop.
+    fileprivate func isCovered(by amount: AddNodes.Amount, updates: Bool) -> Bool {
+        if case .more = amount { return false }
+        return switch state {
+        case .created, .stopped, .failed, .backoff, .stopping: true
+        case .starting, .ready, .unready: updates
+        case .paused: false
+        }
     }
 }

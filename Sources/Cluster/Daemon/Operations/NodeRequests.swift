@@ -21,15 +21,18 @@ struct NodeRequests {
         _ node: Node,
         _ operation: Route.Operation,
         updates: Bool = false,
+        shell: [String: String]? = nil,
         downtime: Duration? = nil,
         timeToReady: Duration? = nil,
         done: @escaping Answer
     ) throws(APIError) {
         if operation == .start || operation == .restart {
             hooks.retry()
-            node.templateChanges = ([], [])
+            node.renewal = Node.Renewal()
             // `start` does nothing to a running program.
-            if operation == .restart || !node.hasProcess { try update.compare([node], copying: updates) }
+            if operation == .restart || !node.hasProcess {
+                try update.prepareStart(of: node, isRequested: updates, shell: shell)
+            }
         }
         let before = node.process?.spawn
         let now = node.loop.now

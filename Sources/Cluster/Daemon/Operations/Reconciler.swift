@@ -34,10 +34,22 @@ struct Changes {
     var existing: [NodeSettings] = []
     var idle: [NodeSettings] = []
     var start: Set<Int> = []
+    /// The nodes whose processes are replaced, because they are out of date.
+    var restart: Set<Int> = []
+    /// Those of them that need other ports than before, and the ports that the old processes give up.
+    var moving: [NodeSettings] = []
+    var vacated: Set<Int> = []
     /// Numbers that are skipped because a foreign file or folder has the node's name.
     var skipped: [Int] = []
     /// All nodes afterwards, by number.
     var all: [NodeSettings] = []
+
+    /// Notes that nodes get new processes with new settings.
+    mutating func replace(_ nodes: [(old: NodeSettings, new: NodeSettings)]) {
+        restart.formUnion(nodes.map(\.new.number))
+        moving += nodes.filter { $0.listeningPorts != $1.listeningPorts }.map(\.new)
+        vacated.formUnion(nodes.flatMap(\.old.listeningPorts))
+    }
 }
 
 /// Compares the nodes that are wanted with those that are there.
@@ -52,6 +64,10 @@ struct Reconciler {
     let folders: FolderSurvey
     /// The numbers of nodes whose folders were deleted, and that a bare `up` makes again.
     var deleted: Set<Int> = []
+    /// The nodes that an update has to renew, with the settings that they have had so far.
+    var outOfDate: [Int: NodeSettings] = [:]
+    /// Whether `nodes` in cluster.yaml has grown since the daemon last applied it.
+    var hasGrown = false
 
     /// - Throws: if the request has to be refused.
     func changes(for request: AddNodes) throws(APIError) -> Changes {
@@ -66,7 +82,7 @@ struct Reconciler {
             new = nextFreeNumbers(count: count, taken: known.union(taken))
             changes.skipped = taken.filter { number in new.contains { $0 > number } }.sorted()
         } else {
-            var total = plan.nodes
+            var total = request.amount == .present && !hasGrown ? 0 : plan.nodes
             if case .upTo(let wanted) = request.amount {
                 total = wanted
             } else {
@@ -79,14 +95,10 @@ struct Reconciler {
             new = (new + nextFreeNumbers(count: max(0, total - known.count - new.count), taken: known.union(new)))
                 .sorted()
             try checkWay(for: new)
-            changes.existing = nodes.map(\.settings)
-            changes.idle = nodes.filter { [.created, .stopped, .failed, .backoff].contains($0.state) }.map(\.settings)
-            changes.start = Set(
-                changes.idle.map(\.number) + nodes.filter { $0.state == .stopping }.map(\.settings.number)
-            )
+            choose(&changes, startsStopped: request.amount != .present)
         }
         try checkRange(of: new)
-        changes.create = new.map { (plan.node($0, createdWithPort: nil, isPrivate: !request.isPublic), source(of: $0)) }
+        changes.create = new.map { (plan.node($0, isPrivate: !request.isPublic), source(of: $0)) }
         changes.all = (nodes.map(\.settings) + changes.create.map(\.settings)).sorted(on: \.number)
         if let clash = changes.all.lazy.compactMap({ [all = changes.all] in plan.portClash(of: $0, among: all) }).first
         {
@@ -94,6 +106,26 @@ struct Reconciler {
         }
         if !new.isEmpty { try checkReach(of: changes.all) }
         return changes
+    }
+
+    /// Chooses the existing nodes to start and to restart.
+    private func choose(_ changes: inout Changes, startsStopped: Bool) {
+        changes.existing = nodes.map(\.settings)
+        for (node, state, _) in nodes {
+            let earlier = outOfDate[node.number]
+            switch state {
+            case .starting, .ready, .unready:
+                if let earlier { changes.replace([(earlier, node)]) }
+            case .stopping:
+                if startsStopped { changes.start.insert(node.number) }
+                if let earlier { changes.vacated.formUnion(earlier.listeningPorts) }
+            case .created, .stopped, .failed, .backoff:
+                guard startsStopped || state != .stopped && earlier != nil else { continue }
+                changes.idle.append(node)
+                changes.start.insert(node.number)
+            case .paused: continue
+            }
+        }
     }
 
     private func numbers(where matches: (FolderSurvey.Entry) -> Bool) -> Set<Int> {

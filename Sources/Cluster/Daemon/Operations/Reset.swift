@@ -51,7 +51,7 @@ struct Reset: Operation {
     /// - Throws: if the reset is refused. Nothing has changed then, and ``done`` is not called.
     func begin() throws(APIError) {
         try store.requireOwnFolders(of: nodes.map(\.stored))
-        try store.reloadTemplate(withData: parts.copy == nil)
+        try store.reloadTemplate(plan.template, for: parts.copy == nil ? nil : .edits)
         parts.mode.current = .resetting
         if parts.hasLives { parts.nodes.options = .hunt }
         saver.followsChanges = parts.nodes.options.savesEachChange
@@ -142,7 +142,7 @@ struct Reset: Operation {
             // their ids.
             for node in nodes where node.number > size { node.remove() }
             for (number, folder) in try onDisk(store.reclaimFolders(upTo: size, besides: Set(nodes.map(\.number)))) {
-                parts.nodes.add(StoredNode(settings: plan.node(number), folder: folder), isPrivateByRequest: false)
+                parts.nodes.add(StoredNode(settings: plan.node(number), folder: folder), from: parts.applied.current)
             }
         }
         try store.requireOwnFolders(of: nodes.map(\.stored))

@@ -8,12 +8,14 @@ import Supervision
 /// Restores the nodes of an earlier daemon: their folders, and the processes that are still running.
 struct Restoration {
     let record: ClusterRecord
-    let plan: ClusterPlan
+    let configuration: Configuration
     /// Whether the cluster's directory has been moved or copied since.
     let hasMoved: Bool
     let mayStart: Bool
     let disposal: Disposal
     let faults: ClusterFaults
+
+    private var plan: ClusterPlan { configuration.plan }
 
     /// Adds all nodes before restoring any of them, because each may report links to any other.
     func perform(at now: Instant) throws(SystemCallError) {
@@ -23,7 +25,6 @@ struct Restoration {
         for recorded in record.nodes {
             let stored = StoredNode(settings: plan.node(recorded), folder: recorded.folder)
             if try store.recover(stored) {
-                try store.movePort(of: stored, from: recorded.port, to: stored.settings.port)
                 found.append((add(stored, recorded, at: now), recorded))
                 continue
             }
@@ -36,12 +37,17 @@ struct Restoration {
             )
         }
         faults.restore(record.faults)
-        if mayStart { store.recordInstalledFiles(among: disposal.nodes.planned) }
+        if mayStart { store.recordInstalledFiles(of: disposal.nodes.all.map(\.stored)) }
         for problem in store.clearLeftovers() { events.record(.warning, message: "not deleted: \(problem)") }
         try disposal.platform.killRemains(of: record, withoutFolder: homeless)
-        let plans = earlierPlans(besides: found.first?.node.configuration)
+        let earlier = earlierConfigurations()
         for (node, recorded) in found {
-            try restore(node, recorded, startedWith: recorded.configuration.flatMap { plans[$0] }?.node(recorded))
+            if let configuration = recorded.configuration.flatMap({ earlier[$0] }) {
+                var settings = configuration.plan.node(recorded)
+                settings.id = node.planned.id
+                node.started = Node.Start(settings: settings, configuration: configuration, inputs: recorded.inputs)
+            }
+            try restore(node, recorded)
         }
     }
 
@@ -52,33 +58,33 @@ struct Restoration {
             restarts: recorded.restarts,
             lastExit: recorded.lastExit.map { Exit(status: $0.status, at: Instant(of: $0.at, now: now)) }
         )
-        let node = disposal.nodes.add(stored, isPrivateByRequest: recorded.isPrivateByRequest, past: past)
+        let node = disposal.nodes.add(stored, from: configuration, past: past)
         node.history.exitedAt = recorded.lastExit?.at
         node.keepsFolder = recorded.keepsFolder
         node.membership = recorded.membership
         return node
     }
 
-    /// Returns the plans with which the recorded processes were started, by their text.
-    private func earlierPlans(besides present: String?) -> [String: ClusterPlan] {
-        var plans: [String: ClusterPlan] = [:]
-        for text in Set(record.nodes.compactMap(\.configuration)) where text != present {
+    /// Returns the configurations with which the recorded processes were started, by their text.
+    private func earlierConfigurations() -> [String: Configuration] {
+        var found = mayStart ? [configuration.text: configuration] : [:]
+        for text in Set(record.nodes.compactMap(\.configuration)) where found[text] == nil {
             // A later release may have written keys that this one lacks. Today's file is the best guess then.
-            DaemonLog.noting { plans[text] = try ClusterPlan.parse(text, file: "state.json", variables: [:]) }
-            plans[text]?.hostBlock = plan.hostBlock
-            if !mayStart { plans[text]?.lifecycle.health = nil }
+            DaemonLog.noting {
+                var earlier = try ClusterPlan.parse(text, file: "state.json", variables: [:])
+                earlier.hostBlock = plan.hostBlock
+                if !mayStart { earlier.lifecycle.health = nil }
+                found[text] = Configuration(earlier, environment: configuration.environment)
+                found[text]?.text = text
+            }
         }
-        return plans
+        return found
     }
 
-    private func restore(_ node: Node, _ recorded: NodeRecord, startedWith earlier: NodeSettings?)
-        throws(SystemCallError)
-    {
-        if try node.adopt(recorded, in: record, startedWith: earlier) {
+    private func restore(_ node: Node, _ recorded: NodeRecord) throws(SystemCallError) {
+        if try node.adopt(recorded, in: record) {
             // The paths in the environment of a moved process are wrong.
-            if hasMoved, recorded.intent == .running, mayStart {
-                node.handle { $0.restartRequested(at: node.loop.now) }
-            }
+            if hasMoved, recorded.intent == .running, mayStart { node.restart() }
         } else if recorded.intent == .removed {
             node.remove()
         } else if recorded.isMeantToRun, mayStart {
@@ -88,7 +94,19 @@ struct Restoration {
 }
 
 extension ClusterPlan {
+    /// Returns a recorded node's settings. It keeps its port until `up` moves all nodes together.
     func node(_ recorded: NodeRecord) -> NodeSettings {
-        node(recorded.number, createdWithPort: recorded.port, isPrivate: recorded.isPrivateByRequest)
+        node(recorded.number, isPrivate: recorded.isPrivateByRequest, port: recorded.port)
+    }
+}
+
+extension ClusterRecord {
+    /// Marks the nodes whose processes have exited as stopped, if any node has another port now. `up` starts them, and
+    /// knows which ports are about to be given up.
+    mutating func holdBackNodes(movedBy plan: ClusterPlan, in layout: Layout) {
+        guard nodes.contains(where: { plan.node($0.number).port != $0.port }) else { return }
+        for (index, node) in nodes.enumerated() where node.isMeantToRun {
+            if (try? identity(of: node, in: layout)?.isAlive()) != true { nodes[index].intent = .stopped }
+        }
     }
 }

@@ -33,6 +33,12 @@ final class BorrowedPort: EventSource {
         listener = nil
     }
 
+    func cancel() {
+        if listener == nil { return }
+        loop.deregister(self)
+        listener = nil
+    }
+
     /// Asks the page of another cluster to leave a port. Returns whether a page has left it.
     @discardableResult
     static func claim(_ port: Int) -> Bool {

@@ -51,6 +51,9 @@ final class PageListener {
     ///
     /// - Parameter last: the address that the page had under the last daemon.
     func open(_ plan: ClusterPlan, last: PageRecord?, on transport: Transport) {
+        transport.stopListening(at: listener)
+        borrowed.take()?.cancel()
+        address = nil
         guard let wanted = plan.pagePort else {
             note = "`ui` is off in the configuration"
             return

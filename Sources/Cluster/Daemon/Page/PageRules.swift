@@ -42,7 +42,7 @@ struct PageRules {
     /// Returns the sentence that says how to serve the page at an origin.
     static func advice(_ origin: String) -> String {
         "If this address is yours, write `ui: {origins: [\"\(origin)\"]}` into cluster.yaml, "
-            + "then: supervisor down --keep && supervisor up"
+            + "then: supervisor up --update"
     }
 
     func decide(on request: HTTPRequestHead, body: [UInt8]) throws(RequestRefusal) -> Verdict {

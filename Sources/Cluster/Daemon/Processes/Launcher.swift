@@ -10,24 +10,18 @@ import Supervision
 
 /// Fills in a node's placeholders, and spawns its program and its hooks.
 final class Launcher {
-    let plan: ClusterPlan
     let network: Network
     let copy: TemporaryCopy?
     let templates: Templates
-    /// The program for each node's next process, by number. `up` and `add` look it up in the PATH again.
-    var programs: [Int: WorkerProgram] = [:]
     private let layout: Layout
     private let nodes: NodeRegistry
-    private let environment: NodeEnvironment
 
     init(_ parts: SharedParts, _ templates: Templates) {
-        plan = parts.plan
         network = parts.network
         copy = parts.copy
         layout = parts.layout
         nodes = parts.nodes
         self.templates = templates
-        environment = NodeEnvironment(inherited: CurrentProcess.environment())
     }
 
     /// Spawns the node's program.
@@ -75,7 +69,7 @@ final class Launcher {
         done: @escaping (NodeCommand.Result) -> Void
     ) -> NodeCommand {
         do {
-            let filled = try plan.values(of: node.settings, among: nodes.visible(to: node)).fill(command)
+            let filled = try node.settings.values(among: nodes.visible(to: node)).fill(command)
             var request = try request(for: node)
             request.environment[ProcessMarker.variable] = layout.commandMarker(of: node.name)
             request.takesInput = false
@@ -98,7 +92,11 @@ final class Launcher {
         var variables: [String: String]
         do {
             // The built-in node reads `.env` itself, so its driver does not pass these variables on.
-            variables = environment.variables(of: try filled(node), with: .init(fromFolderOf: node), marker: "")
+            variables = NodeEnvironment(inherited: node.configuration.environment).variables(
+                of: try filled(node),
+                with: .init(fromFolderOf: node),
+                marker: ""
+            )
         } catch {
             throw APIError(.configuration, error.message)
         }
@@ -110,19 +108,17 @@ final class Launcher {
     private func filled(_ node: Node) throws(TemplateError) -> NodeSettings {
         var settings = node.settings
         if let other = copy?.otherCommand, other.nodes.contains(node.name) { settings.program = other.program }
-        return try plan.filled(settings, among: nodes.visible(to: node))
+        return try settings.filled(among: nodes.visible(to: node))
     }
 
     private func request(for node: Node) throws(TemplateError) -> SpawnRequest {
         let settings = try filled(node)
-        let isUsual = settings.program.key == node.planned.program.key && node.settings.worker == node.planned.worker
-        let program =
-            (isUsual ? programs[node.number] : nil) ?? WorkerProgram.asConfigured(settings, in: templates.current)
-        if isUsual { programs[node.number] = program }
+        let inherited = node.configuration.environment
+        let program = WorkerProgram.asConfigured(settings, in: templates.current, environment: inherited)
         var request = SpawnRequest(
             command: program.command,
             arguments: program.arguments + settings.worker.command.dropFirst(),
-            environment: environment.variables(
+            environment: NodeEnvironment(inherited: inherited).variables(
                 of: settings,
                 with: node.driver.environment,
                 marker: layout.marker(of: node.name)

@@ -21,11 +21,16 @@ final class LinuxPlatform: Platform {
     private let census: ProcessCensus
     private let strays: Orphans
     private let layout: Layout
+    private let applied: AppliedConfiguration
+    /// Nil in a temporary copy, whose files nobody edits.
+    private let scan: ProgramScan?
 
     /// - Parameter program: the path of this executable.
     init(_ parts: SharedParts, _ templates: Templates, _ transport: Transport, program: String) throws(SystemCallError)
     {
         layout = parts.layout
+        applied = parts.applied
+        scan = parts.copy == nil ? ProgramScan(layout, templates, parts.loop, original: parts.plan.original) : nil
         launcher = Launcher(parts, templates)
         census = ProcessCensus(layout, parts.nodes)
         drivers = try Drivers(parts, transport)
@@ -55,26 +60,27 @@ final class LinuxPlatform: Platform {
         logRotator.forget(node.logPath, isToBeDeleted: !node.keepsFolder)
     }
 
-    func forget(_ node: Node) {
-        drivers.forget(node.name)
-        launcher.programs[node.number] = nil
-    }
+    func forget(_ node: Node) { drivers.forget(node.name) }
 
     func forgetLog(of node: Node) { logRotator.forget(node.logPath, isToBeDeleted: true) }
 
-    func check(_ changes: Changes, isInUse: Bool) throws(APIError) {
-        let preflight = Preflight(plan: launcher.plan, layout: layout, loopback: launcher.network.book.loopback)
-        launcher.programs.merge(try preflight.check(changes, launcher.templates.current, isInUse: isInUse)) { _, new in
-            new
-        }
+    func check(_ changes: Changes, in configuration: Configuration, isInUse: Bool) throws(APIError) {
+        try Preflight(plan: configuration.plan, layout: layout, loopback: launcher.network.book.loopback)
+            .check(changes, launcher.templates.current, environment: configuration.environment, isInUse: isInUse)
     }
 
     func check(_ program: NodeProgram) throws(APIError) {
-        var sample = launcher.plan.node(1)
+        var sample = applied.current.plan.node(1)
         sample.program = program
-        let filled = try withAPIError(.configuration, program.key) { try launcher.plan.filled(sample, among: [sample]) }
-        _ = try WorkerProgram.find([filled], in: launcher.templates.current)
+        let filled = try withAPIError(.configuration, program.key) { try sample.filled(among: [sample]) }
+        try WorkerProgram.require([filled], in: launcher.templates.current, environment: applied.current.environment)
     }
+
+    func inputs(of node: NodeSettings, environment: [String: String]) -> ProgramInputs {
+        scan?.inputs(of: node, environment: environment) ?? [:]
+    }
+
+    func follow(_ plan: ClusterPlan) { logRotator.policy = plan.logs }
 
     func killRemains(of record: ClusterRecord, withoutFolder: [String]) throws(SystemCallError) {
         for name in withoutFolder {
@@ -83,7 +89,7 @@ final class LinuxPlatform: Platform {
             }
         }
         // This daemon runs the hooks and readiness checks again.
-        for node in record.nodes where !launcher.plan.commands.isEmpty {
+        for node in record.nodes where !applied.current.plan.commands.isEmpty {
             for process in try census.survivors(marked: layout.commandMarker(of: node.name)) { try process.send(.kill) }
         }
     }

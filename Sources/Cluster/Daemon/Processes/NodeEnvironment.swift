@@ -4,7 +4,7 @@ import WireCalls
 
 /// Builds the environment of a node's process.
 struct NodeEnvironment {
-    /// The worker's settings, which nodes must not inherit from the daemon's own environment.
+    /// The worker's settings, which nodes must not inherit from the user's shell.
     static let workerSettings: Set<String> = [
         "PORT", "BIND", "ADVERTISE", "KNOWN_PEERS", "PUBLIC", "WEBSOCKET", "TOPOLOGY", "DEGREE", "DURABILITY",
         "NODE_ID",
@@ -22,7 +22,7 @@ struct NodeEnvironment {
         var fixed: [String: String] = [:]
     }
 
-    /// The daemon's environment.
+    /// The environment of the command that has configured the node.
     let inherited: [String: String]
 
     /// - Parameters:

@@ -50,6 +50,10 @@ final class ReportingNode: NodeDriver {
         if program != nil { complaint = "has not registered at SUPERVISOR_SOCKET, as worker.reports says it will" }
     }
 
+    func healthPolicyChanged() {
+        link?.welcome(faults, heartbeats: node.settings.lifecycle.health?.interval, reportRate: reportRate)
+    }
+
     func hung(_ reason: KillReason) { program?.hung(reason) }
 
     func exited(_ status: ExitStatus) {

@@ -15,7 +15,7 @@ struct ClusterSetup: Sendable {
     /// - Throws: ``ControlAPI/APIError/Code/configuration`` with file, line and column of every error.
     static func load(_ layout: Layout) throws(APIError) -> ClusterSetup {
         let plan = try ClusterPlan.load(layout)
-        return ClusterSetup(plan: plan, template: try TemplateFolder.load(plan, layout))
+        return ClusterSetup(plan: plan, template: try TemplateFolder.load(plan.template, layout))
     }
 
     /// Returns a configuration that suffices to stop nodes, even if cluster.yaml or the template is invalid.

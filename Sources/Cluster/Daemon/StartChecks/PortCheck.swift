@@ -10,6 +10,8 @@ import WireCalls
 struct PortCheck {
     let layout: Layout
     var loopback = Loopback()
+    /// The ports that the cluster holds itself, and gives up before it starts the nodes.
+    var vacated: Set<Int> = []
 
     /// Tries each port at its node's addresses. A port held by a running process of its own node is fine.
     ///
@@ -18,7 +20,7 @@ struct PortCheck {
     func check(_ nodes: [NodeSettings], new: [NodeSettings] = []) throws(APIError) {
         var taken: [(node: NodeSettings, port: UInt16)] = []
         for node in nodes + new {
-            for number in node.listeningPorts {
+            for number in node.listeningPorts where !vacated.contains(number) {
                 guard let port = UInt16(exactly: number), port > 0 else {
                     throw APIError(.configuration, "\(node.name) has the port \(number); expected 1 to 65535")
                 }

@@ -7,7 +7,7 @@ import WireCalls
 
 // The daemon checks a start before it changes anything, and the command only prints the result.
 //
-//     ClusterSetup         loads cluster.yaml and the template; ConfigurationCheck notices later edits
+//     ClusterSetup         loads cluster.yaml and the template
 //     HostClaim            reserves the addresses of separate hosts
 //     DescriptorNeed       compares the open files that the cluster needs with the limit
 //     WorkerProgram        finds the programs of nodes, hooks and readiness checks
@@ -19,35 +19,45 @@ struct Preflight {
     let layout: Layout
     var loopback = Loopback()
 
-    /// Checks the nodes that a request covers, and returns their programs by node number.
-    func check(_ changes: Changes, _ template: TemplateFolder, isInUse: Bool) throws(APIError) -> [Int: WorkerProgram] {
+    /// Checks the nodes that a request covers.
+    func check(_ changes: Changes, _ template: TemplateFolder, environment: [String: String], isInUse: Bool)
+        throws(APIError)
+    {
         let new = changes.create.map(\.settings)
         if !new.isEmpty { try DescriptorNeed(changes.all.count, of: plan).check(isInUse: isInUse) }
         let selected = (changes.existing + new).sorted(on: \.number)
-        let programs = try WorkerProgram.find(filled(selected, among: changes.all), in: template)
+        try WorkerProgram.require(filled(selected, among: changes.all), in: template, environment: environment)
         // The programs of hooks and of the readiness check run only after the folders are made.
         for (key, command) in plan.commands {
             guard var node = selected.first else { break }
             node.program = NodeProgram(command: command, key: key)
-            _ = try WorkerProgram.find(filled([node], among: changes.all), in: template)
+            try WorkerProgram.require(filled([node], among: changes.all), in: template, environment: environment)
         }
-        try PortCheck(layout: layout, loopback: loopback).check(changes.idle, new: new)
-        return programs
+        try PortCheck(layout: layout, loopback: loopback, vacated: changes.vacated).check(
+            changes.idle,
+            new: new + changes.moving
+        )
     }
 
     /// Checks that a new daemon can hold the recorded nodes, and that those which it will start again have their ports.
     func checkRestart(of record: ClusterRecord?) throws(APIError) {
         guard let record else { return }
         try DescriptorNeed(record.nodes.count, of: plan).check()
-        let ended = record.nodes.filter { node in
-            node.isMeantToRun && (try? record.identity(of: node, in: layout)?.isAlive()) != true
+        let isAlive = { (node: NodeRecord) in (try? record.identity(of: node, in: layout)?.isAlive()) == true }
+        if (record.hosts != nil) != (plan.hosts == .separate), record.nodes.contains(where: isAlive) {
+            throw APIError(
+                .configuration,
+                "`hosts` has changed in \(layout.configFile), and the running nodes cannot follow\n"
+                    + "Apply the change with: supervisor down --keep && supervisor up"
+            )
         }
+        let ended = record.nodes.filter { $0.isMeantToRun && !isAlive($0) }
         try PortCheck(layout: layout, loopback: loopback).check(ended.map(plan.node))
     }
 
     private func filled(_ nodes: [NodeSettings], among all: [NodeSettings]) throws(APIError) -> [NodeSettings] {
         do throws(TemplateError) {
-            return try nodes.map { node throws(TemplateError) in try plan.filled(node, among: all) }
+            return try nodes.map { node throws(TemplateError) in try node.filled(among: all) }
         } catch {
             throw APIError(.configuration, "\(layout.configFile): \(error.message)")
         }

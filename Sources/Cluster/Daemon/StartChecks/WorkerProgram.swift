@@ -11,44 +11,50 @@ struct WorkerProgram: Equatable, Sendable {
     /// What comes before the configured arguments.
     var arguments: [String] = []
 
-    /// Locates the programs of nodes and returns them by node number.
+    /// Checks that the programs of nodes exist.
     ///
     /// The built-in worker is searched beside the supervisor, then in the PATH; otherwise the supervisor runs the one
     /// that it contains, which takes a little more memory. Another program is given by an absolute path, by a path in
     /// the node's folder, which must come from the template, or by a name in the PATH.
     /// - Throws: if a program does not exist or is not executable. The error names its key in cluster.yaml.
-    static func find(_ nodes: [NodeSettings], in template: TemplateFolder) throws(APIError) -> [Int: WorkerProgram] {
+    static func require(_ nodes: [NodeSettings], in template: TemplateFolder, environment: [String: String])
+        throws(APIError)
+    {
         // Most nodes share a program, which is then searched once.
-        var located: [ProgramSearch: WorkerProgram] = [:]
-        var programs: [Int: WorkerProgram] = [:]
-        let inheritedPath = ProgramSearch.inheritedPath
+        var located: Set<ProgramSearch> = []
         for node in nodes {
-            let search = ProgramSearch(node, inheritedPath: inheritedPath)
-            if located[search] == nil { located[search] = try search.find(in: template) }
-            programs[node.number] = located[search]
+            let search = ProgramSearch(node, environment)
+            if located.insert(search).inserted { _ = try search.find(in: template) }
         }
-        return programs
+    }
+
+    /// Returns the file that a search path has for a name; nil if it has none.
+    static func path(of name: String, in searchPath: String) -> String? {
+        searchPath.split(separator: ":").lazy.map { "\($0)/\(name)" }.first(where: ProgramSearch.isExecutable)
+    }
+
+    static func searchPath(of node: NodeSettings, inheriting environment: [String: String]) -> String {
+        node.environment["PATH"] ?? environment["PATH"] ?? "/usr/local/bin:/usr/bin:/bin"
     }
 
     /// Returns the program even if it cannot be found: a node that is already running can be supervised without it, and
     /// starting a new process will report the error.
-    static func asConfigured(_ node: NodeSettings, in template: TemplateFolder) -> WorkerProgram {
-        let search = ProgramSearch(node, inheritedPath: ProgramSearch.inheritedPath)
+    static func asConfigured(_ node: NodeSettings, in template: TemplateFolder, environment: [String: String])
+        -> WorkerProgram
+    {
+        let search = ProgramSearch(node, environment)
         return (try? search.find(in: template)) ?? WorkerProgram(command: search.name)
     }
 }
 
 /// Everything that decides which file a node executes.
 private struct ProgramSearch: Hashable {
-    /// The PATH of the daemon, which nodes inherit.
-    static var inheritedPath: String { CurrentProcess.environment()["PATH"] ?? "/usr/local/bin:/usr/bin:/bin" }
-
     private let configured: NodeProgram
     private let searchPath: String
 
-    init(_ node: NodeSettings, inheritedPath: String) {
+    init(_ node: NodeSettings, _ environment: [String: String]) {
         configured = node.program
-        searchPath = node.environment["PATH"] ?? inheritedPath
+        searchPath = WorkerProgram.searchPath(of: node, inheriting: environment)
     }
 
     /// The program as cluster.yaml names it.
@@ -77,9 +83,7 @@ private struct ProgramSearch: Hashable {
         return Self.isExecutable(path) ? path : nil
     }
 
-    private var inSearchPath: String? {
-        searchPath.split(separator: ":").map { "\($0)/\(name)" }.first(where: Self.isExecutable)
-    }
+    private var inSearchPath: String? { WorkerProgram.path(of: name, in: searchPath) }
 
     private func check(_ template: TemplateFolder) throws(APIError) {
         let inFolder = name.split(separator: "/").filter { $0 != "." }.joined(separator: "/")
@@ -96,7 +100,7 @@ private struct ProgramSearch: Hashable {
         APIError(.configuration, "cannot run \"\(name)\" from \(configured.key): \(why)")
     }
 
-    private static func isExecutable(_ path: String) -> Bool {
+    static func isExecutable(_ path: String) -> Bool {
         guard let info = try? FileInfo(at: path, followingLinks: true) else { return false }
         return info.kind == .regular && access(path, X_OK) == 0
     }

@@ -38,7 +38,7 @@ extension DiskStore: IDStore {
 
     func save(_ id: String, of node: NodeSettings, among all: [NodeSettings]) -> String? {
         do {
-            try templates.reload(withData: false)
+            try reloadTemplate(node.template, for: .edits)
             try initRecord(of: node.name).save(id: id, template: try templates.files(of: node, among: all))
             return nil
         } catch {
@@ -48,7 +48,7 @@ extension DiskStore: IDStore {
 
     /// The hook gets no file with empty ids, because a key generator that finds one reads it, and may reject it.
     func noteOnWithheldFiles(of node: NodeSettings, among all: [NodeSettings]) -> String {
-        let paths = templates.current.template.pathsHeldBack(plan.values(of: node, among: all))
+        let paths = templates.current.template.pathsHeldBack(node.values(among: all))
         if paths.isEmpty { return "" }
         return
             "; the hook runs without \(ReadableText.few(paths)), since the template's files with ids are written after it. "
@@ -58,7 +58,7 @@ extension DiskStore: IDStore {
     func complete(_ pending: [StoredNode], among known: [NodeSettings], isFirst: Bool) throws(APIError) -> [(
         id: String, isNew: Bool
     )] {
-        try templates.reload(withData: false)
+        if let first = pending.first { try reloadTemplate(first.settings.template, for: .edits) }
         var all = known
         var found: [(node: StoredNode, index: Int, id: String, stage: InitRecord.Stage)] = []
         for node in pending {

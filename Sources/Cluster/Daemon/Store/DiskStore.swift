@@ -7,18 +7,24 @@ import Posix
 
 /// The ``NodeStore`` in the cluster's directory.
 final class DiskStore: NodeStore {
-    let plan: ClusterPlan
+    /// The number of the user's own node that is the template; nil if there is none.
+    private var original: Int? { applied.current.plan.original }
     let layout: Layout
     let copy: TemporaryCopy?
     let templates: Templates
     let folders: NodeFolders
+    private let applied: AppliedConfiguration
     private let sync: FolderSync
     /// The user's clones that the latest survey has found.
     private var clones: [Int: HandMadeClone] = [:]
+    /// The latest comparison of each folder, because every `status` asks for it.
+    private var compared: [Int: (revision: Int, plan: ClusterPlan, changes: FileChanges)] = [:]
+    private var hasHadFile: Bool
 
     init(_ parts: SharedParts, _ templates: Templates, _ sync: FolderSync) {
-        plan = parts.plan
+        applied = parts.applied
         layout = parts.layout
+        hasHadFile = (try? FileInfo(at: layout.configFile)) != nil
         copy = parts.copy
         folders = NodeFolders(layout: layout)
         self.templates = templates
@@ -30,10 +36,23 @@ final class DiskStore: NodeStore {
         if copy == nil { sync.add(names.map(layout.nodePath)) }
     }
 
+    func loadPlan(variables: [String: String]) throws(APIError) -> ClusterPlan {
+        let hasFile = (try? FileInfo(at: layout.configFile)) != nil
+        // A checkout of another branch must not give the nodes the default settings.
+        guard hasFile || !hasHadFile else {
+            throw APIError(
+                .configuration,
+                "\(layout.configFile) is gone; put it back, or leave it empty for the defaults"
+            )
+        }
+        hasHadFile = hasFile
+        return try ClusterPlan.load(layout, variables: variables)
+    }
+
     // MARK: New folders
 
-    func survey(besides known: Set<Int>) throws(APIError) -> FolderSurvey {
-        try templates.reload(withData: true)
+    func survey(besides known: Set<Int>, by plan: ClusterPlan) throws(APIError) -> FolderSurvey {
+        try templates.reload(plan.template, for: nil)
         guard access(layout.directory, W_OK | X_OK) == 0 else {
             throw APIError(.internalError, "cannot create nodes here: \(SystemCallError("write to", layout.directory))")
         }
@@ -71,6 +90,7 @@ final class DiskStore: NodeStore {
     func create(_ changes: Changes, record: ([(StoredNode, added: [String])]) throws(SystemCallError) -> Void)
         throws(APIError)
     {
+        compared = [:]
         var files: [Int: [NodeFile]] = [:]
         for (node, source) in changes.create {
             switch source {
@@ -106,7 +126,9 @@ final class DiskStore: NodeStore {
 
     private func checkPort(ofKept node: NodeSettings) throws(APIError) {
         let path = layout.nodePath(node.name)
-        guard let port = (try? DotEnv.load(from: path))?["PORT"], port != String(node.port) else { return }
+        guard let port = (try? DotEnv.load(from: path))?["PORT"], port != String(node.port),
+            (try? InstalledFiles(in: path).mayReplace(NodeTemplate.settingsFile, in: path)) != true
+        else { return }
         throw APIError(
             .conflict,
             "\(path) was kept with PORT=\(port) in its .env, but \(node.name) has port \(node.port) now; "
@@ -119,7 +141,7 @@ final class DiskStore: NodeStore {
         if LogGrowthNotes.exist(ofLog: layout.logPath(of: name)) { return }
         let folder = layout.nodePath(name)
         let names = ((try? Directory.list(folder)) ?? []).filter { name in
-            NodeTemplate.isLog(name) && Int(name.dropFirst("node.log.".count)) ?? 0 <= plan.logs.keep
+            NodeTemplate.isLog(name) && Int(name.dropFirst("node.log.".count)) ?? 0 <= applied.current.plan.logs.keep
         }
         let logs = names.map { "\(folder)/\($0)" }
         guard let log = logs.first(where: { (try? FileInfo(at: $0))?.sizeInBytes ?? 0 > 0 }) else { return }
@@ -128,22 +150,46 @@ final class DiskStore: NodeStore {
 
     // MARK: Existing folders
 
-    func reloadTemplate(withData: Bool) throws(APIError) { try templates.reload(withData: withData) }
+    func reloadTemplate(_ name: String, for interest: TemplateFolder.Interest?) throws(APIError) {
+        // A start looks at the folders again, since the user may have deleted a copy that was in the way.
+        if interest != .sources { compared = [:] }
+        try templates.reload(name, for: interest)
+    }
 
-    func changedFiles(of node: StoredNode, among all: [NodeSettings], copying: Bool) throws(APIError) -> [String] {
-        let files = try templates.files(of: node.settings, among: all)
-        return try withAPIError(.internalError, "cannot copy the template's changes to \(node.name)") {
-            () throws -> [String] in
-            // If the folder is missing, starting the node reports that.
-            guard try folders.isOurs(node.name, node.folder) else { return [] }
-            // A new file in the user's running node-1 may be its data.
-            let changes = try folders.changes(of: node.name, to: files) { plan.original == nil || $0.isCode }
-            if copying, !changes.isEmpty {
-                try folders.install(changes, in: node.name)
-                bringToDisk([node.name])
-            }
-            return changes.map(\.path)
+    func changedFiles(of node: StoredNode, among all: @autoclosure () -> [NodeSettings], in plan: ClusterPlan)
+        throws(APIError) -> FileChanges
+    {
+        let number = node.settings.number
+        if number == original { return FileChanges() }
+        if let known = compared[number], known.revision == templates.revision, known.plan == plan {
+            return known.changes
         }
+        let files = try templates.files(of: node.settings, among: all())
+        let rules = FileChanges.Rules(
+            isClone: original != nil,
+            // A node that awaits its id lacks the files with ids, and the user's own clones lose nothing.
+            deletes: !node.settings.awaitsID && node.folder != .original
+                && (templates.current.isOnDisk || plan.template == ClusterPlan.noTemplate)
+        )
+        let changes = try withAPIError(.internalError, "cannot compare \(node.name) with the template") {
+            () throws -> FileChanges in
+            // If the folder is missing, starting the node reports that.
+            guard try folders.isOurs(node.name, node.folder) else { return FileChanges() }
+            return try FileChanges(in: layout.nodePath(node.name), to: files, rules) {
+                try templates.files(of: node.settings, among: $0.nodes(in: plan))
+            }
+        }
+        compared[number] = (templates.revision, plan, changes)
+        return changes
+    }
+
+    func install(_ changes: FileChanges, in node: StoredNode) throws(APIError) {
+        if changes.written.isEmpty, changes.deleted.isEmpty { return }
+        compared[node.settings.number] = nil
+        try withAPIError(.internalError, "cannot copy the template's changes to \(node.name)") {
+            try folders.install(changes.written, deleting: changes.deleted, in: node.name)
+        }
+        bringToDisk([node.name])
     }
 
     func requireOwnFolders(of nodes: [StoredNode]) throws(APIError) {
@@ -160,6 +206,7 @@ final class DiskStore: NodeStore {
     }
 
     func renew(_ node: StoredNode, among all: [NodeSettings]) throws(APIError) {
+        compared = [:]
         let files = try templates.files(of: node.settings, among: all)
         try withAPIError(.internalError, "cannot reset the cluster") {
             guard node.settings.hooks.givesIDs else { return try folders.renew(node.name, files) }
@@ -171,7 +218,7 @@ final class DiskStore: NodeStore {
     }
 
     func wipe(_ node: StoredNode, among all: [NodeSettings]) throws(APIError) {
-        try templates.reload(withData: false)
+        try reloadTemplate(node.settings.template, for: .edits)
         let files = try templates.files(of: node.settings, among: all)
         try withAPIError(.internalError, "cannot wipe \(node.name)") {
             try folders.renew(node.name, files) { NodeTemplate.isLog($0) || $0 == NodeTemplate.initRecord }
@@ -207,9 +254,24 @@ final class DiskStore: NodeStore {
         }
     }
 
-    func recordInstalledFiles(among all: [NodeSettings]) {
-        for node in all where node.number != plan.original && !InstalledFiles.exist(in: layout.nodePath(node.name)) {
-            DaemonLog.noting { try folders.record(templates.files(of: node, among: all), in: node.name) }
+    func recordInstalledFiles(of nodes: [StoredNode]) {
+        let all = nodes.map(\.settings)
+        for node in nodes where node.settings.number != original {
+            let folder = layout.nodePath(node.name)
+            var installed = InstalledFiles(in: folder)
+            if installed.roster != nil { continue }
+            DaemonLog.noting {
+                let files = try templates.files(of: node.settings, among: all)
+                // The first release has recorded nothing, and the others neither `.env` nor the roster.
+                let isUnrecorded = !InstalledFiles.exist(in: folder)
+                for file in files where isUnrecorded || file.path == NodeTemplate.settingsFile {
+                    let isAsMade = try installed.mayReplace(file.path, in: folder, by: file.record?.content)
+                    if isUnrecorded || isAsMade || node.folder == .original { installed.files[file.path] = file.record }
+                }
+                let rendered = files.filter { $0.roster != nil }
+                if rendered.allSatisfy({ installed.files[$0.path] == $0.record }) { installed.roster = NodeRoster(all) }
+                try installed.write(in: folder)
+            }
         }
     }
 
@@ -220,7 +282,7 @@ final class DiskStore: NodeStore {
         if let pid, let place = try? Directory.linkTarget("/proc/\(pid)/cwd"), place != path {
             return isMissing ? place.hasSuffix(" (deleted)") : place == "\(path) (deleted)"
         }
-        if isMissing || plan.original == nil { return isMissing }
+        if isMissing || original == nil { return isMissing }
         // `git clean` leaves the folder in its place, but without its id.
         return try folders.isReplaced(node.name, node.folder)
     }
@@ -244,7 +306,7 @@ final class DiskStore: NodeStore {
     }
 
     func foreignFolders(besides named: [String]) -> [String] {
-        let original = plan.original.map { layout.nodePath(NodeName.name(of: $0)) }
+        let original = original.map { layout.nodePath(NodeName.name(of: $0)) }
         let names = (try? Directory.list(layout.directory)) ?? []
         return names.filter { NodeName.number(ofName: $0) != nil }.sorted()
             .map { layout.nodePath($0) }

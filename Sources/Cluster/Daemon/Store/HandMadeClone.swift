@@ -55,9 +55,9 @@ struct HandMadeClone {
             if try !exists(file), try installed.mayReplace(file.path, in: folder) {
                 try file.create(in: folder)
                 added.append(file.path)
-                installed.files[file.path] = file.record
+                installed.insert(file)
             } else if installed.files[file.path] == nil || isAsInOriginal(file) {
-                installed.files[file.path] = file.record
+                installed.insert(file)
             }
         }
         try installed.write(in: folder)

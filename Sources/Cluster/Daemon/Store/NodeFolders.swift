@@ -51,7 +51,7 @@ struct NodeFolders {
         var installed = InstalledFiles()
         for file in files {
             try file.create(in: path)
-            installed.files[file.path] = file.record
+            installed.insert(file)
         }
         try installed.write(in: path)
     }
@@ -160,30 +160,9 @@ struct NodeFolders {
 
     // MARK: Changes of the template
 
-    /// Returns the files that have changed in the template since the node got them, except those that somebody has edited
-    /// in the node's folder.
-    ///
-    /// Files that have left the template stay, in case it was only moved.
-    /// - Parameters:
-    ///   - files: the node's files according to the template as it is now.
-    ///   - isWanted: whether to add a file that the node was made without.
-    func changes(
-        of name: String,
-        to files: [NodeFile],
-        adding isWanted: (NodeFile) -> Bool = { _ in true }
-    ) throws(SystemCallError) -> [NodeFile] {
-        let folder = layout.nodePath(name)
-        let installed = InstalledFiles(in: folder)
-        var changed: [NodeFile] = []
-        for file in files where file.record?.source != installed.files[file.path]?.source {
-            guard installed.files[file.path] != nil || isWanted(file) else { continue }
-            if try installed.mayReplace(file.path, in: folder) { changed.append(file) }
-        }
-        return changed
-    }
-
-    /// Writes files into a node's folder.
-    func install(_ files: [NodeFile], in name: String) throws(SystemCallError) {
+    /// Writes files into a node's folder, after deleting others.
+    func install(_ files: [NodeFile], deleting paths: [String] = [], in name: String) throws(SystemCallError) {
+        for path in paths { try File.remove("\(layout.nodePath(name))/\(path)") }
         for file in files {
             let path = "\(layout.nodePath(name))/\(file.path)"
             guard file.kind == .regular else {
@@ -194,13 +173,14 @@ struct NodeFolders {
             try Directory.createParents(of: path)
             try File.replace(path, with: file.contents, mode: file.mode, isDurable: false)
         }
-        try record(files, in: name)
+        try record(files, deleting: paths, in: name)
     }
 
     /// Records that the node got these files. One whose content differs later counts as edited, and is never replaced.
-    func record(_ files: [NodeFile], in name: String) throws(SystemCallError) {
+    func record(_ files: [NodeFile], deleting paths: [String] = [], in name: String) throws(SystemCallError) {
         var installed = InstalledFiles(in: layout.nodePath(name))
-        for file in files { installed.files[file.path] = file.record }
+        for path in paths { installed.files[path] = nil }
+        for file in files { installed.insert(file) }
         try installed.write(in: layout.nodePath(name))
     }
 }

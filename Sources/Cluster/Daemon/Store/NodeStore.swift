@@ -8,6 +8,7 @@ import Posix
 //     DiskStore       is the store; tests put one in memory in its place
 //     Templates       loads the template, and renders it for a node
 //     NodeFolders     makes and deletes folders safely; FolderSync brings new ones to the disk
+//     FileChanges     compares a folder with the template
 //     HandMadeClone   lets a folder run that the user has copied from their node-1
 
 /// A node's specification, and the folder that was made for it.
@@ -20,8 +21,9 @@ struct StoredNode {
 
 /// In all methods, `all` has the nodes that placeholders may name.
 protocol NodeStore: AnyObject {
+    func loadPlan(variables: [String: String]) throws(APIError) -> ClusterPlan
     /// Reads the template again, and looks for folders that belong to no known node.
-    func survey(besides known: Set<Int>) throws(APIError) -> FolderSurvey
+    func survey(besides known: Set<Int>, by plan: ClusterPlan) throws(APIError) -> FolderSurvey
     /// Makes the folders of the new nodes: all of them, or none.
     ///
     /// - Parameter record: has to save the nodes, before their folders get their names. So a crash never leaves a folder
@@ -29,10 +31,12 @@ protocol NodeStore: AnyObject {
     func create(_ changes: Changes, record: ([(StoredNode, added: [String])]) throws(SystemCallError) -> Void)
         throws(APIError)
 
-    /// - Parameter withData: whether to read it even if only files have changed that nodes write themselves.
-    func reloadTemplate(withData: Bool) throws(APIError)
-    /// Returns the paths of the files that have changed in the template since the node got them.
-    func changedFiles(of node: StoredNode, among all: [NodeSettings], copying: Bool) throws(APIError) -> [String]
+    /// - Parameter interest: nil to read it even if no file seems to have changed.
+    func reloadTemplate(_ name: String, for interest: TemplateFolder.Interest?) throws(APIError)
+    /// Compares a node's folder with the template as it was last read. The settings are those that the plan gives.
+    func changedFiles(of node: StoredNode, among all: @autoclosure () -> [NodeSettings], in plan: ClusterPlan)
+        throws(APIError) -> FileChanges
+    func install(_ changes: FileChanges, in node: StoredNode) throws(APIError)
     /// - Throws: if a reset would empty a folder that the supervisor did not make.
     func requireOwnFolders(of nodes: [StoredNode]) throws(APIError)
     /// Resets a node's folder to the template. If the node has an id, `complete` does that later, when it restores the
@@ -47,8 +51,8 @@ protocol NodeStore: AnyObject {
     func recover(_ node: StoredNode) throws(SystemCallError) -> Bool
     /// Changes the port in a node's `.env`, unless the user has set another one there.
     func movePort(of node: StoredNode, from old: Int, to new: Int) throws(SystemCallError)
-    /// Records the installed files in folders that the first release has made. An update needs that record.
-    func recordInstalledFiles(among all: [NodeSettings])
+    /// Completes the records of installed files that earlier releases have left. An update needs them.
+    func recordInstalledFiles(of nodes: [StoredNode])
     /// Returns whether a node's folder was deleted. One that was only moved may come back.
     func isLost(_ node: StoredNode, inUseBy pid: Int32?) throws(SystemCallError) -> Bool
 

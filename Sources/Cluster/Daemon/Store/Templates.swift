@@ -4,28 +4,39 @@ import ControlAPI
 
 /// Holds the template as it was last read, and renders it.
 final class Templates {
-    private let plan: ClusterPlan
     private let layout: Layout
     private(set) var current: TemplateFolder
+    /// Counts the readings, so that what derives from one can be cached.
+    private(set) var revision = 0
 
-    init(_ setup: ClusterSetup, _ layout: Layout) {
-        plan = setup.plan
-        current = setup.template
+    init(_ template: TemplateFolder, _ layout: Layout) {
+        current = template
         self.layout = layout
     }
 
-    /// - Parameter withData: whether to read it even if only files have changed that nodes write themselves.
-    func reload(withData: Bool) throws(APIError) {
-        current = try TemplateFolder.load(plan, layout, unlessLike: withData ? nil : current)
+    /// - Parameter interest: nil to read the template even if no file seems to have changed.
+    func reload(_ name: String, for interest: TemplateFolder.Interest?) throws(APIError) {
+        if let interest, current.name == name, try current.isCurrent(in: layout, for: interest) { return }
+        let new = try TemplateFolder.load(name, layout)
+        // A checkout of another branch must not give the nodes the built-in template.
+        if current.name == name, current.isOnDisk, !new.isOnDisk {
+            throw APIError(
+                .configuration,
+                "the template \(name) is gone; put it back, or write `template: none` into cluster.yaml"
+            )
+        }
+        current = new
+        revision += 1
     }
 
     func files(of node: NodeSettings, among all: [NodeSettings]) throws(APIError) -> [NodeFile] {
-        try current.render(plan.values(of: node, among: all))
+        if current.name != node.template { try reload(node.template, for: nil) }
+        return try current.render(node.values(among: all))
     }
 
     /// Returns those of a node's files that contain the id of any node.
     func withIDs(_ files: [NodeFile], of node: NodeSettings, among all: [NodeSettings]) -> [NodeFile] {
-        let paths = current.template.pathsWithIDs(plan.values(of: node, among: all))
+        let paths = current.template.pathsWithIDs(node.values(among: all))
         return files.filter { paths.contains($0.path) }
     }
 }

@@ -17,8 +17,10 @@ struct Takeover {
 
     /// - Throws: if this daemon could not run the cluster. The old one then goes on.
     func end(_ pid: Int32) throws(APIError) {
-        let record = try StateFile.load(layout)
-        try Preflight(plan: try ClusterSetup.load(layout).plan, layout: layout).checkRestart(of: record)
+        var record = try StateFile.load(layout)
+        let plan = try ClusterSetup.load(layout).plan
+        record?.holdBackNodes(movedBy: plan, in: layout)
+        try Preflight(plan: plan, layout: layout).checkRestart(of: record)
         do throws(SystemCallError) {
             try checkRoom(forNodes: record?.nodes.count ?? 0)
             guard let identity = try ProcessIdentity.of(pid: pid), layout.lockHolder == pid,

@@ -22,7 +22,7 @@ struct ConnectRules {
         case hold
     }
 
-    private let start: MeshPolicy.StartOrder
+    var start: MeshPolicy.StartOrder
     /// The peers that each node's current process has dialled; only with `mesh.start: independent`.
     private var dialled: [String: Set<String>] = [:]
 

@@ -20,7 +20,7 @@ final class Connector {
     var rules: ConnectRules
     var hanging = HangingAttempts()
     var contacts = FaultContacts()
-    private let plan: ClusterPlan
+    private var plan: ClusterPlan
     private let layout: Layout
     private let wire: WireHandle
     private var held: [ObjectIdentifier: HeldConnection] = [:]
@@ -37,6 +37,11 @@ final class Connector {
         report = links.report
         redirection = Redirection(loop, book)
         rules = ConnectRules(start: plan.mesh.start)
+    }
+
+    func follow(_ plan: ClusterPlan) {
+        self.plan = plan
+        rules.start = plan.mesh.start
     }
 
     /// Connects a program's socket to another node, as far as the faults allow.

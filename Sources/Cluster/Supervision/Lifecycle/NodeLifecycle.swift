@@ -51,8 +51,7 @@ import Basics
 ///
 /// Users see spawning as `starting`, and cleanup as `backoff` if a restart follows, otherwise as `stopping`.
 package struct NodeLifecycle: Sendable {
-    /// A change of `stop` or `health` applies from the next deadline on. The backoff and the limit stay as they were.
-    package var policy: LifecyclePolicy
+    package internal(set) var policy: LifecyclePolicy
     /// The number of restarts by policy; requests do not count.
     package internal(set) var restarts: Int
     /// How the latest process exited, nil if none has.
@@ -86,6 +85,16 @@ package struct NodeLifecycle: Sendable {
             case .stopped, .removed: .stopped
             case .failed(let reason): .failed(reason)
             }
+    }
+
+    /// Takes another policy. A running process gets the whole time of a new `health`, counted from now.
+    package mutating func policyChanged(to new: LifecyclePolicy, at now: Instant) -> [LifecycleAction] {
+        let old = exchange(&policy, with: new)
+        if new.backoff != old.backoff { delays = Backoff.Delays(new.backoff) }
+        if new.limit != old.limit { window = RestartWindow(new.limit) }
+        guard new.health != old.health, case .running(var incarnation) = phase else { return [] }
+        incarnation.lastHeartbeat = now
+        return enterRunning(incarnation, from: now)
     }
 
     /// Enters a phase and updates the deadline.

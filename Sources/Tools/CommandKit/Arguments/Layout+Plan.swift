@@ -11,3 +11,13 @@ extension Layout {
         }
     }
 }
+
+extension Invocation {
+    /// Reads cluster.yaml and runs its hook `build`, for a verb that makes copies of the cluster. The copies do not build.
+    package func builtPlan(in layout: Layout) throws(Failure) -> ClusterPlan {
+        var plan = try layout.loadPlan()
+        try Build(plan)?.run(in: layout, console, until: deadline)
+        plan.hooks.build = nil
+        return plan
+    }
+}

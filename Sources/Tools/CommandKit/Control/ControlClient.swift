@@ -53,7 +53,7 @@ package final class ControlClient {
 
     /// Starts nodes that are not running and creates missing ones; returns all of these.
     ///
-    /// - Parameter updates: whether existing nodes get the files that have changed in the template.
+    /// - Parameter updates: whether existing nodes are brought up to date, running or not.
     package func addNodes(_ request: AddNodes, updates: Bool = false) throws(Failure) -> NodeNames {
         do {
             let call = APICall(.addNodes, ["update": updates], body: request.json.bytes())
@@ -62,6 +62,19 @@ package final class ControlClient {
         } catch let error where error.exitCode == .usage {
             // The command line was right, but the cluster has no more numbers for nodes.
             throw error.exiting(with: .failed)
+        }
+    }
+
+    /// Compares the cluster with its files, as this shell sees them. Returns nil if the daemon is too old for that.
+    ///
+    /// - Parameter isExact: whether a variable that this shell lacks is unset, instead of keeping its value.
+    package func compare(isExact: Bool) throws(Failure) -> Comparison? {
+        do {
+            let shell = ShellVariables(environment: CurrentProcess.environment())
+            let bytes = try request(APICall(.compare, ["exact": isExact], body: shell.json.bytes()))
+            return try Self.read(Comparison(parsing: bytes))
+        } catch let error where error == .oldDaemon {
+            return nil
         }
     }
 

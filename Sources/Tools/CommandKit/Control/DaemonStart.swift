@@ -29,13 +29,26 @@ package struct DaemonStart {
     }
 
     /// Connects to the running daemon, or starts one. A daemon of another version is replaced.
-    package func findOrStart() throws(Failure) -> RunningDaemon {
-        guard let daemon = try answeringDaemon() else { return (try start(), nil) }
+    ///
+    /// - Parameter prepare: runs before a daemon is started where none was running.
+    package func findOrStart(after prepare: () throws(Failure) -> Void = { () throws(Failure) in }) throws(Failure)
+        -> RunningDaemon
+    {
+        guard let daemon = try answeringDaemon() else {
+            try prepare()
+            return (try start(), nil)
+        }
         guard let old = daemon.found?.supervisor, old.version != Version.current else { return daemon }
         // A daemon in another container names an id that means some other process here.
         guard let process = try daemon.client.daemon(), process.pid == old.pid else { return daemon }
         let client = try start(replacing: try reporting(Predecessor(process.pid)))
         console.note("replaced the daemon of version \(old.version) by \(Version.current); the nodes keep running")
+        if let file = daemon.found?.unappliedConfiguration {
+            console.note(
+                "\(file) had changed under that daemon, which may not have recorded what its nodes were started with\n"
+                    + "To be sure that they have the change: supervisor restart all --update"
+            )
+        }
         return (client, try client.status())
     }
 

@@ -57,8 +57,6 @@ package struct Formation {
         if isLate { progress.take(cluster.status) }
         // A node that is stopped after the mesh has formed does not make the command fail.
         let halted = progress.halted.filter { added?.contains($0) ?? true }
-        // Only `add` reports the unapplied configuration here. `up` has reported it before it started the nodes.
-        if added != nil, let unapplied = UnappliedConfiguration(cluster.status) { console.note(unapplied.note) }
         if let rest = try events.drain() {
             for event in rest { progress.take(event) }
             console.noteNews(in: rest)
@@ -273,7 +271,7 @@ package struct FormationProgress: Equatable, Sendable {
 extension ClusterStatus {
     package var hasUnknownPools: Bool { nodes.contains { $0.state == .ready && $0.transactions == nil } }
 
-    /// Returns `origin`, and the ready nodes to which links of ready nodes lead from there.
+    /// Returns `origin` and the ready nodes that it can reach through ready nodes.
     ///
     /// - Parameter unknownPeers: what to assume for a node that does not report its peers.
     package func readyNodes(reachableFrom origin: String, unknownPeers: [String]) -> Set<String> {

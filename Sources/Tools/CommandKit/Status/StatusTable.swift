@@ -102,6 +102,7 @@ package struct StatusTable {
         var remarks: [String] = []
         if !node.isPublic { remarks.append("private") }
         if !node.speaksWebSocket { remarks.append("HTTP only") }
+        if !node.outOfDate.isEmpty { remarks.append("out of date") }
         if let reason = node.reason {
             remarks.append(reason)
         } else if let exit = node.lastExit {

@@ -37,7 +37,7 @@ struct HuntSetup {
         clusterCount = try arguments.number(Hunt.clusters, in: 1...64, of: verb) ?? Self.usualClusterCount
         isClusterCountFixed = arguments[Hunt.clusters] != nil
         layout = try invocation.announcedLayout()
-        cluster = try layout.loadPlan()
+        cluster = try invocation.builtPlan(in: layout)
         invocation.noteUnused(by: cluster, in: layout)
         if let advice = OriginalNode.advice(in: layout) {
             throw Failure(.configuration, "there is no program in node-1 that is recognised", advice: advice)

@@ -230,7 +230,7 @@ package final class WorkloadClient {
     func run(_ command: [String], as request: RequestPlan, at node: NodeSettings, _ exchange: Exchange) {
         var variables: [String: String]
         do {
-            variables = try plan.cluster.filled(node, among: memberSettings).environment
+            variables = try node.filled(among: memberSettings).environment
         } catch {
             return exchange.fail("\(error)")
         }

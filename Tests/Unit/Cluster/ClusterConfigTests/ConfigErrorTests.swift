@@ -63,7 +63,10 @@ struct ConfigErrorTests {
             ("lists: [a]", "1:8", "lists is a list; expected a mapping"),
             ("hooks: {ready: redis-cli}", "1:16", "hooks.ready is a string; expected a list"),
             ("health: {intervall: 1s}", "1:10", "unknown key 'intervall' in health; did you mean interval?"),
-            ("hooks: {begin: [a]}", "1:9", "expected: init, ready, adding, added, removed, timeout"),
+            (
+                "hooks: {begin: [a]}", "1:9",
+                "expected: build, build_timeout, init, ready, adding, added, removed, timeout"
+            ),
             ("health: {ready: [x, '{{nope}}']}", "1:21", "unknown placeholder {{nope}}"),
             ("mesh: {start: in order}", "1:15", "one of together, in turn, independent"),
             ("worker: {env: [A]}", "1:15", "worker.env is a list; expected a mapping"),

@@ -12,7 +12,7 @@ import Testing
         var plan = try plan(Self.separate)
         plan.hostBlock = HostBlock(base: 0x7F4D_0400)
         let nodes = [1, 256].map(plan.node)
-        let filled = try plan.filled(nodes[1], among: nodes)
+        let filled = try nodes[1].filled(among: nodes)
         #expect(filled.program.command == ["db", "127.77.5.0:2379", "127.77.4.1:2380,127.77.5.0:2380"])
         #expect(filled.address == "ws://127.77.5.0:2380")
         #expect(plan.observesConnections)
@@ -25,7 +25,7 @@ import Testing
 
     @Test func aSharedHostIsLocalhost() throws {
         let plan = try plan(#"worker: {command: [db, "{{host}}", "{{hosts}}"]}"#)
-        #expect(try plan.filled(plan.node(1), among: []).program.command == ["db", "localhost", "{{hosts}}"])
+        #expect(try plan.node(1).filled(among: []).program.command == ["db", "localhost", "{{hosts}}"])
     }
 
     @Test func theKeysAreReadAsTheyAreWritten() throws {

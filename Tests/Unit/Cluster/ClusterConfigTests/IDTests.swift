@@ -34,7 +34,7 @@ import Testing
     @Test func withoutTheHookOnlyCommandsAndVariablesPassThePlaceholderOn() throws {
         #expect(try errors(Self.peers)[0].contains("add hooks.init"))
         let read = try plan("worker: {command: [db, '{{id}}']}")
-        #expect(try read.filled(read.node(1), among: []).program.command == ["db", "{{id}}"])
+        #expect(try read.node(1).filled(among: []).program.command == ["db", "{{id}}"])
         #expect(read.warnings.first?.contains("add hooks.init") == true)
     }
 
@@ -42,7 +42,7 @@ import Testing
         let read = try plan(Self.peers + "hooks: {init: [keygen]}")
         var node = read.node(1)
         node.id = .known(id)
-        return read.values(of: node, among: [node])
+        return node.values(among: [node])
     }
 
     @Test(arguments: [

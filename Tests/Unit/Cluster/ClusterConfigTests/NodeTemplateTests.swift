@@ -5,7 +5,7 @@ import Testing
 struct NodeTemplateTests {
     private static let values = {
         let plan = ClusterPlan()
-        return plan.values(of: plan.node(2), among: [plan.node(1), plan.node(2)])
+        return plan.node(2).values(among: [plan.node(1), plan.node(2)])
     }()
 
     private func files(_ texts: [String: String]) -> [TemplateFile] {
@@ -35,7 +35,7 @@ struct NodeTemplateTests {
         let template = try NodeTemplate(files: DefaultTemplate.files)
         #expect(template.outputPaths == [".env", "known-peers.json", "transactions.json"])
         for number in 1...3 {
-            let folder = try template.render(plan.values(of: plan.node(number), among: (1...3).map(plan.node)))
+            let folder = try template.render(plan.node(number).values(among: (1...3).map(plan.node)))
             #expect(folder.map(\.path) == template.outputPaths)
             let settings = DotEnv(folder[0].contents)
             #expect(settings["PORT"] == "400\(number)")

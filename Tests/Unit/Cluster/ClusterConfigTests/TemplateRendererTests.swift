@@ -17,7 +17,7 @@ struct TemplateRendererTests {
         }
         list.members = .known
         plan.lists["known"] = list
-        return plan.values(of: plan.node(2), among: (1...4).map(plan.node))
+        return plan.node(2).values(among: (1...4).map(plan.node))
     }()
 
     private func render(_ text: String) throws -> String {

@@ -62,7 +62,7 @@ import Testing
 
     private func command(_ list: String) throws -> (words: [String], warnings: [String]) {
         let plan = try plan("worker: {ports: [admin], command: \(list)}", variables: ["NAME": "lab", "PORT": "3000"])
-        return (try plan.filled(plan.node(2), among: [plan.node(2)]).program.command, plan.warnings)
+        return (try plan.node(2).filled(among: [plan.node(2)]).program.command, plan.warnings)
     }
 
     @Test(arguments: [

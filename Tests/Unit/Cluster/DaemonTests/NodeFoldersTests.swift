@@ -167,7 +167,7 @@ import Testing
 extension NodeFolders {
     /// Installs what has changed, and returns the paths.
     fileprivate func update(_ name: String, to files: [NodeFile]) throws -> [String] {
-        let changes = try changes(of: name, to: files)
+        let changes = try FileChanges(in: layout.nodePath(name), to: files) { _ in files }.edited
         try install(changes, in: name)
         return changes.map(\.path)
     }

@@ -196,6 +196,13 @@ package final class AddressBook {
         switch change {
         case .loopback(let new): loopback = new
         case .added(let node, let ports):
+            for port in members[node]?.ports ?? [] where !ports.contains(port) {
+                let left = loopback.published(
+                    SocketAddress.IPFamily.ipv6.any.with(port: UInt16(clamping: port)),
+                    by: node
+                )
+                if expected[left] == node { expected[left] = nil }
+            }
             members[node, default: Member(ports: ports)].ports = ports
             for port in ports.map(UInt16.init(clamping:)) {
                 let wildcard = SocketAddress.IPFamily.ipv6.any.with(port: port)

@@ -8,7 +8,7 @@ import Supervision
 @testable import Daemon
 @testable import EventLoop
 
-/// Drives the real parts of the daemon through random requests, crashes, failing hooks and takeovers.
+/// Drives the real parts of the daemon through random requests, edits, crashes, failing hooks and takeovers.
 ///
 /// ``SimulatedMachine`` checks what the daemon does to processes and folders. This checks what it tells its clients.
 final class ClusterSimulation {
@@ -26,7 +26,7 @@ final class ClusterSimulation {
     /// What has happened, for checking that the simulation gets everywhere.
     private(set) var reached: Set<String> = []
 
-    init(seed: UInt64, _ loop: EventLoop) {
+    init(seed: UInt64, _ loop: EventLoop) throws {
         var random = SeededGenerator(seed: seed)
         hooks = ["init", "ready", "adding", "added", "removed"].filter { _ in Bool.random(using: &random) }
         settings = """
@@ -35,6 +35,7 @@ final class ClusterSimulation {
             restart: {backoff: {jitter: 0%}, limit: {count: 3, within: 1m}}
             hooks: {\(hooks.map { "\($0): [\($0)]" }.joined(separator: ", "))}
             """
+        machine.plan = try ClusterPlan.parse(settings, file: "cluster.yaml", variables: [:])
         self.random = random
         self.loop = loop
         if chance(20) { machine.foreign = [4] }
@@ -50,6 +51,7 @@ final class ClusterSimulation {
             case 0..<22: request()
             case 22..<32: mishap()
             case 32..<40: pass(pick([.milliseconds(60), .milliseconds(300), .seconds(6)]))
+            case 40..<45: edit()
             default: progress(failing: chance(15))
             }
             endTurn()
@@ -75,14 +77,30 @@ final class ClusterSimulation {
         let signal = pick(["TERM", "INT"])
         let plan = try ClusterPlan.parse("\(settings)\nstop: {signal: \(signal)}", file: "cluster.yaml", variables: [:])
         note(machine.groups.keys.contains(where: machine.runs) ? "takeover" : "new daemon", signal)
-        let parts = SharedParts(plan, Layout(directory: "/nonexistent/cluster"), loop)
+        machine.plan.lifecycle = plan.lifecycle
+        let parts = SharedParts(machine.plan, Layout(directory: "/nonexistent/cluster"), loop)
         let cluster = Cluster(parts, SimulatedPlatform(machine), machine, bootID: "boot")
         cluster.ended = { [unowned self] keepsState in
             if !keepsState { machine.stateFile = nil }
             hasEnded = true
         }
         self.cluster = cluster
-        if let record = machine.stateFile { try cluster.restore(record) }
+        guard let record = machine.stateFile else { return }
+        // After a kill in the middle of a move, only the real daemon's checks of ports keep the nodes apart.
+        if Set(record.nodes.map(\.port)).count < record.nodes.count { machine.checksPorts = false }
+        try cluster.restore(record)
+    }
+
+    private func edit() {
+        let kind = pick(["env", "base_port", "restart", "the program", "the template"])
+        note("edit", kind)
+        switch kind {
+        case "env": machine.plan.worker.environment["A"] = "\(machine.nextSerial())"
+        case "base_port": machine.plan.basePort += 1
+        case "restart": machine.plan.lifecycle.limit = IntensityLimit(count: pick([2, 3]), within: .seconds(60))
+        case "the program": machine.versions.program += 1
+        default: machine.versions.file += 1
+        }
     }
 
     private func forgetDaemon() {
@@ -135,12 +153,13 @@ final class ClusterSimulation {
     }
 
     private func request() {
-        switch nodes.isEmpty ? 0 : Int.random(in: 0..<20, using: &random) {
+        switch nodes.isEmpty ? 0 : Int.random(in: 0..<24, using: &random) {
         case 0..<4: add(pick([.configured, .upTo(3)]))
         case 4..<7: add(.more(pick([1, 2])))
         case 7..<10: remove(pick(nodes), keepingFolder: chance(30), isForced: chance(30))
         case 10: down(keepingData: chance(60))
         case 11: reset()
+        case 12..<16: add(pick([.configured, .present]), updates: true)
         default: change(pick(nodes), pick([.start, .stop, .stop, .restart, .restart, .kill, .pause, .resume]))
         }
     }
@@ -148,18 +167,21 @@ final class ClusterSimulation {
     /// Whether the API would pass the request on to its operation.
     private func allows(_ operation: Route.Operation) -> Bool { (try? cluster?.parts.mode.check(operation)) != nil }
 
-    private func add(_ amount: AddNodes.Amount) {
-        let answer = ask("add", "\(amount)")
-        stopped = [:]
-        cluster?.adding.begin(AddNodes(amount), updates: false) { answer($0.isSuccess) }
+    private func add(_ amount: AddNodes.Amount, updates: Bool = false) {
+        let answer = ask(updates ? "update" : "add", "\(amount)")
+        if amount != .present { stopped = [:] }
+        if updates { machine.appliedSignals.insert(machine.plan.lifecycle.stop.signal) }
+        cluster?.adding.begin(AddNodes(amount), updates: updates) { answer($0.isSuccess) }
     }
 
     private func change(_ node: Node, _ operation: Route.Operation) {
         guard allows(operation) else { return }
-        let answer = ask(operation.rawValue, node.name)
+        let updates = [.start, .restart].contains(operation) && chance(30)
+        let answer = ask(operation.rawValue, node.name + (updates ? " --update" : ""))
+        if updates { machine.appliedSignals.insert(machine.plan.lifecycle.stop.signal) }
         if operation == .start || operation == .restart { stopped[node.number] = nil }
         do {
-            try cluster?.requests.change(node, operation) { [unowned self] result in
+            try cluster?.requests.change(node, operation, updates: updates) { [unowned self] result in
                 answer(result.isSuccess)
                 guard result.isSuccess, operation == .stop else { return }
                 machine.require(!machine.runs(node.number), "the stop of \(node.name) is answered while it runs")
@@ -275,7 +297,7 @@ final class ClusterSimulation {
 
     // MARK: The end
 
-    /// Without further mishaps, `up` has to give a whole cluster, and `down` has to leave nothing.
+    /// Without further mishaps, `up --update` has to give the whole cluster of the files, and `down` has to leave nothing.
     private func calmDown() throws {
         note("all is calm")
         machine.refusesSpawns = false
@@ -283,9 +305,19 @@ final class ClusterSimulation {
         if cluster == nil { try startDaemon() }
         for node in nodes where node.state == .paused { change(node, .resume) }
         settle()
-        add(.configured)
+        add(.configured, updates: true)
         settle()
+        let pids = groups.map(\.pid)
+        add(.configured, updates: true)
+        settle()
+        machine.require(groups.map(\.pid) == pids, "a second update restarts a node")
         for node in nodes {
+            let (group, wanted) = (machine.groups[node.number], machine.plan.node(node.number))
+            machine.require(
+                group?.settings.worker == wanted.worker && group?.settings.port == wanted.port,
+                "\(node.name) keeps its old settings"
+            )
+            machine.require(group.map { $0.versions == machine.versions } == true, "\(node.name) keeps its old files")
             machine.require(node.state == .ready, "\(node.name) stays \(node.state)")
             machine.require(node.membership == .member, "\(node.name) does not join")
         }

@@ -8,7 +8,7 @@ import Testing
         var reached: Set<String> = []
         var breaches: [String] = []
         for seed in first..<first + 500 {
-            let simulation = ClusterSimulation(seed: seed, loop)
+            let simulation = try ClusterSimulation(seed: seed, loop)
             if let breach = try simulation.run(steps: 60) { breaches.append("\(breach)\nseed \(seed)") }
             reached.formUnion(simulation.reached)
         }
@@ -16,7 +16,7 @@ import Testing
         for (_, runs) in kinds {
             Issue.record("in \(runs.count) runs; the shortest:\n\(runs.min { $0.count < $1.count } ?? "")")
         }
-        let requests = ["add", "remove", "start", "stop", "restart", "reset"].flatMap {
+        let requests = ["add", "update", "remove", "start", "stop", "restart", "reset"].flatMap {
             ["\($0) succeeds", "\($0) fails"]
         }
         let hooks = ["init", "ready", "adding", "added", "removed"].map { "the hook \($0) fails" }

@@ -14,6 +14,7 @@ import Testing
 
     private func up(_ nodes: Int, _ yaml: String) throws -> Cluster {
         let plan = try ClusterPlan.parse(yaml, file: "cluster.yaml", variables: [:])
+        machine.plan = plan
         let parts = SharedParts(plan, Layout(directory: "/nonexistent/cluster"), try EventLoop())
         let cluster = Cluster(parts, SimulatedPlatform(machine), machine, bootID: "boot")
         add(.upTo(nodes), to: cluster)

@@ -1,11 +1,12 @@
 import Basics
 import ClusterConfig
-import ClusterFiles
+
 import ControlAPI
 import EventLoop
 import Posix
 import Supervision
 
+@testable import ClusterFiles
 @testable import Daemon
 
 /// The processes and the disk of a simulation. They outlive a daemon, and notice what it must never do to them.
@@ -21,6 +22,8 @@ final class SimulatedMachine {
         var isListening = false
         /// Whether its daemon was killed before it had recorded the group, so that the next has to guess its settings.
         var isGuessed = false
+        /// The versions of the program and of the folder's file at its start.
+        var versions = (program: 0, file: 0)
         var signals: [Signal] = []
         /// Nil while no daemon watches the group.
         weak var spawner: SimulatedSpawner?
@@ -42,6 +45,8 @@ final class SimulatedMachine {
         /// Whether the hook `adding` has succeeded for this node.
         var isAnnounced = false
         var hasRun = false
+        /// The version of the template's only file.
+        var file = 0
     }
 
     struct Hook {
@@ -50,12 +55,18 @@ final class SimulatedMachine {
         let done: (NodeCommand.Result) -> Void
     }
 
+    /// What the user edits.
+    var plan = ClusterPlan()
+    var versions = (program: 0, file: 0)
     var groups: [Int: Group] = [:]
     var folders: [Int: Folder] = [:]
     var foreign: Set<Int> = []
     var stateFile: ClusterRecord?
     var hook: Hook?
+    /// The stop signals that an update may have given to running processes.
+    var appliedSignals: Set<Signal> = []
     var refusesSpawns = false
+    var checksPorts = true
     /// The nodes whose folders a request has asked to keep.
     var toKeep: Set<Int> = []
     /// Whether the cluster had members at the end of the last turn, and none can have left since.
@@ -82,7 +93,10 @@ final class SimulatedMachine {
         require(stateFile?.nodes.contains { $0.number == node.number } == true, "\(node.name) starts unrecorded")
         require(!node.hooks.givesIDs || node.id == .known(folder?.id ?? ""), "\(node.name) starts without its id")
         require(!isGoingDown, "\(node.name) starts while the cluster goes down")
+        let holder = groups.values.first { !$0.isEmpty && $0.settings.port == node.port && !$0.isGuessed }
+        require(holder == nil || !checksPorts, "\(node.name) starts while another node holds its port")
         let group = Group(node, id, pid: nextSerial())
+        group.versions = (versions.program, folder?.file ?? 0)
         groups[node.number] = group
         folders[node.number]?.hasRun = true
         return group
@@ -90,7 +104,20 @@ final class SimulatedMachine {
 }
 
 extension SimulatedMachine: NodeStore {
-    func survey(besides known: Set<Int>) -> FolderSurvey {
+    func loadPlan(variables: [String: String]) -> ClusterPlan { plan }
+
+    func changedFiles(of node: StoredNode, among all: @autoclosure () -> [NodeSettings], in plan: ClusterPlan)
+        -> FileChanges
+    {
+        let isCurrent = folders[node.settings.number]?.file == versions.file
+        return FileChanges(edited: isCurrent ? [] : [NodeFile(path: "file", contents: [])])
+    }
+
+    func install(_ changes: FileChanges, in node: StoredNode) {
+        if !changes.edited.isEmpty { folders[node.settings.number]?.file = versions.file }
+    }
+
+    func survey(besides known: Set<Int>, by plan: ClusterPlan) -> FolderSurvey {
         var survey = FolderSurvey()
         for number in foreign { survey.entries[number] = .foreign(isUsers: true) }
         for (number, folder) in folders where !known.contains(number) {
@@ -117,6 +144,7 @@ extension SimulatedMachine: NodeStore {
             let number = node.settings.number
             let kept = folders[number]
             folders[number] = Folder(identity: node.folder, id: kept?.id, isComplete: kept?.isComplete == true)
+            folders[number]?.file = kept?.file ?? versions.file
             toKeep.remove(number)
         }
     }
@@ -147,14 +175,13 @@ extension SimulatedMachine: NodeStore {
         folders[node.settings.number]?.identity == node.folder
     }
 
-    // The simulated template never changes, and nobody but the daemon touches a folder.
+    // Nobody but the daemon touches a folder.
     func movePort(of node: StoredNode, from old: Int, to new: Int) {}
-    func reloadTemplate(withData: Bool) {}
-    func changedFiles(of node: StoredNode, among all: [NodeSettings], copying: Bool) -> [String] { [] }
+    func reloadTemplate(_ name: String, for interest: TemplateFolder.Interest?) {}
     func requireOwnFolders(of nodes: [StoredNode]) {}
     func wipe(_ node: StoredNode, among all: [NodeSettings]) {}
     func reclaimFolders(upTo size: Int, besides known: Set<Int>) -> [Int: FolderIdentity] { [:] }
-    func recordInstalledFiles(among all: [NodeSettings]) {}
+    func recordInstalledFiles(of nodes: [StoredNode]) {}
     func isLost(_ node: StoredNode, inUseBy pid: Int32?) -> Bool { false }
     func clearLeftovers() -> [String] { [] }
     func foreignFolders(besides named: [String]) -> [String] { [] }

@@ -26,12 +26,17 @@ final class SimulatedPlatform: Platform {
         machine.require(machine.hook == nil, "the daemon exits before its hook")
     }
 
+    func inputs(of node: NodeSettings, environment: [String: String]) -> ProgramInputs {
+        ["program": ProgramInput(fingerprint: Fingerprint(text: "\(machine.versions.program)"))]
+    }
+
     // The simulation has no logs, ports or strays.
     let isRotatingLogs = false
     func release(_ node: Node) {}
     func forget(_ node: Node) {}
     func forgetLog(of node: Node) {}
-    func check(_ changes: Changes, isInUse: Bool) {}
+    func check(_ changes: Changes, in configuration: Configuration, isInUse: Bool) {}
+    func follow(_ plan: ClusterPlan) {}
     func check(_ program: NodeProgram) {}
     func killRemains(of record: ClusterRecord, withoutFolder: [String]) {}
     func killStrays() -> Bool { true }
@@ -115,7 +120,7 @@ final class SimulatedSpawner: Spawner {
         guard let group, group.spawn == id else { return }
         let expected = [group.settings.lifecycle.stop.signal, .kill, .pause, .resume]
         machine.require(
-            expected.contains(signal) || group.isGuessed,
+            expected.contains(signal) || group.isGuessed || machine.appliedSignals.contains(signal),
             "\(node.name) gets \(signal), which it was not started for"
         )
         group.signals.append(signal)

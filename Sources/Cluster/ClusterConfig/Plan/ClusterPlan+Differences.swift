@@ -1,0 +1,73 @@
+import JSON
+import Supervision
+
+/// Compares two plans by the keys of cluster.yaml.
+extension ClusterPlan {
+    /// Returns the keys that have other values in another plan, such as `restart.policy`.
+    package func keys(differingFrom other: ClusterPlan) -> [String] { json.paths(differingFrom: other.json) }
+
+    /// Returns the change from another plan that a running daemon cannot follow, as the subject of a sentence; nil if
+    /// there is none. These settings decide which processes and addresses the daemon has set up at its start.
+    package func fixedSetting(differingFrom other: ClusterPlan) -> String? {
+        zip(fixedSettings, other.fixedSettings).first { $0.value != $1.value }?.0.name
+    }
+
+    private var fixedSettings: [(name: String, value: JSONValue?)] {
+        [
+            ("hosts", .string(hosts.rawValue)), ("wire", .string(wire.rawValue)),
+            ("power_cuts", .bool(allowsPowerCuts)), ("maelstrom", maelstrom?.json),
+            ("worker.reports", .bool(worker.reports)),
+            ("whether there is a hook `init`", .bool(hooks.givesIDs)),
+            ("whether node-1 is the template", .bool(original != nil)),
+            ("whether any node runs a program of your own", .bool(runsOwnPrograms)),
+            ("whether any node has a NAT", .bool(hasNAT)),
+            ("whether the cluster has a `network`", .bool(observesConnections)),
+        ]
+    }
+}
+
+extension NodeSettings {
+    /// Returns the keys in which two specifications of a node differ so that only a new process can follow, such as
+    /// `env.LOG_LEVEL`. Both must have their placeholders filled in.
+    package func keys(needingRestartAfter other: NodeSettings) -> [String] {
+        processKeys.paths(differingFrom: other.processKeys)
+    }
+
+    /// Whether the node leaves an address or a port that it has in an earlier specification.
+    package func leavesPorts(of earlier: NodeSettings) -> Bool {
+        host != earlier.host || port != earlier.port || !earlier.namedPorts.allSatisfy(namedPorts.contains)
+    }
+
+    /// What a process gets at its start, and the place in the network that its connections keep.
+    private var processKeys: JSONValue {
+        var keys = worker.members
+        keys["port"] = .number(JSONNumber(port))
+        keys["ports"] = .strings(namedPorts.map { "\($0.name) \($0.port)" })
+        keys["hosts"] = .string(host)
+        keys["websocket"] = .bool(usesWebSocket)
+        keys["public"] = .bool(isPublic)
+        keys["nat"] = place.nat.map { .string($0.rawValue) }
+        keys["network"] = .string(
+            "\(place.region?.rawValue ?? "") \(place.uplinkBytesPerSecond ?? 0) \(place.jitter) \(place.natTimeout)"
+        )
+        keys["mesh"] = [
+            "topology": .string(mesh.topology.rawValue), "degree": .number(JSONNumber(mesh.degree)),
+            "durability": .string(mesh.durability.rawValue), "allowed_origins": .strings(mesh.allowedOrigins),
+        ]
+        return .object(keys)
+    }
+}
+
+extension JSONValue {
+    /// Returns the dotted paths of the members that differ, sorted. Arrays are compared whole.
+    fileprivate func paths(differingFrom other: JSONValue) -> [String] {
+        guard let ours = object, let theirs = other.object else { return [] }
+        return Set((ours.members + theirs.members).map(\.key)).sorted().flatMap { key -> [String] in
+            if ours[key] == theirs[key] { return [] }
+            guard let one = ours[key], let another = theirs[key], one.object != nil, another.object != nil else {
+                return [key]
+            }
+            return one.paths(differingFrom: another).map { "\(key).\($0)" }
+        }
+    }
+}

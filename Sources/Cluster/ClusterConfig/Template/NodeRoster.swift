@@ -1,0 +1,47 @@
+/// The nodes that the lists in a node's files were made of.
+///
+/// With the same roster, a template renders differently only if somebody has edited it or cluster.yaml. That tells an edit
+/// from an `add` or a `remove`.
+package struct NodeRoster: Equatable, Sendable {
+    /// Entries separated by tabs: `1-3` for a run of nodes, `4p` for a private one, `5=ID` for one with an id.
+    package let text: String
+
+    package init(text: String) {
+        self.text = text
+    }
+
+    /// - Parameter nodes: ordered by number.
+    package init(_ nodes: [NodeSettings]) {
+        var entries: [(numbers: ClosedRange<Int>, suffix: String)] = []
+        for index in nodes.indices {
+            let number = nodes[index].number
+            var suffix = nodes[index].isPrivateByRequest ? "p" : ""
+            if case .known(let id) = nodes[index].id { suffix += "=\(id)" }
+            if let last = entries.last, last.numbers.upperBound == number - 1, last.suffix == suffix {
+                entries[entries.count - 1].numbers = last.numbers.lowerBound...number
+            } else {
+                entries.append((number...number, suffix))
+            }
+        }
+        text = entries.map { numbers, suffix in
+            "\(numbers.lowerBound)\(numbers.count > 1 ? "-\(numbers.upperBound)" : "")\(suffix)"
+        }
+        .joined(separator: "\t")
+    }
+
+    /// Returns the settings that a plan gives these nodes. Skips entries that are damaged.
+    package func nodes(in plan: ClusterPlan) -> [NodeSettings] {
+        text.split(separator: "\t").flatMap { entry -> [NodeSettings] in
+            let parts = entry.split(separator: "=", maxSplits: 1)
+            let isPrivate = parts.first?.last == "p"
+            let ends = (parts.first ?? "").dropLast(isPrivate ? 1 : 0).split(separator: "-")
+                .compactMap { NodeName.number(in: String($0)) }
+            guard let first = ends.min(), let last = ends.max() else { return [] }
+            return (first...last).map { number in
+                var node = plan.node(number, isPrivate: isPrivate)
+                if parts.count == 2 { node.id = .known(String(parts[1])) }
+                return node
+            }
+        }
+    }
+}

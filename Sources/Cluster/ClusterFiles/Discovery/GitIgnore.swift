@@ -1,0 +1,74 @@
+import Glibc
+import Posix
+
+/// The patterns of the `.gitignore` files that hold in a folder (gitignore(5)). A project need not be a repository.
+package struct GitIgnore {
+    private static let limitInBytes = 1 << 20
+
+    private struct Pattern {
+        /// The folder of its file, with a slash at the end.
+        let base: String
+        let glob: String
+        let isNegated: Bool
+        let needsFolder: Bool
+        /// Whether it has a slash before its end, and so describes a path instead of a name.
+        let isAnchored: Bool
+    }
+
+    private var patterns: [Pattern] = []
+
+    /// Reads the patterns that come from above a folder: those of the user, and of the repository that it lies in.
+    package init(above folder: String) {
+        let chain = Array(sequence(first: folder) { $0.count > 1 ? File.split($0).folder : nil })
+        let top = chain.firstIndex { (try? FileInfo(at: "\($0)/.git")) != nil } ?? 0
+        let environment = CurrentProcess.environment()
+        if let settings = environment["XDG_CONFIG_HOME"] ?? environment["HOME"].map({ "\($0)/.config" }) {
+            read("\(settings)/git/ignore", for: chain[top])
+        }
+        read("\(chain[top])/.git/info/exclude", for: chain[top])
+        for above in chain[...top].dropFirst().reversed() { enter(above) }
+    }
+
+    /// Adds the patterns of a folder's own file.
+    package mutating func enter(_ folder: String) { read("\(folder)/.gitignore", for: folder) }
+
+    private mutating func read(_ file: String, for folder: String) {
+        // Git, too, goes on without a file that it cannot read.
+        guard let bytes = try? File.read(file, limitInBytes: Self.limitInBytes) else { return }
+        for var line in String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
+        where line.first != "#" {
+            while line.last == " ", !line.hasSuffix("\\ ") { line.removeLast() }
+            let (isNegated, needsFolder) = (line.first == "!", line.last == "/")
+            line = line.dropFirst(isNegated ? 1 : 0).dropLast(needsFolder ? 1 : 0)
+            patterns.append(
+                Pattern(
+                    base: folder == "/" ? "/" : folder + "/",
+                    glob: String(line.drop { $0 == "/" }),
+                    isNegated: isNegated,
+                    needsFolder: needsFolder,
+                    isAnchored: line.contains("/")
+                )
+            )
+        }
+    }
+
+    /// Whether git ignores a path, given that it does not ignore the folders above.
+    package func ignores(_ path: String, isFolder: Bool) -> Bool {
+        let name = File.split(path).name
+        let last = patterns.last { pattern in
+            guard isFolder || !pattern.needsFolder else { return false }
+            guard pattern.isAnchored else { return fnmatch(pattern.glob, name, 0) == 0 }
+            let parts = path.dropFirst(pattern.base.count).split(separator: "/")
+            return Self.matches(pattern.glob.split(separator: "/")[...], parts[...])
+        }
+        return last?.isNegated == false
+    }
+
+    private static func matches(_ glob: ArraySlice<Substring>, _ parts: ArraySlice<Substring>) -> Bool {
+        guard let first = glob.first, let part = parts.first else { return glob.isEmpty && parts.isEmpty }
+        guard first == "**" else {
+            return fnmatch(String(first), String(part), 0) == 0 && matches(glob.dropFirst(), parts.dropFirst())
+        }
+        return glob.count == 1 || matches(glob.dropFirst(), parts) || matches(glob, parts.dropFirst())
+    }
+}

@@ -1,0 +1,100 @@
+import JSON
+
+/// The body of the requests that read cluster.yaml, apart from ``AddNodes``.
+package struct ShellVariables: Equatable, Sendable {
+    /// The variables of the user's shell; nil for those that the cluster has.
+    package var environment: [String: String]?
+
+    package init(environment: [String: String]?) {
+        self.environment = environment
+    }
+
+    package init(_ fields: FieldReader) throws(DocumentError) {
+        environment = try fields.optional("environment", fields.object)?.variables()
+        // A process could not be given these.
+        if environment?.contains(where: { $0.contains("=") || ($0 + $1).utf8.contains(0) }) == true {
+            throw fields.bad("environment", "names without '=', and no NUL")
+        }
+    }
+
+    package var json: JSONValue { ["environment": .optional(environment, JSONValue.variables)] }
+}
+
+/// The response to `POST /v1/compare`: how the running cluster differs from its files.
+package struct Comparison: Equatable, Sendable {
+    /// Each list has keys of cluster.yaml, such as `env.LOG_LEVEL`, names of programs, and paths of files.
+    package struct Node: Equatable, Sendable {
+        package var name: String
+        /// What has changed since the node was started.
+        package var outOfDate: [String]
+        /// What its latest requested start has brought up to date.
+        package var changed: [String]
+        /// The files of the template that it does not get, because its copies were changed.
+        package var kept: [String]
+
+        package init(name: String, outOfDate: [String], changed: [String], kept: [String]) {
+            self.name = name
+            self.outOfDate = outOfDate
+            self.changed = changed
+            self.kept = kept
+        }
+    }
+
+    /// The configuration file, as `up` was given it.
+    package var file: String
+    /// Why the files cannot be applied; nil if they can.
+    package var problem: String?
+    /// The keys of the file that are not in force in the whole cluster.
+    package var settings: [String] = []
+    /// The value of `nodes` in the file.
+    package var configuredNodes: Int
+    package var template: String
+    package var build: [String]?
+    package var buildSeconds: Double
+    package var nodes: [Node] = []
+    /// The files and folders that the nodes' programs consist of, as far as they are known.
+    package var paths: [String] = []
+
+    package init(file: String, configuredNodes: Int, template: String, build: [String]?, buildSeconds: Double) {
+        self.file = file
+        self.configuredNodes = configuredNodes
+        self.template = template
+        self.build = build
+        self.buildSeconds = buildSeconds
+    }
+
+    package init(parsing bytes: [UInt8]) throws(DocumentError) {
+        let fields = try FieldReader(parsing: bytes)
+        file = try fields.string("file")
+        problem = try fields.optional("problem", fields.string)
+        settings = try fields.strings("settings")
+        configuredNodes = try fields.integer("configured_nodes")
+        template = try fields.string("template")
+        build = try fields.optional("build", fields.strings)
+        buildSeconds = try fields.double("build_seconds")
+        paths = try fields.strings("paths")
+        nodes = try fields.objects("nodes").map { node throws(DocumentError) in
+            Node(
+                name: try node.string("name"),
+                outOfDate: try node.strings("out_of_date"),
+                changed: try node.strings("changed"),
+                kept: try node.strings("kept")
+            )
+        }
+    }
+
+    package var json: JSONValue {
+        let nodes = nodes.map { node -> JSONValue in
+            [
+                "name": .string(node.name), "out_of_date": .strings(node.outOfDate), "changed": .strings(node.changed),
+                "kept": .strings(node.kept),
+            ]
+        }
+        return [
+            "file": .string(file), "problem": .optional(problem, JSONValue.string), "settings": .strings(settings),
+            "configured_nodes": .integer(configuredNodes), "template": .string(template),
+            "build": .optional(build, JSONValue.strings), "build_seconds": .seconds(buildSeconds),
+            "nodes": .array(nodes), "paths": .strings(paths),
+        ]
+    }
+}

@@ -1,0 +1,201 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import Posix
+
+/// How a node differs from what the files say.
+struct Drift {
+    let node: Node
+    /// The settings that the files give it.
+    let wanted: NodeSettings
+    /// The keys of cluster.yaml that have changed since its latest start, and that need a new process.
+    var keys: [String] = []
+    /// The programs, files and variables that have changed since then.
+    var inputs: [String] = []
+    /// The programs that it cannot start without, and that are gone.
+    var missing: [String] = []
+    var files = FileChanges()
+    /// Where its inputs are.
+    var paths: [String] = []
+
+    /// What has changed, for people. A new port changes the files that contain it, so they need no mention.
+    var reasons: [String] {
+        let others = keys.contains("port") ? files.edited.filter { $0.roster == nil }.map(\.path) : files.paths
+        let names = inputs.map { $0.hasPrefix("../") ? String($0.dropFirst(3)) : $0 }
+        return keys + Set(names + others).sorted()
+    }
+}
+
+/// Reads the files, and compares the nodes with them. It changes nothing but ``Node/outOfDate``.
+final class Comparer {
+    private let applied: AppliedConfiguration
+    private let layout: Layout
+    private let nodes: NodeRegistry
+    private let store: any NodeStore
+    private let platform: any Platform
+    private let isCopy: Bool
+    private let hasLives: Bool
+    /// cluster.yaml at the latest status, which parses it only after a change.
+    private var seen: (file: FileInfo?, applied: Configuration, latest: Configuration?)
+
+    init(_ parts: SharedParts, _ store: any NodeStore, _ platform: any Platform) {
+        applied = parts.applied
+        layout = parts.layout
+        nodes = parts.nodes
+        isCopy = parts.copy != nil
+        hasLives = parts.hasLives
+        self.store = store
+        self.platform = platform
+        seen = (try? FileInfo(at: layout.configFile, followingLinks: true), applied.current, applied.current)
+    }
+
+    private var file: String { layout.file ?? "cluster.yaml" }
+
+    // MARK: Reading
+
+    /// Loads cluster.yaml.
+    ///
+    /// - Parameters:
+    ///   - shell: the variables of the user's command; nil for those of the cluster.
+    ///   - isExact: whether a variable that the shell lacks is unset, instead of keeping its value.
+    func read(in shell: [String: String]?, isExact: Bool) throws(APIError) -> Configuration {
+        let current = applied.current
+        if hasLives { return current }
+        // The variables of a test are not meant for the nodes of its copy.
+        let environment = (isCopy ? nil : shell).map { isExact ? $0 : current.completing($0) } ?? current.environment
+        var plan = try store.loadPlan(variables: environment)
+        plan.hostBlock = current.plan.hostBlock
+        let isSame = plan == current.plan && environment == current.environment
+        return isSame ? current : Configuration(plan, environment: environment)
+    }
+
+    /// Throws if the daemon cannot give a configuration to these nodes, while the others stay as they are.
+    func check(_ latest: Configuration, for covered: [Node]) throws(APIError) {
+        let option = layout.file.map { " --file \(ReadableText.forShell($0))" } ?? ""
+        if let setting = latest.plan.fixedSetting(differingFrom: applied.current.plan) {
+            throw APIError(
+                .conflict,
+                "\(file) has changed in what a running cluster cannot follow: \(setting)\n"
+                    + "Apply the change with: supervisor down --keep && supervisor up\(option)"
+            )
+        }
+        // Nodes that kept their ports would dial the old ones of the others, and might hold their new ones.
+        let numbers = Set(covered.map(\.number))
+        let left = nodes.all.filter {
+            !numbers.contains($0.number) && $0.wanted(by: latest).leavesPorts(of: $0.planned)
+        }
+        if left.isEmpty { return }
+        let paused = left.contains { $0.state == .paused } ? "supervisor resume all; " : ""
+        throw APIError(
+            .conflict,
+            "\(file) has other ports for \(NodeName.text(of: left.map(\.name))), and all nodes have to move together\n"
+                + "Move them with: \(paused)supervisor up --update"
+        )
+    }
+
+    // MARK: Comparing
+
+    /// Compares nodes with a configuration, and with the template as it was last read.
+    func compare(_ some: [Node], with latest: Configuration) throws(APIError) -> [Drift] {
+        if some.isEmpty { return [] }
+        var views: [ObjectIdentifier: [NodeSettings]] = [:]
+        // Both sides get the present members, so that `add` and `remove` make no difference.
+        func members(by configuration: Configuration) -> [NodeSettings] {
+            let view = views[ObjectIdentifier(configuration)] ?? nodes.all.map { $0.wanted(by: configuration) }
+            views[ObjectIdentifier(configuration)] = view
+            return view
+        }
+        return try some.map { node throws(APIError) in
+            var drift = Drift(node: node, wanted: node.wanted(by: latest))
+            let stored = StoredNode(settings: drift.wanted, folder: node.folder)
+            drift.files = try store.changedFiles(of: stored, among: members(by: latest), in: latest.plan)
+            let start = node.started ?? Node.Start(settings: node.planned, configuration: node.configuration)
+            if start.settings != drift.wanted || start.configuration.plan != latest.plan {
+                drift.keys = try withAPIError(.configuration, layout.configFile) {
+                    try drift.wanted.filled(among: members(by: latest))
+                        .keys(needingRestartAfter: try start.settings.filled(among: members(by: start.configuration)))
+                }
+            }
+            compareInputs(of: &drift, with: start, in: latest)
+            return drift
+        }
+    }
+
+    private func compareInputs(of drift: inout Drift, with start: Node.Start, in latest: Configuration) {
+        let now = platform.inputs(of: drift.wanted, environment: latest.environment)
+        drift.paths = now.values.compactMap(\.path)
+        let before = start.inputs
+        drift.missing = now.keys.sorted().filter { name in
+            now[name]?.fingerprint == .missing
+                && (name == drift.wanted.worker.command.first || before?[name] ?? .missing != .missing)
+        }
+        // Another command has other inputs, which need no mention.
+        guard let before, !drift.keys.contains("command") else { return }
+        let changed = Set(before.keys).union(now.keys).filter { before[$0] != now[$0]?.fingerprint }
+        // An edit that imports a further file is named by the file that was edited.
+        let edited = changed.filter { before[$0] != nil && now[$0] != nil }
+        drift.inputs = Array(edited.isEmpty ? changed : edited)
+    }
+
+    /// Compares all nodes with the files, and notes on each what is out of date.
+    @discardableResult
+    func compareAll(in shell: [String: String]? = nil, isExact: Bool = false) -> Comparison {
+        var (latest, drifts, problem) = (applied.current, [Drift](), String?.none)
+        do throws(APIError) {
+            // A shell that lacks a variable which cluster.yaml needs is no reason to call the file wrong.
+            let exact = isExact ? try? read(in: shell, isExact: true) : nil
+            latest = if let exact { exact } else { try read(in: shell, isExact: false) }
+            try check(latest, for: nodes.all)
+            try store.reloadTemplate(latest.plan.template, for: .sources)
+            drifts = try compare(nodes.all, with: latest)
+        } catch {
+            problem = error.message
+        }
+        let hooks = latest.plan.hooks
+        var comparison = Comparison(
+            file: file,
+            configuredNodes: latest.plan.nodes,
+            template: latest.plan.template,
+            build: hooks.build,
+            buildSeconds: hooks.buildTimeout.seconds
+        )
+        comparison.problem = problem
+        comparison.settings = unappliedKeys(of: latest)
+        comparison.paths = Set(drifts.flatMap(\.paths)).sorted()
+        comparison.nodes = drifts.map(note)
+        return comparison
+    }
+
+    private func note(_ drift: Drift) -> Comparison.Node {
+        var lacking = drift
+        let node = drift.node
+        // A node that has yet to get its process gets the new program, and its planned settings, without an update.
+        if node.state == .stopping || !node.hasProcess && node.state != .failed {
+            lacking.inputs = []
+            if node.planned == drift.wanted { lacking.keys = [] }
+        }
+        node.outOfDate = lacking.reasons
+        let kept = Set(drift.files.kept + node.renewal.kept).sorted()
+        return Comparison.Node(name: node.name, outOfDate: node.outOfDate, changed: node.renewal.reasons, kept: kept)
+    }
+
+    private func unappliedKeys(of latest: Configuration) -> [String] {
+        var inUse = [applied.current]
+        for node in nodes.all {
+            let configuration = (node.hasProcess ? node.started?.configuration : nil) ?? node.configuration
+            if !inUse.contains(where: { $0 === configuration }) { inUse.append(configuration) }
+        }
+        return Set(inUse.flatMap(latest.keys)).sorted()
+    }
+
+    /// Returns the name of the configuration file if it is invalid, or if some of its settings are not in force.
+    func unappliedFile() -> String? {
+        let present = try? FileInfo(at: layout.configFile, followingLinks: true)
+        if present != seen.file || seen.applied !== applied.current {
+            seen = (present, applied.current, try? read(in: nil, isExact: false))
+        }
+        guard let latest = seen.latest, latest.plan.nodes == applied.current.plan.nodes else { return file }
+        return unappliedKeys(of: latest).isEmpty ? nil : file
+    }
+}

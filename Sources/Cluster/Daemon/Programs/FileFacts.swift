@@ -1,0 +1,153 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import EventLoop
+import Posix
+
+/// Caches what scans learn about files. Most nodes run the same program, and most files stay the same between scans.
+///
+/// A file that cannot be read counts as absent: starting the node reports the error.
+final class FileFacts {
+    /// What a file names.
+    struct Source {
+        /// The program that `#!/usr/bin/env` looks up.
+        var interpreter: String?
+        var script: ScriptWords?
+        var imports = Imports()
+    }
+
+    /// A larger file is known by its size and time, because hashing it would delay the start.
+    private static let maxHashedBytes = 64 << 20
+    private static let maxSourceBytes = 1 << 20
+    private static let maxTreeEntries = 10_000
+    private static let maxCachedFiles = 50_000
+    private static let toolFolders = ["/usr", "/bin", "/sbin", "/opt", "/nix", "/snap"]
+    /// The folders that hold other people's code, or a compiler's output.
+    private static let skippedFolders: Set<String> = ["node_modules", "__pycache__", "vendor", "target", "venv"]
+
+    private let loop: EventLoop
+    /// The turn of the loop for which the next three hold.
+    private var turn: Instant?
+    private var infos: [String: FileInfo?] = [:]
+    private var programs: [[String]: String?] = [:]
+    private var trees: [String: [String]] = [:]
+    private var fingerprints: [String: (FileInfo, Fingerprint)] = [:]
+    private var sources: [String: (FileInfo, Source)] = [:]
+
+    init(_ loop: EventLoop) {
+        self.loop = loop
+    }
+
+    func beginScan() {
+        guard exchange(&turn, with: loop.now) != loop.now else { return }
+        infos = [:]
+        programs = [:]
+        trees = [:]
+        if fingerprints.count > Self.maxCachedFiles { fingerprints = [:] }
+        if sources.count > Self.maxCachedFiles { sources = [:] }
+    }
+
+    /// Removes `.` and `..` from an absolute path, without following links.
+    static func normal(_ path: String) -> String {
+        var parts: [Substring.UTF8View] = []
+        for part in path[...].utf8.split(separator: UInt8(ascii: "/")) where !part.elementsEqual(".".utf8) {
+            if part.elementsEqual("..".utf8) { _ = parts.popLast() } else { parts.append(part) }
+        }
+        return "/" + String(decoding: Array(parts.joined(separator: "/".utf8)), as: UTF8.self)
+    }
+
+    func info(of path: String) -> FileInfo? {
+        // An update may have written a file in a node's folder earlier in this turn.
+        if path.contains("/node-") { return try? FileInfo(at: path, followingLinks: true) }
+        if let known = infos[path] { return known }
+        let info = try? FileInfo(at: path, followingLinks: true)
+        infos[path] = .some(info)
+        return info
+    }
+
+    func isFolder(_ path: String) -> Bool { info(of: path)?.kind == .folder }
+
+    /// Whether a file was installed with the system or into a virtual environment, and is not the user's own work.
+    func isTool(_ path: String) -> Bool {
+        let folder = File.split(path).folder
+        return folder.hasSuffix("bin")
+            && (Self.toolFolders.contains(where: path.isWithin) || info(of: "\(folder)/../pyvenv.cfg") != nil)
+    }
+
+    /// Returns the file that a PATH has for a name, so that `/bin` and `/usr/bin` give the same.
+    func path(of name: String, in searchPath: String) -> String? {
+        if let known = programs[[name, searchPath]] { return known }
+        let found = WorkerProgram.path(of: name, in: searchPath).map {
+            "\(Directory.resolved(File.split($0).folder))/\(name)"
+        }
+        programs[[name, searchPath]] = .some(found)
+        return found
+    }
+
+    /// - Parameter byContent: whether a file that was written again with the same bytes counts as unchanged.
+    func input(at path: String, byContent: Bool) -> ProgramInput? {
+        guard let info = info(of: path), info.kind == .regular else { return nil }
+        var fingerprint = fingerprints[path].flatMap { $0.0 == info ? $0.1 : nil }
+        if fingerprint == nil {
+            let isHashed = byContent && info.sizeInBytes <= Self.maxHashedBytes
+            let content = isHashed ? try? File.read(path, limitInBytes: Self.maxHashedBytes) : nil
+            fingerprint = Fingerprint(
+                of: content ?? Array("\(path) \(info.sizeInBytes) \(info.modifiedMilliseconds)".utf8)
+            )
+            fingerprints[path] = fingerprint.map { (info, $0) }
+        }
+        return fingerprint.map {
+            ProgramInput(fingerprint: $0, path: path, modifiedMilliseconds: info.modifiedMilliseconds)
+        }
+    }
+
+    func text(of path: String) -> String? {
+        guard let info = info(of: path), info.kind == .regular, info.sizeInBytes <= Self.maxSourceBytes else {
+            return nil
+        }
+        return (try? File.read(path, limitInBytes: Self.maxSourceBytes)).flatMap {
+            String(validating: $0, as: UTF8.self)
+        }
+    }
+
+    func source(at path: String) -> Source {
+        guard let info = info(of: path), info.mode & 0o111 != 0 || Imports.areRead(in: path) || path.hasSuffix(".sh")
+        else { return Source() }
+        if let (known, source) = sources[path], known == info { return source }
+        var source = Source()
+        if let text = text(of: path) {
+            let line = text.hasPrefix("#!") ? ScriptWords(String(text.dropFirst(2).prefix { !$0.isNewline })) : nil
+            let runner = line?.calls.last?.program ?? ""
+            if !runner.isEmpty, !runner.contains("/") { source.interpreter = runner }
+            let language = File.split(runner).name
+            if path.hasSuffix(".sh") || ShellScript.shells.contains(language[...]) {
+                source.script = ScriptWords(text)
+            } else {
+                source.imports = Imports(in: text, isPython: path.hasSuffix(".py") || language.hasPrefix("python"))
+            }
+        }
+        sources[path] = (info, source)
+        return source
+    }
+
+    /// Returns the paths of the files below a folder, without hidden ones and those of nodes.
+    func files(below root: String) -> [String] {
+        if let known = trees[root] { return known }
+        var (files, folders, count) = ([String](), [root], 0)
+        while let folder = folders.popLast(), count < Self.maxTreeEntries {
+            for name in (try? Directory.list(folder)) ?? [] where !name.hasPrefix(".") {
+                count += 1
+                if Self.skippedFolders.contains(name) || NodeName.number(ofName: name) != nil { continue }
+                let path = "\(folder)/\(name)"
+                // A name with an ending is taken for a file, which saves a call for each.
+                if !name.contains("."), (try? FileInfo(at: path))?.kind == .folder {
+                    folders.append(path)
+                } else {
+                    files.append(path)
+                }
+            }
+        }
+        trees[root] = files
+        return files
+    }
+}

@@ -1,0 +1,88 @@
+import ClusterConfig
+
+/// The modules that a source file of Python, JavaScript, TypeScript, Ruby or PHP names. Those that are no files beside it,
+/// such as libraries, are left out when they are resolved.
+struct Imports {
+    private static let endings = ["js", "mjs", "cjs", "ts", "mts", "cts", "jsx", "tsx", "rb", "php", "json"]
+
+    /// Python's dotted names; leading dots make one relative.
+    private var modules: [String] = []
+    /// The quoted paths of the other languages.
+    private var paths: [String] = []
+
+    static func areRead(in path: String) -> Bool {
+        path.hasSuffix(".py") || !path.hasSuffix(".json") && endings.contains { path.hasSuffix(".\($0)") }
+    }
+
+    init() {}
+
+    init(in text: String, isPython: Bool) {
+        for bytes in text.utf8.split(separator: UInt8(ascii: "\n")) {
+            // Most lines are no imports, and comparing bytes is much faster than splitting characters.
+            let start = bytes.drop { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
+            if isPython {
+                if start.starts(with: "import ".utf8) || start.starts(with: "from ".utf8) {
+                    read(python: Substring(start))
+                }
+            } else if start.contains(where: { $0 == UInt8(ascii: "\"") || $0 == UInt8(ascii: "'") }) {
+                read(line: Substring(start))
+            }
+        }
+    }
+
+    private mutating func read(python line: Substring) {
+        let words = line.prefix { $0 != "#" }.split { $0.isWhitespace || ",();".contains($0) }.map(String.init)
+        guard words.first == "from", words.count > 2 else { return modules += words.dropFirst() }
+        // In `from package import name`, the name may be a module.
+        let package = words[1].hasSuffix(".") ? words[1] : words[1] + "."
+        modules += [words[1]] + words.dropFirst(3).map { package + $0 }
+    }
+
+    private mutating func read(line: Substring) {
+        let parts = line.split(omittingEmptySubsequences: false) { $0 == "\"" || $0 == "'" }
+        for index in stride(from: 1, to: parts.count - 1, by: 2) {
+            let before = parts[index - 1].split { !$0.isLetter && $0 != "_" }.last ?? ""
+            if ["import", "from", "include"].contains(before) || before.hasPrefix("require") {
+                paths.append(String(parts[index]))
+            }
+        }
+    }
+
+    /// Returns the files that exist.
+    ///
+    /// - Parameters:
+    ///   - home: the folder of the source file.
+    ///   - roots: where Python looks for absolute names.
+    func files(besides home: String, roots: [String], _ facts: FileFacts) -> [String] {
+        paths.compactMap { Self.file(at: FileFacts.normal("\(home)/\($0)"), facts) }
+            + modules.flatMap { module in
+                let dots = module.prefix { $0 == "." }.count
+                let above = FileFacts.normal(home + String(repeating: "/..", count: max(0, dots - 1)))
+                return Self.files(ofModule: module, in: dots == 0 ? roots : [above], facts)
+            }
+    }
+
+    /// Returns the file that a path without its ending stands for, or the index of a folder.
+    static func file(at path: String, _ facts: FileFacts) -> String? {
+        let isNamed = NodeTemplate.isCode(path) || path.hasSuffix(".json")
+        // TypeScript names a module by the file that it is compiled to.
+        let candidates =
+            isNamed
+            ? [path] + (path.hasSuffix(".js") ? [path.dropLast(2) + "ts"] : [])
+            : endings.map { "\(path).\($0)" } + ["\(path)/index.js", "\(path)/index.ts"]
+        return candidates.first { facts.info(of: $0)?.kind == .regular }
+    }
+
+    /// Returns the files that Python runs for a dotted name: the module, and the packages above it.
+    static func files(ofModule name: String, in roots: [String], _ facts: FileFacts) -> [String] {
+        roots.flatMap { root in
+            var (path, found) = (root, [String]())
+            for part in name.split(separator: ".") {
+                path += "/\(part)"
+                found += ["\(path).py", "\(path)/__init__.py"].filter { facts.info(of: $0)?.kind == .regular }
+                if !facts.isFolder(path) { break }
+            }
+            return found
+        }
+    }
+}

@@ -1,0 +1,264 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import EventLoop
+import JSON
+import Posix
+
+// No interface tells which files a program consists of, so the daemon follows the names that lead to them.
+//
+//     ProgramScan    starts at a node's command, and collects its ProgramInputs
+//     ScriptWords    splits a shell script into programs, operands and variables
+//     Imports        finds the modules that a source file names
+//     FileFacts      caches what the scans learn about each file
+
+/// What a process is made of: files by their path from the node's folder, programs of the PATH by their name, and
+/// variables of scripts as `$NAME`.
+typealias ProgramInputs = [String: ProgramInput]
+
+struct ProgramInput {
+    var fingerprint: Fingerprint
+    /// Where to watch for a change; nil for a variable.
+    var path: String?
+    var modifiedMilliseconds: Int64 = 0
+}
+
+extension Fingerprint {
+    /// Stands for a program that is named, but is not there.
+    static let missing = Fingerprint(text: "missing")
+    /// The same for a file that the program may do without, and for a folder.
+    static let none = Fingerprint(text: "none")
+    /// Stands for a file that was written after the process had started.
+    static let replaced = Fingerprint(text: "replaced")
+}
+
+/// Finds the inputs of the nodes' programs.
+final class ProgramScan {
+    private let layout: Layout
+    private let templates: Templates
+    private let facts: FileFacts
+    private let original: Int?
+    /// The template's files, as of a reading.
+    private var known: (revision: Int, paths: Set<String>)?
+
+    init(_ layout: Layout, _ templates: Templates, _ loop: EventLoop, original: Int?) {
+        self.layout = layout
+        self.templates = templates
+        self.original = original
+        facts = FileFacts(loop)
+    }
+
+    func inputs(of node: NodeSettings, environment: [String: String]) -> ProgramInputs {
+        let paths =
+            known.flatMap { $0.revision == templates.revision ? $0.paths : nil }
+            ?? Set(templates.current.template.outputPaths)
+        known = (templates.revision, paths)
+        facts.beginScan()
+        // Without the other nodes, `add` and `remove` cannot change what the command names.
+        let filled = (try? node.filled(among: [node])) ?? node
+        var walk = Walk(filled, environment, directory: layout.directory, templatePaths: paths, facts)
+        walk.add("\(walk.folder)/\(NodeTemplate.settingsFile)")
+        if !node.isBuiltIn { walk.readCommand() }
+        // The user's own node-1 is its template, so no update of its files tells that they have changed.
+        for path in paths where node.number == original && !path.split(separator: "/").contains("node_modules") {
+            if NodeTemplate.isCode(path) || NodeTemplate.isSettings(path) { walk.add("\(walk.folder)/\(path)") }
+        }
+        return walk.inputs
+    }
+}
+
+/// One scan of one node.
+private struct Walk {
+    private static let maxInputs = 5_000
+    /// The tools that find their sources themselves, with the file that marks a project and the ending of its sources.
+    private static let compilers = ["go": ("go.mod", ".go"), "cargo": ("Cargo.toml", ".rs")]
+    private static let packageManagers: Set<String> = ["npm", "yarn", "pnpm"]
+    /// A new version of the supervisor restarts no node.
+    private static let ours: Set<String> = ["supervisor", NodeProgram.builtInName]
+    /// The variables that differ between any two shells.
+    private static let unrelated: Set<String> = ["PATH", "PWD", "OLDPWD", "SHLVL", "TERM", "_"]
+
+    let folder: String
+    private(set) var inputs: ProgramInputs = [:]
+    private let node: NodeSettings
+    private let environment: [String: String]
+    private let directory: String
+    private let templatePaths: Set<String>
+    private let facts: FileFacts
+
+    init(
+        _ node: NodeSettings,
+        _ environment: [String: String],
+        directory: String,
+        templatePaths: Set<String>,
+        _ facts: FileFacts
+    ) {
+        self.node = node
+        self.environment = environment
+        self.directory = directory
+        self.templatePaths = templatePaths
+        self.facts = facts
+        folder = "\(directory)/\(node.name)"
+    }
+
+    // MARK: Words
+
+    mutating func readCommand() {
+        read(ScriptWords(command: node.worker.command), in: [folder])
+        for (name, value) in node.environment where name != "PATH" { read(operand: value, in: [folder]) }
+    }
+
+    /// - Parameter bases: the folders in which a relative path may be meant. A script may change between them.
+    private mutating func read(_ script: ScriptWords, in bases: [String]) {
+        var bases = bases
+        for name in script.variables where !Self.unrelated.contains(name) && node.environment[name] == nil {
+            guard !NodeEnvironment.workerSettings.contains(name), let value = environment[name] else { continue }
+            inputs["$\(name)"] = ProgramInput(fingerprint: Fingerprint(of: Array(value.utf8)))
+        }
+        for call in script.calls {
+            let tool = File.split(call.program).name
+            if tool == "cd" {
+                bases += call.operands.prefix(1).flatMap { paths(of: $0, in: bases) }.filter(facts.isFolder)
+                continue
+            }
+            read(program: call.program, in: bases)
+            for operand in call.operands { read(operand: operand, in: bases) }
+            if call.operands.contains("run"), let (manifest, ending) = Self.compilers[tool] {
+                addProject(of: call, in: bases, marked: manifest, ending: ending)
+            } else if Self.packageManagers.contains(tool) {
+                readPackage(of: call, in: bases)
+            } else if let module = call.operands.drop(while: { $0 != "-m" }).dropFirst().first {
+                let search = node.environment["PYTHONPATH"] ?? environment["PYTHONPATH"] ?? ""
+                let roots = bases + search.split(separator: ":").flatMap { paths(of: String($0), in: bases) }
+                for path in Imports.files(ofModule: "\(module).__main__", in: roots, facts) { add(path, root: roots) }
+            } else if tool == "node" {
+                let named = call.operands.flatMap { paths(of: $0, in: bases) }
+                for path in named.compactMap({ Imports.file(at: $0, facts) }) { add(path) }
+            }
+        }
+    }
+
+    private mutating func read(program: String, in bases: [String]) {
+        if program.contains("/") { return read(operand: program, in: bases, isProgram: true) }
+        guard !program.isEmpty, !Self.ours.contains(program), inputs[program] == nil,
+            let path = facts.path(of: program, in: WorkerProgram.searchPath(of: node, inheriting: environment)),
+            let input = facts.input(at: path, byContent: false)
+        else { return }
+        inputs[program] = input
+        follow(path, isInProject: path.isWithin(directory) && !facts.isTool(path))
+    }
+
+    /// Reads a word that may be a path, or contain some, as `--config=../a.toml` and `../lib:../classes` do.
+    private mutating func read(operand: String, in bases: [String], isProgram: Bool = false) {
+        for part in operand.split(whereSeparator: { "=:,".contains($0) }).map(String.init) {
+            let isCode = isProgram || NodeTemplate.isCode(part)
+            let isSource = isCode || NodeTemplate.isSettings(part) || part.hasSuffix(".json")
+            let found = paths(of: part, in: bases).compactMap { path in facts.info(of: path).map { (path, $0) } }
+            for (path, info) in found {
+                if info.kind == .regular, isSource || info.mode & 0o111 != 0 { add(path) }
+                // A folder such as a class path. The cluster's own is more likely meant as a place for data.
+                if info.kind == .folder, path.isBelow(directory), !isInANode(path) {
+                    addFiles(in: path, where: NodeTemplate.isCode)
+                }
+            }
+            if found.isEmpty, isSource, part.hasPrefix("../"), !part.contains("$"), !part.contains("*") {
+                let path = FileFacts.normal("\(folder)/\(part)")
+                if let name = name(of: path) {
+                    inputs[name] = ProgramInput(fingerprint: isCode ? .missing : .none, path: path)
+                }
+            }
+        }
+    }
+
+    /// Returns the paths that a word may mean. In `$DIR/server.py`, the variable may be any of the bases.
+    private func paths(of word: String, in bases: [String]) -> [String] {
+        if word.hasPrefix("/") { return [FileFacts.normal(word)] }
+        let rest = word.hasPrefix("$") ? word.drop { $0 != "/" } : word[...]
+        if rest.isEmpty || word.hasPrefix("-") { return [] }
+        return bases.map { FileFacts.normal("\($0)/\(rest)") }
+    }
+
+    // MARK: Tools
+
+    private func nearest(_ name: String, above start: String) -> String? {
+        sequence(first: start) { $0 == "/" ? nil : FileFacts.normal("\($0)/..") }
+            .first { facts.info(of: "\($0)/\(name)") != nil }
+    }
+
+    private mutating func addProject(
+        of call: ScriptWords.Call,
+        in bases: [String],
+        marked manifest: String,
+        ending: String
+    ) {
+        let named = call.operands.flatMap { paths(of: $0, in: bases) }.filter { facts.info(of: $0) != nil }
+        let start = named.first ?? bases.last ?? folder
+        guard let root = nearest(manifest, above: start) ?? (facts.isFolder(start) ? start : nil) else { return }
+        addFiles(in: root) { $0 == manifest || $0.hasSuffix(ending) && !$0.hasSuffix("_test.go") }
+    }
+
+    /// Follows `npm start` and its like to the script in package.json.
+    private mutating func readPackage(of call: ScriptWords.Call, in bases: [String]) {
+        let named = call.operands.flatMap { paths(of: $0, in: bases) }.filter(facts.isFolder)
+        guard let root = nearest("package.json", above: named.first ?? bases.last ?? folder),
+            add("\(root)/package.json"), let text = facts.text(of: "\(root)/package.json"),
+            let scripts = (try? JSONValue(parsing: text))?["scripts"]
+        else { return }
+        for script in call.operands.compactMap({ scripts[$0]?.string }) { read(ScriptWords(script), in: [root]) }
+    }
+
+    // MARK: Files
+
+    private func isInANode(_ path: String) -> Bool {
+        path.isBelow(directory)
+            && NodeName.number(ofName: String(path.dropFirst(directory.count + 1).prefix { $0 != "/" })) != nil
+    }
+
+    /// Returns the name of a file among the inputs; nil for one that a node has made, which is data.
+    private func name(of path: String) -> String? {
+        if path.isBelow(folder) {
+            let name = String(path.dropFirst(folder.count + 1))
+            // Many servers rewrite their settings.
+            let isProgram = NodeTemplate.isCode(name) || (facts.info(of: path)?.mode ?? 0) & 0o111 != 0
+            return name == NodeTemplate.settingsFile || templatePaths.contains(name) && (isProgram || isOriginal)
+                ? name : nil
+        }
+        if isInANode(path) { return nil }
+        return path.isWithin(directory) ? "..\(path.dropFirst(directory.count))" : path
+    }
+
+    private var isOriginal: Bool { FileFacts.normal("\(directory)/\(node.template)") == folder }
+
+    /// Adds a file and those that it names. Returns false if it was known already, or is no input.
+    ///
+    /// - Parameter root: where Python looks for modules, besides the file's own folder.
+    @discardableResult
+    mutating func add(_ path: String, root: [String] = []) -> Bool {
+        let isInProject = !facts.isTool(path)
+        guard inputs.count < Self.maxInputs, let name = name(of: path), inputs[name] == nil,
+            let input = facts.input(at: path, byContent: isInProject)
+        else { return false }
+        inputs[name] = input
+        follow(path, isInProject: isInProject, root: root)
+        return true
+    }
+
+    private mutating func follow(_ path: String, isInProject: Bool, root: [String] = []) {
+        let source = facts.source(at: path)
+        let home = File.split(path).folder
+        if let interpreter = source.interpreter { read(program: interpreter, in: [folder]) }
+        guard isInProject else { return }
+        if let script = source.script { read(script, in: [folder, home]) }
+        let roots = root.isEmpty ? [home] : root
+        for file in source.imports.files(besides: home, roots: roots, facts) { add(file, root: roots) }
+    }
+
+    private mutating func addFiles(in root: String, where isWanted: (String) -> Bool) {
+        let files = facts.files(below: root).filter { isWanted(File.split($0).name) }
+        for path in files { add(path) }
+        // A watch has to notice new files. A folder's fingerprint is constant, because data may come and go in it.
+        for path in Set(files.map { File.split($0).folder }) {
+            if let name = name(of: path) { inputs["\(name)/"] = ProgramInput(fingerprint: .none, path: path) }
+        }
+    }
+}

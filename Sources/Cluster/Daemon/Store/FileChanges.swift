@@ -1,0 +1,105 @@
+import ClusterConfig
+import ClusterFiles
+import Posix
+
+/// How a node's folder differs from the template.
+struct FileChanges {
+    /// The files that somebody has changed or added in the template, or changed through cluster.yaml.
+    var edited: [NodeFile] = []
+    /// What is no reason for a restart, but comes with one: lists after `add` and `remove`, new folders, and data of the
+    /// user's node-1.
+    var incidental: [NodeFile] = []
+    /// The paths that have left the template.
+    var deleted: [String] = []
+    /// The paths that would be among the edited or the deleted ones, if their copies had not been changed.
+    var kept: [String] = []
+    /// The same for lists after `add` and `remove`.
+    var keptWithOldPeers: [String] = []
+    /// Whether the folder was made for another port than the node has now.
+    var hasOtherPort = false
+
+    var paths: [String] { edited.map(\.path) + deleted }
+    var written: [NodeFile] { incidental + edited }
+
+    /// Only the files with placeholders, which a node needs when ports have moved.
+    var rendered: FileChanges {
+        FileChanges(edited: edited.filter { $0.roster != nil }, incidental: incidental.filter { $0.roster != nil })
+    }
+}
+
+extension FileChanges {
+    /// What kind of folder is compared.
+    struct Rules {
+        /// Whether the template is the user's running node-1, in which a new or changed file may be data.
+        var isClone = false
+        var deletes = true
+    }
+
+    /// - Parameters:
+    ///   - files: the node's files according to the template as it is now.
+    ///   - render: returns the same for the members that the folder was made with.
+    init(
+        in folder: String,
+        to files: [NodeFile],
+        _ rules: Rules = Rules(),
+        render: (NodeRoster) throws -> [NodeFile]
+    ) throws {
+        let installed = InstalledFiles(in: folder)
+        var earlier: [String: Fingerprint]?
+        if let roster = installed.roster, files.contains(where: { $0.roster ?? roster != roster }) {
+            earlier = [:]
+            for file in try render(roster) { earlier?[file.path] = file.record?.content }
+        }
+        for file in files {
+            guard let new = file.record else {
+                if file.kind == .folder, !rules.isClone, try FileInfo.ifExists(at: "\(folder)/\(file.path)") == nil,
+                    try installed.mayReplace(file.path, in: folder)
+                {
+                    incidental.append(file)
+                }
+                continue
+            }
+            let old = installed.files[file.path]
+            let lacksMode = try Self.lacksExecutableBit(file, in: folder)
+            if old?.content == new.content, !lacksMode { continue }
+            if old == nil, rules.isClone, !file.isCode, file.path != NodeTemplate.settingsFile { continue }
+            // Earlier releases have recorded no roster. Then only a change of the template's file is known to be an edit.
+            let isOnlyRelisted =
+                installed.roster == nil ? old?.source == new.source : old != nil && earlier?[file.path] == old?.content
+            let isData = rules.isClone && !file.isSource
+            let isEdit = lacksMode || !isOnlyRelisted && !isData
+            if try installed.mayReplace(file.path, in: folder, by: new.content) {
+                if isEdit { edited.append(file) } else { incidental.append(file) }
+            } else if !isData, old?.content != new.content {
+                if isEdit { kept.append(file.path) } else { keptWithOldPeers.append(file.path) }
+            }
+        }
+        if rules.deletes { try findDeleted(in: folder, installed, besides: Set(files.map(\.path)), rules) }
+        if let settings = edited.first(where: { $0.path == NodeTemplate.settingsFile }) {
+            let port = try DotEnv.load(from: folder)["PORT"]
+            hasOtherPort = port != nil && port != DotEnv(settings.contents)["PORT"]
+        }
+    }
+
+    private static func lacksExecutableBit(_ file: NodeFile, in folder: String) throws(SystemCallError) -> Bool {
+        guard file.mode & 0o111 != 0, let info = try FileInfo.ifExists(at: "\(folder)/\(file.path)") else {
+            return false
+        }
+        return info.kind == .regular && info.mode & 0o111 == 0
+    }
+
+    private mutating func findDeleted(
+        in folder: String,
+        _ installed: InstalledFiles,
+        besides present: Set<String>,
+        _ rules: Rules
+    ) throws(SystemCallError) {
+        for path in installed.files.keys.sorted() where !present.contains(path) {
+            guard !rules.isClone || NodeTemplate.isCode(path),
+                !path.split(separator: "/").contains(where: { $0 == ".." || NodeTemplate.isLitter($0) }),
+                try FileInfo.ifExists(at: "\(folder)/\(path)") != nil
+            else { continue }
+            if try installed.mayReplace(path, in: folder) { deleted.append(path) } else { kept.append(path) }
+        }
+    }
+}

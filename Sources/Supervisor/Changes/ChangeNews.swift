@@ -1,0 +1,90 @@
+import Basics
+import ClusterConfig
+import CommandKit
+import ControlAPI
+
+// How the verbs deal with edits. The daemon compares and applies; see its folder Changes.
+//
+//     ChangeNews    says what a verb has applied, and what is still out of date
+//     Watch         applies each save, for `up --watch`
+//     SourceWatch   notices saves; BuildOutputs tells them from what the build writes
+
+/// The sentences about a comparison.
+struct ChangeNews {
+    static let option = CommandOption("update", "apply what has changed in cluster.yaml, the template and the program")
+
+    private typealias Group = (nodes: [String], items: [String])
+
+    let comparison: Comparison
+
+    /// Groups the named nodes by a list of theirs, and leaves out those whose list is empty.
+    private func groups(of names: [String]?, by items: (Comparison.Node) -> [String]) -> [Group] {
+        let wanted = names.map(Set.init)
+        let nodes = comparison.nodes.filter { wanted?.contains($0.name) != false && !items($0).isEmpty }
+        return Dictionary(grouping: nodes, by: items).map { ($1.map(\.name), $0) }
+            .sorted { NodePair.isBefore($0.nodes[0], $1.nodes[0]) }
+    }
+
+    /// Why `up --update` has restarted these nodes.
+    func restarts(of names: [String]) -> [String] {
+        groups(of: names, by: \.changed).map { nodes, items in
+            "restarted \(NodeName.text(of: nodes)): \(ReadableText.few(items)) \(items.count == 1 ? "has" : "have") changed"
+        }
+    }
+
+    /// What these nodes have got with their start.
+    func renewals(of names: [String]) -> [String] {
+        groups(of: names, by: \.changed).map { "\(NodeName.text(of: $0)) took over the new \(ReadableText.few($1))" }
+    }
+
+    /// The same as the end of a sentence that names these nodes.
+    func suffix(for names: [String]) -> String {
+        let all = groups(of: names, by: \.changed)
+        if all.count == 1, all[0].nodes.count == names.count {
+            return " with the new \(ReadableText.few(all[0].items))"
+        }
+        return renewals(of: names).map { "; " + $0 }.joined()
+    }
+
+    /// Which changes of the template these nodes do not get; nil for all nodes.
+    func keptFiles(of names: [String]?) -> [String] {
+        groups(of: names, by: \.kept).map { nodes, items in
+            let (keep, folder) = nodes.count == 1 ? ("keeps its", "its folder") : ("keep their", "their folders")
+            return "\(NodeName.text(of: nodes)) \(keep) own \(ReadableText.few(items)), changed in \(folder). "
+                + "To follow the template, delete the copy and type: supervisor up --update"
+        }
+    }
+
+    /// What the files say and the cluster does not do, with the command that applies it.
+    func arrears(paused: [String] = []) -> [String] {
+        if let problem = comparison.problem { return ["the nodes keep their settings and files: \(problem)"] }
+        let behind = groups(of: nil, by: \.outOfDate)
+        guard !behind.isEmpty else {
+            let keys = ReadableText.few(comparison.settings)
+            return keys.isEmpty
+                ? [] : ["\(comparison.file) has changed: \(keys). To apply that: supervisor up --update"]
+        }
+        return behind.map { nodes, items in
+            let (are, them) = nodes.count == 1 ? ("is", "it") : ("are", "them")
+            let resume = nodes.contains(where: paused.contains) ? "supervisor resume all; " : ""
+            return "\(NodeName.text(of: nodes)) \(are) out of date: \(items.prefix(5).joined(separator: ", "))"
+                + (items.count > 5 ? " and \(items.count - 5) more" : "")
+                + ". To restart \(them): \(resume)supervisor up --update"
+        }
+    }
+
+    /// Names the nodes beyond a count, which `up` does not remove.
+    func surplus(over count: Int?, among nodes: [String]) -> [String] {
+        let wanted = count ?? comparison.configuredNodes
+        guard nodes.count > wanted else { return [] }
+        let source = count == nil ? "\(comparison.file) asks for \(wanted)" : "not \(wanted)"
+        return [
+            "the cluster has \(nodes.count) nodes, \(count == nil ? "and " : "")\(source); `up` removes none. "
+                + "To delete the others: supervisor remove \(nodes.dropFirst(wanted).joined(separator: " "))"
+        ]
+    }
+}
+
+extension ClusterStatus {
+    var pausedNodes: [String] { nodes.filter { $0.state == .paused }.map(\.name) }
+}

@@ -1,0 +1,93 @@
+import Basics
+import ClusterFiles
+import CommandKit
+import Posix
+
+/// Notices when files change from which the nodes are made.
+///
+/// Events of the kernel only make it look sooner. Each look watches the folders anew, and compares the files themselves, so
+/// a folder may be deleted and made again, and a file system may send no events.
+final class SourceWatch {
+    struct Scope: Equatable {
+        var file: String
+        var template: String
+        var templateIsNode: Bool
+        var hasBuild: Bool
+        /// The files of the programs, as the daemon knows them.
+        var inputs: [String] = []
+    }
+
+    /// The changed paths of cluster.yaml, the template and the project.
+    struct Change {
+        let sources: Set<String>
+        let created: Set<String>
+    }
+
+    /// How long files have to stay the same, since editors and checkouts write several in a row.
+    private static let pause: Duration = .milliseconds(20)
+    /// The most pauses in a row, since a program may write without end.
+    private static let maxPauses = 50
+    private static let interval: Duration = .seconds(1)
+
+    private let layout: Layout
+    private let watch: FileWatch
+    private(set) var scope: Scope
+    private(set) var sources = SourceTree()
+    private var inputs = SourceTree()
+    /// When to look although ``descriptor`` is not readable.
+    private(set) var nextLook = Instant.origin
+
+    init(_ layout: Layout, _ scope: Scope) throws(Failure) {
+        self.layout = layout
+        self.scope = scope
+        watch = try reporting(FileWatch())
+        (sources, inputs) = try look()
+    }
+
+    var descriptor: Int32 { watch.rawValue }
+
+    /// Watches other files. Those of a program count as changed at first: the user may have saved one since the daemon's look.
+    func follow(_ new: Scope) throws(Failure) {
+        let old = exchange(&scope, with: new)
+        if old.hasBuild != new.hasBuild || old.file != new.file { sources = try look().sources }
+        if old != new { nextLook = .origin }
+    }
+
+    /// Returns what has changed since the last call; nil if nothing has.
+    func change() throws(Failure) -> Change? {
+        let hasEvents = try !reporting(watch.changes { !SourceTree.isOutput($0) || $0.hasSuffix(".jar") }).isEmpty
+        guard hasEvents || MonotonicClock.now() >= nextLook else { return nil }
+        var now = try look()
+        if now.sources.files == sources.files, now.inputs.files == inputs.files { return nil }
+        for _ in 0..<Self.maxPauses {
+            _ = try reporting(Readable.wait(for: [], until: MonotonicClock.now() + Self.pause))
+            let before = exchange(&now, with: try look())
+            if before.sources.files == now.sources.files, before.inputs.files == now.inputs.files { break }
+        }
+        return advance(to: now)
+    }
+
+    /// Returns what has changed during a build.
+    func changeAfterBuild() throws(Failure) -> Change { advance(to: try look()) }
+
+    private func advance(to now: (sources: SourceTree, inputs: SourceTree)) -> Change {
+        defer { (sources, inputs) = now }
+        let changed = now.sources.changes(since: sources)
+        return Change(sources: changed, created: changed.filter { sources.files[$0] == nil })
+    }
+
+    private func look() throws(Failure) -> (sources: SourceTree, inputs: SourceTree) {
+        let (start, directory) = (MonotonicClock.now(), layout.directory)
+        _ = try reporting(watch.changes())
+        var (sources, inputs) = (SourceTree(), SourceTree())
+        sources.add(layout.path(of: scope.file), below: directory)
+        sources.addTemplate(at: layout.path(of: scope.template), isNode: scope.templateIsNode, below: directory)
+        if scope.hasBuild { sources.addProject(at: directory) }
+        for path in scope.inputs { inputs.add(path, below: directory) }
+        // A folder that cannot be watched is still looked at.
+        for folder in sources.folders.union(inputs.folders) { try? watch.addSaves(in: folder) }
+        let now = MonotonicClock.now()
+        nextLook = now + max(Self.interval, (now - start) * 50)
+        return (sources, inputs)
+    }
+}

@@ -1,0 +1,188 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import Posix
+
+/// `up --watch`: builds and applies each save, as `up --update` would, but leaves stopped and removed nodes alone.
+final class Watch {
+    private let layout: Layout
+    private let console: Console
+    private let interruption: SignalWatch
+    private let sources: SourceWatch
+    private var outputs = BuildOutputs()
+    /// What has changed during the latest build, until the daemon has said which of it is the program.
+    private var duringBuild: SourceWatch.Change?
+    /// The saves that no successful build has seen yet.
+    private var unbuilt: Set<String> = []
+    private var dataFolders: Set<String> = []
+    private var lastBuild: Build?
+    private var configuredNodes: Int
+    /// What was said at the last save, and need not be said again.
+    private var standingNotes: [String] = []
+
+    /// - Parameter plan: nil if cluster.yaml is wrong, or needs variables that only the daemon has.
+    init(_ layout: Layout, _ plan: ClusterPlan?, _ console: Console, _ interruption: SignalWatch) throws(Failure) {
+        self.layout = layout
+        self.console = console
+        self.interruption = interruption
+        let plan = plan ?? ClusterPlan()
+        configuredNodes = plan.nodes
+        sources = try SourceWatch(
+            layout,
+            Self.scope(layout.file ?? "cluster.yaml", plan.template, hasBuild: plan.hooks.build != nil)
+        )
+    }
+
+    var descriptor: Int32 { sources.descriptor }
+
+    /// When to call ``applyChanges(with:)`` although ``descriptor`` is not readable.
+    var nextLook: Instant { duringBuild == nil ? sources.nextLook : .origin }
+
+    private static func scope(_ file: String, _ template: String, hasBuild: Bool) -> SourceWatch.Scope {
+        var plan = ClusterPlan()
+        plan.template = template
+        return SourceWatch.Scope(
+            file: file,
+            template: template,
+            templateIsNode: plan.original != nil,
+            hasBuild: hasBuild
+        )
+    }
+
+    /// Takes the files to watch from the daemon.
+    func follow(_ comparison: Comparison) throws(Failure) {
+        var scope = Self.scope(comparison.file, comparison.template, hasBuild: comparison.build != nil)
+        // While a file is wrong, the daemon names no programs.
+        scope.inputs = comparison.problem == nil ? comparison.paths : sources.scope.inputs
+        try sources.follow(scope)
+    }
+
+    /// Names the watched files, so that the user can tell when one is not among them.
+    var summary: String {
+        let directory = layout.directory
+        let own = sources.scope.inputs.filter {
+            $0.isBelow(directory) && NodeName.number(ofName: String(name(of: $0).prefix { $0 != "/" })) == nil
+                && (try? FileInfo(at: $0))?.kind != .folder
+        }
+        let template = layout.path(of: sources.scope.template)
+        var names =
+            [sources.scope.file]
+            + (sources.sources.files.keys.contains { $0.isBelow(template) } ? [sources.scope.template] : [])
+        names += sources.scope.hasBuild ? ["the project's sources"] : own.map(name)
+        let limit = sources.sources.isFull ? " (only \(SourceTree.maxFiles) files; let .gitignore name the others)" : ""
+        return ReadableText.few(names) + limit
+    }
+
+    /// Notes what `up` has said already.
+    func hasSaid(_ notes: [String]) { standingNotes = notes }
+
+    private func name(of path: String) -> String {
+        path.isBelow(layout.directory) ? String(path.dropFirst(layout.directory.count + 1)) : path
+    }
+
+    // MARK: Builds
+
+    /// Runs the first build. If it fails, waits for a save, and tries again.
+    func buildUntilRight(_ current: () throws(Failure) -> Build?) throws(Failure) {
+        while let build = try current(), try !succeeds(build) {
+            while missedSaves().isEmpty, try sources.change()?.sources.isEmpty != false {
+                let ends = [interruption.rawValue, sources.descriptor]
+                let readable = try reporting(Readable.which(of: ends, until: sources.nextLook))
+                if readable.contains(interruption.rawValue) { throw .interrupted }
+            }
+        }
+    }
+
+    private func succeeds(_ build: Build) throws(Failure) -> Bool {
+        var isRight = true
+        lastBuild = build
+        do {
+            try build.run(in: layout, console, until: nil, interruption)
+        } catch {
+            if error.exitCode == .interrupted { throw error }
+            tell(error)
+            isRight = false
+        }
+        duringBuild = try sources.changeAfterBuild()
+        return isRight
+    }
+
+    private func missedSaves() -> Set<String> {
+        guard let change = duringBuild.take() else { return [] }
+        // The daemon has compared the programs' own files after the build.
+        return outputs.missedSaves(
+            among: change.sources.subtracting(sources.scope.inputs),
+            isNew: change.created.contains
+        )
+    }
+
+    // MARK: Saves
+
+    /// Builds and applies what has changed since the last call. Returns whether any node was started.
+    func applyChanges(with client: ControlClient) throws(Failure) -> Bool {
+        var saves = missedSaves()
+        let change = try sources.change()
+        if let change { saves.formUnion(outputs.saves(among: change.sources, isNew: change.created.contains)) }
+        if let change { noteData(among: change.sources.subtracting(change.created)) }
+        guard change != nil || !saves.isEmpty, let before = try client.compare(isExact: true) else { return false }
+        try follow(before)
+        unbuilt.formUnion(saves)
+        if let build = Build(before), !unbuilt.isEmpty || build != lastBuild {
+            // After a failed build, only a save is a reason to try again.
+            guard !saves.isEmpty, try succeeds(build) else { return false }
+        }
+        let causes = exchange(&unbuilt, with: [])
+        guard let names = try update(client, before: before) else { return false }
+        if before.build != nil, !causes.isEmpty {
+            if names.isEmpty { console.note("built; no program of a running node has changed") }
+            outputs.built(for: causes, hadEffect: !names.isEmpty)
+        }
+        return !names.isEmpty
+    }
+
+    /// Says once for each folder that changes of a file cause no build.
+    private func noteData(among changed: Set<String>) {
+        guard sources.scope.hasBuild, let path = changed.intersection(outputs.data).min() else { return }
+        guard dataFolders.insert(File.split(path).folder).inserted else { return }
+        console.note(
+            "not building for \(name(of: path)), which looks like data. To build anyway: supervisor up --update"
+        )
+    }
+
+    /// Returns the nodes that are being started; nil if the daemon has refused.
+    private func update(_ client: ControlClient, before: Comparison) throws(Failure) -> [String]? {
+        let added: NodeNames
+        do {
+            added = try client.addNodes(AddNodes(.present, environment: CurrentProcess.environment()), updates: true)
+        } catch {
+            if [.interrupted, .noCluster].contains(error.exitCode) { throw error }
+            if standingNotes != [error.message] { tell(error) }
+            standingNotes = [error.message]
+            return nil
+        }
+        guard let after = try client.compare(isExact: true) else { return added.names }
+        try follow(after)
+        let (news, status) = (ChangeNews(comparison: after), try client.status())
+        let existing = Set(before.nodes.map(\.name))
+        let new = added.names.filter { !existing.contains($0) && before.problem == nil }
+        for line in news.restarts(of: added.names.filter { !new.contains($0) }) { console.note(line) }
+        if !new.isEmpty { console.note("added \(NodeName.text(of: new))") }
+        if added.names.isEmpty, !before.settings.isEmpty, before.settings != after.settings {
+            console.note("applied \(ReadableText.few(before.settings)) without a restart")
+        }
+        let notes = news.keptFiles(of: nil) + news.arrears(paused: status.pausedNodes)
+        if exchange(&configuredNodes, with: after.configuredNodes) > after.configuredNodes {
+            for note in news.surplus(over: nil, among: status.nodes.map(\.name)) { console.note(note) }
+        }
+        for note in notes where !standingNotes.contains(note) { console.note(note) }
+        standingNotes = notes
+        return added.names
+    }
+
+    private func tell(_ failure: Failure) {
+        console.report(failure)
+        console.note("waiting for the next save")
+    }
+}

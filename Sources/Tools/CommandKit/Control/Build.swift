@@ -1,0 +1,124 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import Posix
+
+/// The hook `build`. The user's command runs it, not the daemon, so that it has their shell and writes to their terminal.
+package struct Build: Equatable {
+    /// Tells a `supervisor` below the build that it must not build again.
+    private static let variable = "SUPERVISOR_BUILDING"
+    private static let signals: [Signal] = [.interrupt, .terminate, .hangUp]
+    private static let lockInterval: Duration = .milliseconds(20)
+    /// The time that an interrupted compiler has to delete its unfinished output.
+    private static let stopTimeout: Duration = .seconds(2)
+
+    private let command: [String]
+    private let timeout: Duration
+
+    /// Returns nil if there is no such hook.
+    package init?(_ plan: ClusterPlan) {
+        guard let command = plan.hooks.build else { return nil }
+        self.command = command
+        timeout = plan.hooks.buildTimeout
+    }
+
+    /// Takes the hook from a running daemon, which knows the cluster's file and variables.
+    package init?(_ comparison: Comparison) {
+        guard let command = comparison.build else { return nil }
+        self.command = command
+        timeout = .seconds(comparison.buildSeconds)
+    }
+
+    private var text: String { command.map(ReadableText.forShell).joined(separator: " ") }
+
+    /// Runs the command, and throws unless it succeeds.
+    ///
+    /// - Parameter watch: nil if the command does not watch for Ctrl-C yet.
+    package func run(in layout: Layout, _ console: Console, until deadline: Instant?, _ watch: SignalWatch? = nil)
+        throws(Failure)
+    {
+        guard CurrentProcess.environment()[Self.variable] != layout.directory else {
+            throw Failure(
+                .configuration,
+                "hooks.build has started `supervisor`, which would run hooks.build again",
+                advice: "Let the hook only build, as in: build: [make, server]"
+            )
+        }
+        let interruption = if let watch { watch } else { try reporting(SignalWatch(Self.signals)) }
+        defer { if watch == nil { SignalWatch.unblock(Self.signals) } }
+        let directory = try reporting(File.open(layout.directory, .folder))
+        try lock(directory, console, until: deadline ?? .distantFuture, interruption)
+        console.note("building: \(text)")
+        let end = MonotonicClock.now() + timeout
+        let process = try spawn(in: layout)
+        guard let status = try wait(for: process, until: min(end, deadline ?? end), interruption) else {
+            let (problem, limit) =
+                deadline ?? end < end ? ("in time", "--timeout") : ("within \(timeout.brief)", "hooks.build_timeout")
+            throw failure(.timedOut, "the build did not end \(problem)", advice: "If it needs longer, raise \(limit)")
+        }
+        _ = consume directory
+        if !status.isSuccess { throw failure(.failed, "the build failed (\(status))") }
+    }
+
+    private func failure(_ code: ExitCode, _ problem: String, advice: String? = nil) -> Failure {
+        Failure(code, "\(problem), so no node was started or stopped", advice: advice)
+    }
+
+    /// Waits for the build of another command, such as `up --watch` in a second terminal.
+    private func lock(
+        _ directory: borrowing FileDescriptor,
+        _ console: Console,
+        until deadline: Instant,
+        _ interruption: SignalWatch
+    )
+        throws(Failure)
+    {
+        var hasExplained = false
+        // Some network file systems cannot lock a folder. Builds may overlap there.
+        while (try? directory.tryLocking()) == false {
+            if !exchange(&hasExplained, with: true) { console.note("waiting for the build of another command") }
+            let now = MonotonicClock.now()
+            guard now < deadline else { throw failure(.timedOut, "another command is still building") }
+            if try reporting(Readable.wait(for: [interruption.rawValue], until: now + Self.lockInterval)) {
+                throw .interrupted
+            }
+        }
+    }
+
+    private func spawn(in layout: Layout) throws(Failure) -> ProcessHandle {
+        var request = SpawnRequest(
+            command: command[0],
+            arguments: Array(command.dropFirst()),
+            environment: CurrentProcess.environment().merging([Self.variable: layout.directory]) { _, new in new },
+            workingDirectory: layout.directory,
+            // Standard output is for the result of the verb, such as its JSON.
+            output: .descriptors(output: 2, error: 2)
+        )
+        request.endsWithParent = true
+        request.runsPlainScripts = true
+        do {
+            return try request.spawn()
+        } catch {
+            throw Failure(.configuration, "cannot run hooks.build: \(error)")
+        }
+    }
+
+    /// Returns nil at the deadline.
+    private func wait(for process: borrowing ProcessHandle, until deadline: Instant, _ interruption: SignalWatch)
+        throws(Failure) -> ExitStatus?
+    {
+        let exit = process.descriptor.rawValue
+        let readable = try reporting(Readable.which(of: [exit, interruption.rawValue], until: deadline))
+        if !readable.contains(exit) {
+            let group = ProcessGroup(id: process.pid)
+            _ = try reporting(group.send(.terminate))
+            _ = try reporting(Readable.wait(for: [exit], until: MonotonicClock.now() + Self.stopTimeout))
+            _ = try reporting(group.send(.kill))
+        }
+        let outcome = try reporting(process.waitForEnd())
+        if readable.contains(interruption.rawValue) { throw .interrupted }
+        guard readable.contains(exit) else { return nil }
+        return if case .ended(let status) = outcome { status } else { .unknown }
+    }
+}

@@ -1,0 +1,151 @@
+"""`up --watch` applies each save."""
+
+import shutil
+import subprocess
+
+import pytest
+from edited import program
+from eventually import eventually
+
+
+def test_it_begins_with_what_is_out_of_date_and_applies_each_kind_of_save(running):
+    running.write("server.py", program(2))
+    with running.watching() as output:
+        output.expect("restarted node-1 to node-3: server.py has changed")
+        output.expect("watching cluster.yaml, templates/node, server.py and words.py")
+        output.expect("3 nodes ready")
+        saves = {
+            "words.py": lambda: running.write("words.py", "WORD = 'second'\n"),
+            ".env": lambda: running.write("templates/node/.env", "COLOUR=blue\n"),
+            "env.LEVEL": lambda: running.worker(env={"LEVEL": "debug"}),
+        }
+        for count, (name, save) in enumerate(saves.items(), 2):
+            save()
+            output.expect(f"restarted node-1 to node-3: {name} has changed")
+            output.expect("3 nodes ready", count)
+        assert [running.seen(member)[0] for member in ("word", "COLOUR", "LEVEL")] == ["second", "blue", "debug"]
+        running.configure(nodes=4)
+        output.expect("added node-4")
+        assert output.text.count("restarted") == 4
+
+
+def test_a_wrong_file_leaves_the_nodes_running_until_the_next_save(project):
+    with project.watching() as output:
+        output.expect("3 nodes ready")
+        pids = project.cluster.pids()
+        project.write("cluster.yaml", "nodes: [\n")
+        output.expect("waiting for the next save")
+        assert project.cluster.pids() == pids and "cluster.yaml:" in output.text
+        project.worker(env={"LEVEL": "debug"})
+        output.expect("env.LEVEL has changed")
+
+
+def test_it_leaves_what_a_second_terminal_has_done(project):
+    with project.watching() as output:
+        output.expect("3 nodes ready")
+        project.say("remove", 3)
+        project.say("stop", 2)
+        project.write("templates/node/server.conf", "two")
+        output.expect("restarted node-1: server.conf has changed")
+        output.expect("1 node ready")
+        assert [node["state"] for node in project.cluster.status()["nodes"]] == ["ready", "stopped"]
+        project.say("start", 2)
+        assert project.seen("conf") == ["two", "two"]
+
+
+@pytest.mark.parametrize("remove", [shutil.rmtree, lambda path: path.rename(path.with_name("old"))], ids=["rm", "mv"])
+def test_it_outlasts_folders_that_go_and_come(project, remove):
+    def build(version):
+        project.write("out/dist/words.py", "WORD = ''\n")
+        project.write("out/dist/server.py", program(version))
+
+    build(1)
+    project.worker(command=["sh", "-c", "exec python3 ../out/dist/server.py"])
+    with project.watching() as output:
+        output.expect("version 1", 3)
+        remove(project.path("out"))
+        output.expect("which is not there")
+        for version in (2, 3):
+            build(version)
+            output.expect(f"version {version}", 3)
+        shutil.rmtree(project.path("templates"))
+        output.expect("templates/node")
+        project.write("templates/node/server.conf", "two")
+        eventually(lambda: project.seen("conf") == ["two"] * 3, "the template is back")
+
+
+def test_it_follows_the_project_to_another_place(project):
+    with project.watching() as output:
+        output.expect("version 1", 3)
+        project.cluster.directory = project.cluster.directory.rename(project.cluster.directory.with_name("moved"))
+        output.expect("the cluster has moved")
+        project.write("server.py", program(2))
+        output.expect("version 2", 3)
+
+
+def test_a_build_runs_for_sources_but_not_for_what_is_ignored_or_written(project):
+    script = "echo >> builds.txt; cp server.py words.py dist; test ! -e broken.c"
+    project.configure(hooks={"build": ["sh", "-c", script]})
+    project.worker(command=["sh", "-c", "date +%N > ../{{name}}.txt; exec python3 ../dist/server.py"])
+    project.write("dist/.keep", "")
+    project.write(".gitignore", "/notes/\n")
+    project.write("broken.c", "")
+    with project.watching() as output:
+        output.expect("waiting for the next save")
+        project.path("broken.c").unlink()
+        output.expect("version 1", 3)
+        builds = project.path("builds.txt").read_text()
+        project.write("notes/idea.py", "")
+        project.write("server.py", program(2))
+        output.expect("version 2", 3)
+        project.write("server.py", program(3))
+        output.expect("version 3", 3)
+        assert project.path("builds.txt").read_text() == builds + "\n\n"
+
+
+def test_a_save_during_the_build_is_not_lost(project):
+    script = "cp server.py words.py dist; while test -e .hold; do touch .held; sleep 0.01; done"
+    project.configure(hooks={"build": ["sh", "-c", script]})
+    project.worker(command=["python3", "../dist/server.py"])
+    project.write("dist/.keep", "")
+    with project.watching() as output:
+        output.expect("version 1", 3)
+        project.write(".hold", "")
+        project.write("server.py", program(2))
+        eventually(project.path(".held").exists, "the build has read the sources")
+        project.write("words.py", "WORD = 'second'\n")
+        project.path(".hold").unlink()
+        eventually(lambda: project.seen("word") == ["second"] * 3, "the second save arrives")
+
+
+GO = """package main
+
+import ("fmt"; "net"; "os")
+
+func main() {
+	listener, _ := net.Listen("tcp", "127.0.0.1:"+os.Getenv("PORT"))
+	fmt.Println("version", version)
+	for { listener.Accept() }
+}
+"""
+
+
+def test_it_follows_go_run_through_a_checkout(project):
+    def git(*words):
+        identity = ["-c", "user.name=test", "-c", "user.email=test@localhost"]
+        subprocess.run(["git", *identity, *words], cwd=project.cluster.directory, check=True, capture_output=True)
+
+    project.configure(nodes=1)
+    project.worker(command=["go", "run", ".."])
+    project.write("go.mod", "module example\n\ngo 1.18\n")
+    project.write("main.go", GO)
+    git("init")
+    for version in (1, 2):
+        project.write("version.go", f"package main\n\nconst version = {version}\n")
+        git("add", ".")
+        git("commit", "-m", "a version")
+    with project.watching() as output:
+        output.expect("version 2")
+        git("checkout", "HEAD~")
+        output.expect("restarted node-1: version.go has changed")
+        output.expect("version 1")

@@ -20,6 +20,8 @@ final class ProgramPool {
     private static let pause: Duration = .milliseconds(100)
     private static let maxFileBytes: Int64 = 1 << 30
     private static let maxAttempts = 3
+    /// The same for a file that was a pool. A program that rewrites it for each transaction is often caught half-way.
+    private static let maxAttemptsAfterPool = 20
 
     /// The node's folder.
     let folder: String
@@ -163,12 +165,13 @@ final class ProgramPool {
     }
 
     private func failed(_ reason: String) {
-        failedAttempts = min(failedAttempts + 1, Self.maxAttempts + 1)
-        if failedAttempts < Self.maxAttempts {
+        let limit = report == nil ? Self.maxAttempts : Self.maxAttemptsAfterPool
+        failedAttempts = min(failedAttempts + 1, Self.maxAttemptsAfterPool + 1)
+        if failedAttempts < limit {
             file = nil
             return schedule(after: Self.pause)
         }
-        if failedAttempts == Self.maxAttempts { DaemonLog.write("the pool in \(path) is unknown: \(reason)") }
+        if failedAttempts == limit { DaemonLog.write("the pool in \(path) is unknown: \(reason)") }
         finish(nil)
     }
 

@@ -7,7 +7,7 @@ import ControlAPI
 //
 //     ChangeNews    says what a verb has applied, and what is still out of date
 //     Watch         applies each save, for `up --watch`
-//     SourceWatch   notices saves; BuildOutputs tells them from what the build writes
+//     SourceWatch   notices saves; BuildOutputs and RestartLoop tell them from what the build and the nodes write
 
 /// The sentences about a comparison.
 struct ChangeNews {

@@ -16,6 +16,9 @@ final class Watch {
     private var duringBuild: SourceWatch.Change?
     /// The saves that no successful build has seen yet.
     private var unbuilt: Set<String> = []
+    private var loop = RestartLoop()
+    /// What was out of date at the latest comparison.
+    private var lastStale: Set<String> = []
     private var dataFolders: Set<String> = []
     private var lastBuild: Build?
     private var configuredNodes: Int
@@ -123,11 +126,21 @@ final class Watch {
     /// Builds and applies what has changed since the last call. Returns whether any node was started.
     func applyChanges(with client: ControlClient) throws(Failure) -> Bool {
         var saves = missedSaves()
+        let isDue = MonotonicClock.now() >= sources.nextLook
         let change = try sources.change()
-        if let change { saves.formUnion(outputs.saves(among: change.sources, isNew: change.created.contains)) }
-        if let change { noteData(among: change.sources.subtracting(change.created)) }
-        guard change != nil || !saves.isEmpty, let before = try client.compare(isExact: true) else { return false }
+        if let change {
+            saves.formUnion(outputs.saves(among: change.sources, isNew: change.created.contains))
+            noteData(among: change.sources.subtracting(change.created))
+        }
+        guard change != nil || !saves.isEmpty || isDue, let before = try client.compare(isExact: true) else {
+            return false
+        }
         try follow(before)
+        // The daemon may know of a change that no watched file shows, such as a module that was missing.
+        let stale = Set(before.nodes.flatMap(\.outOfDate))
+        let isNews = exchange(&lastStale, with: stale) != stale && !stale.isEmpty
+        guard change != nil || !saves.isEmpty || isNews else { return false }
+        if saves.isEmpty, loop.isCaused(by: stale) { return false }
         unbuilt.formUnion(saves)
         if let build = Build(before), !unbuilt.isEmpty || build != lastBuild {
             // After a failed build, only a save is a reason to try again.
@@ -135,6 +148,9 @@ final class Watch {
         }
         let causes = exchange(&unbuilt, with: [])
         guard let names = try update(client, before: before) else { return false }
+        if !names.isEmpty, loop.restarted(for: saves.isEmpty ? stale : [], at: MonotonicClock.now()) {
+            console.note("no longer restarting for \(ReadableText.few(stale.sorted())), which the nodes seem to write")
+        }
         if before.build != nil, !causes.isEmpty {
             if names.isEmpty { console.note("built; no program of a running node has changed") }
             outputs.built(for: causes, hadEffect: !names.isEmpty)
@@ -158,12 +174,12 @@ final class Watch {
             added = try client.addNodes(AddNodes(.present, environment: CurrentProcess.environment()), updates: true)
         } catch {
             if [.interrupted, .noCluster].contains(error.exitCode) { throw error }
-            if standingNotes != [error.message] { tell(error) }
-            standingNotes = [error.message]
+            tell(error)
             return nil
         }
         guard let after = try client.compare(isExact: true) else { return added.names }
         try follow(after)
+        lastStale = Set(after.nodes.flatMap(\.outOfDate))
         let (news, status) = (ChangeNews(comparison: after), try client.status())
         let existing = Set(before.nodes.map(\.name))
         let new = added.names.filter { !existing.contains($0) && before.problem == nil }

@@ -32,6 +32,7 @@ struct CrashNews {
             if event.state == .failed, event.message.hasPrefix("\(node): failed") {
                 return "\(event.message)\nStart it again with: supervisor start \(node)"
             }
+            if event.message.contains("its folder was deleted") { return event.message }
             guard withCrashes, let reason = event.crash else { return nil }
             let exit = event.message.dropFirst("\(node): ".count)
             let verb = exit.hasPrefix("exit code 0;") ? "exited" : "crashed"

@@ -77,7 +77,8 @@ struct Foreground {
                 console.note("waiting for the next change of the program")
                 output = .muted
             }
-            if exchange(&directory, with: client.layout.directory) != client.layout.directory {
+            if client.layout.directory != directory, client.layout.hasState {
+                directory = client.layout.directory
                 console.note("the cluster has moved to \(directory)")
                 logs = try followLogs(fromEnd: true)
             }

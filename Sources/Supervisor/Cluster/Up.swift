@@ -177,7 +177,7 @@ enum Up {
             if updates(invocation), watch == nil, notes.isEmpty, names.isEmpty, let before, news.arrears().isEmpty {
                 notes.append(
                     before.settings.isEmpty
-                        ? "found no change that needs a restart"
+                        ? "found no change. After an edit of a file that only your program knows: supervisor restart all"
                         : "applied \(ReadableText.few(before.settings)) without a restart"
                 )
             }

@@ -173,7 +173,8 @@ def test_a_new_base_port_moves_the_nodes_onto_each_others_ports(mesh, how):
     if how == "running":
         refused = mesh.run("add")
         assert refused.returncode == 1 and ADVICE in refused.stderr and not mesh.folder(4).exists()
-    mesh.do("up", *(["--update"] if how == "running" else []))
+    moved = mesh.run("up", *(["--update"] if how == "running" else []))
+    assert moved.returncode == 0 and ADVICE not in moved.stderr, moved.stderr
     assert [node["port"] for node in mesh.status()["nodes"]] == [mesh.port(1), mesh.port(2), mesh.port(3)]
     assert json.loads((mesh.folder(2) / "known-peers.json").read_text()) == [mesh.address(1), mesh.address(3)]
     assert (mesh.status()["mesh"]["links"], mesh.restarts(), mesh.pool(3)) == (3, 0, [{"a": 1}])

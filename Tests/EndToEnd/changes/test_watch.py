@@ -74,6 +74,36 @@ def test_it_outlasts_folders_that_go_and_come(project, remove):
         eventually(lambda: project.seen("conf") == ["two"] * 3, "the template is back")
 
 
+def test_a_module_that_was_missing_arrives(project):
+    project.configure(restart={"policy": "never"})
+    project.write("server.py", "import lib.later\n" + program(1))
+    project.write("lib/other.py", "")
+    with project.watching() as output:
+        output.expect("ModuleNotFoundError")
+        project.write("lib/later.py", "")
+        output.expect("version 1", 3)
+
+
+def test_a_file_that_the_nodes_write_causes_no_endless_loop_of_restarts(project):
+    project.configure(nodes=1)
+    project.worker(command=["sh", "-c", "exec python3 ../server.py ../state.json"])
+    project.write("server.py", "import os\nopen('../state.json', 'w').write(str(os.getpid()))\n" + program(1))
+    with project.watching() as output:
+        output.expect("no longer restarting for state.json")
+        project.write("server.py", program(2))
+        output.expect("version 2")
+
+
+def test_a_deleted_folder_is_named_and_not_made_again(project):
+    with project.watching() as output:
+        output.expect("3 nodes ready")
+        shutil.rmtree(project.path("node-3"))
+        output.expect("node-3: its folder was deleted")
+        project.write("server.py", program(2))
+        output.expect("restarted node-1 and node-2")
+        assert not project.path("node-3").exists()
+
+
 def test_it_follows_the_project_to_another_place(project):
     with project.watching() as output:
         output.expect("version 1", 3)

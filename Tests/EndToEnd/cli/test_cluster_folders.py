@@ -131,7 +131,8 @@ def test_a_node_without_a_folder_stops_and_the_next_up_makes_it(mesh):
 def test_a_deleted_cluster_ends(own):
     own.do("up")
     processes = [os.pidfd_open(pid) for pid in [*own.pids(), own.wire_process(), own.status()["supervisor"]["pid"]]]
-    subprocess.run(["rm", "-rf", own.directory], check=True)
+    # The daemon may write its state into a folder that rm has just emptied.
+    eventually(lambda: subprocess.run(["rm", "-rf", own.directory]).returncode == 0, "the directory is deleted")
     for process in processes:
         assert select.select([process], [], [], 20)[0]
         os.close(process)

@@ -58,7 +58,7 @@ def untouched(watched):
         ("POST", "/v1/nodes/3/pause?for=10", None, "for"),
         ("POST", "/v1/nodes/3/kill?signal=HUP", None, "signal"),
         ("POST", "/v1/nodes/3/kill", '{"for":10}', "only for in the query"),
-        ("POST", "/v1/nodes/3/restart", '{"update":true}', "only update, ready in the query"),
+        ("POST", "/v1/nodes/3/restart", '{"update":true}', "update: unknown member"),
         ("POST", "/v1/nodes/3/start?update=true&only=.env", None, "only"),
         ("POST", "/v1/nodes?update=true", '{"cuont":1}', "cuont"),
         ("POST", "/v1/nodes/3/clock?second=5", None, "second"),

@@ -16,7 +16,7 @@ from transactions import handshake
 NUMBERS = (1, 2, 3)
 
 #: Files that differ from node to node by their nature: the settings, and what each wrote while it ran.
-INDIVIDUAL = {".env", ".supervisor-id", "node.log"}
+INDIVIDUAL = {".env", ".supervisor-id", ".supervisor-files", "node.log"}
 
 
 def introduce(cluster: Cluster, number: int, listener: Listener) -> list[str]:

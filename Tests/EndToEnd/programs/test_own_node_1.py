@@ -125,19 +125,14 @@ def test_a_program_with_a_fixed_port_is_told_so(course: Cluster) -> None:
     assert course.node(1)["reason"] is None
 
 
-def test_a_changed_configuration_is_told_instead_of_the_old_crash(course: Cluster) -> None:
+def test_a_changed_configuration_replaces_the_old_crash(course: Cluster) -> None:
     config = course.directory / "cluster.yaml"
     limit = "restart: {backoff: {initial: 10ms, max: 50ms}, limit: {count: 2, within: 30s}}\n"
     config.write_text(f"template: node-1\nworker: {{command: [node, indx.js]}}\n{limit}")
     assert "Cannot find module" in course.run("up", 2).stderr
     config.write_text("template: node-1\nworker: {command: [node, index.js]}\n")
     result = course.run("up", 2)
-    assert result.returncode == 1
-    assert "cluster.yaml has changed since the cluster was started" in result.stderr
-    assert "supervisor down --keep && supervisor up\n" in result.stderr
-    assert "Cannot find module" not in result.stderr and "start all" not in result.stderr
-    course.do("down", "--keep")
-    course.do("up", 2)
+    assert result.returncode == 0 and "Cannot find module" not in result.stdout + result.stderr
 
 
 @contextmanager
@@ -164,7 +159,7 @@ def test_a_saved_program_runs_in_every_node_at_once(course: Cluster, tmp_path: P
     with watching(course, tmp_path / "output") as expect:
         expect("formed a mesh of 3 nodes")
         program.write_text(right + "\nconsole.log('second version');\n")
-        expect("index.js changed; restarting 3 nodes")
+        expect("restarted node-1 to node-3: index.js has changed")
         expect("second version", 3)
         expect("formed a mesh of 3 nodes", 2)
         program.write_text("this is no JavaScript")
@@ -173,5 +168,5 @@ def test_a_saved_program_runs_in_every_node_at_once(course: Cluster, tmp_path: P
         expect("formed a mesh of 3 nodes", 3)
         course.do("send", '{"new":1}')
         course.do("wait", "--converged", "--timeout", "20s")
-        assert (tmp_path / "output").read_text().count("; restarting 3 nodes") == 3
+        assert (tmp_path / "output").read_text().count("restarted node-1 to node-3") == 3
     assert (course.folder(2) / "index.js").read_text() == right

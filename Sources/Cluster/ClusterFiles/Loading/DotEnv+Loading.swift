@@ -11,11 +11,14 @@ extension DotEnv {
     }
 
     /// Changes `PORT` in the `.env` of a node's folder, unless the user has written another there.
-    package static func movePort(from old: Int, to new: Int, in folder: String) throws(SystemCallError) {
-        guard try load(from: folder)["PORT"] == String(old) else { return }
+    ///
+    /// - Returns: the new contents; nil if the file stays as it is.
+    package static func movePort(from old: Int, to new: Int, in folder: String) throws(SystemCallError) -> [UInt8]? {
+        guard try load(from: folder)["PORT"] == String(old) else { return nil }
         let path = "\(folder)/.env"
         let contents = setting("PORT", to: String(new), in: try File.read(path, limitInBytes: limitInBytes))
         try File.replace(path, with: contents, mode: try FileInfo(at: path, followingLinks: true).mode)
+        return contents
     }
 
     /// Returns what the user should know about the `.env` of these nodes. A line that several nodes have from their

@@ -20,7 +20,7 @@ package struct TemplateFolder: Sendable {
     /// The template's files by their path in a node's folder, except those that nodes write themselves.
     private let sources: [String: Source]
 
-    private struct Source: Sendable {
+    private struct Source: Equatable, Sendable {
         let fingerprint: Fingerprint
         /// Whether a node's copy differs from it, because placeholders are replaced.
         let isRendered: Bool
@@ -70,6 +70,11 @@ package struct TemplateFolder: Sendable {
                     || file.info.mode & 0o111 != 0)
         }
         return walk.entries.filter(counts) == versions.filter(counts) && (walk.isNode || walk.structure == structure)
+    }
+
+    /// Whether both give a node the same files, apart from those that nodes write themselves.
+    package func hasSameSources(as other: TemplateFolder) -> Bool {
+        sources == other.sources && modes == other.modes && structure == other.structure && isOnDisk == other.isOnDisk
     }
 
     /// Returns the template that comes with the supervisor.

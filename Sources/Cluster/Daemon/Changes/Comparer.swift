@@ -97,7 +97,9 @@ final class Comparer {
     // MARK: Comparing
 
     /// Compares nodes with a configuration, and with the template as it was last read.
-    func compare(_ some: [Node], with latest: Configuration) throws(APIError) -> [Drift] {
+    ///
+    /// - Parameter inDetail: whether to find the files that are no reason for a restart, too.
+    func compare(_ some: [Node], with latest: Configuration, inDetail: Bool = false) throws(APIError) -> [Drift] {
         if some.isEmpty { return [] }
         var views: [ObjectIdentifier: [NodeSettings]] = [:]
         // Both sides get the present members, so that `add` and `remove` make no difference.
@@ -109,7 +111,12 @@ final class Comparer {
         return try some.map { node throws(APIError) in
             var drift = Drift(node: node, wanted: node.wanted(by: latest))
             let stored = StoredNode(settings: drift.wanted, folder: node.folder)
-            drift.files = try store.changedFiles(of: stored, among: members(by: latest), in: latest.plan)
+            drift.files = try store.changedFiles(
+                of: stored,
+                among: members(by: latest),
+                in: latest.plan,
+                inDetail: inDetail
+            )
             let start = node.started ?? Node.Start(settings: node.planned, configuration: node.configuration)
             if start.settings != drift.wanted || start.configuration.plan != latest.plan {
                 drift.keys = try withAPIError(.configuration, layout.configFile) {
@@ -171,7 +178,7 @@ final class Comparer {
         var lacking = drift
         let node = drift.node
         // A node that has yet to get its process gets the new program, and its planned settings, without an update.
-        if node.state == .stopping || !node.hasProcess && node.state != .failed {
+        if !node.keepsProcess, node.state != .failed {
             lacking.inputs = []
             if node.planned == drift.wanted { lacking.keys = [] }
         }
@@ -183,7 +190,7 @@ final class Comparer {
     private func unappliedKeys(of latest: Configuration) -> [String] {
         var inUse = [applied.current]
         for node in nodes.all {
-            let configuration = (node.hasProcess ? node.started?.configuration : nil) ?? node.configuration
+            let configuration = (node.keepsProcess ? node.started?.configuration : nil) ?? node.configuration
             if !inUse.contains(where: { $0 === configuration }) { inUse.append(configuration) }
         }
         return Set(inUse.flatMap(latest.keys)).sorted()
@@ -198,4 +205,8 @@ final class Comparer {
         guard let latest = seen.latest, latest.plan.nodes == applied.current.plan.nodes else { return file }
         return unappliedKeys(of: latest).isEmpty ? nil : file
     }
+}
+
+extension Node {
+    fileprivate var keepsProcess: Bool { hasProcess && state != .stopping }
 }

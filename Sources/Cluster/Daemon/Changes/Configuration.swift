@@ -31,7 +31,10 @@ final class Configuration {
 
     /// Returns the keys that have other values in another configuration, except `nodes`, which no node depends on.
     func keys(differingFrom other: Configuration) -> [String] {
-        plan == other.plan ? [] : plan.keys(differingFrom: other.plan).filter { $0 != "nodes" }
+        if plan == other.plan { return [] }
+        // Nobody has edited a `ui.port` that only follows `base_port`.
+        let isPageAtBase = [plan, other.plan].allSatisfy { $0.pagePort == $0.basePort }
+        return plan.keys(differingFrom: other.plan).filter { $0 != "nodes" && !($0 == "ui.port" && isPageAtBase) }
     }
 }
 

@@ -21,15 +21,18 @@ struct Update {
         let latest = try comparer.read(in: shell, isExact: true)
         try comparer.check(latest, for: [node])
         try store.reloadTemplate(latest.plan.template, for: .edits)
+        let own = try comparer.compare([node], with: latest, inDetail: true)
         // `restart all` sends a request for each node, and only the first has to look at the others.
-        let drifts = try comparer.compare(latest === applied.current ? [node] : nodes.all, with: latest)
-        let own = drifts.filter { $0.node === node }
+        let others = try comparer.compare(
+            latest === applied.current ? [] : nodes.all.filter { $0 !== node },
+            with: latest
+        )
         try requirePrograms(of: own)
         var changes = Changes(existing: own.map(\.wanted), all: nodes.all.map { $0.wanted(by: latest) })
         changes.replace(own.map { ($0.node.settings, $0.wanted) })
         try platform.check(changes, in: latest, isInUse: true)
         try renew(own, from: latest, isRequested: true)
-        apply(latest, to: drifts.filter { $0.node !== node })
+        apply(latest, to: others)
     }
 
     /// Prepares starts that leave cluster.yaml aside.
@@ -37,7 +40,12 @@ struct Update {
         for node in starting {
             do throws(APIError) {
                 try store.reloadTemplate(node.planned.template, for: .edits)
-                let files = try store.changedFiles(of: node.stored, among: nodes.planned, in: node.configuration.plan)
+                let files = try store.changedFiles(
+                    of: node.stored,
+                    among: nodes.planned,
+                    in: node.configuration.plan,
+                    inDetail: true
+                )
                 try install([Drift(node: node, wanted: node.planned, files: files)], isRequested: false)
             } catch {
                 if applied.current.plan.original != nil { throw error }
@@ -86,14 +94,17 @@ struct Update {
             try store.install(files, in: node.stored)
             let outdated = drift.files.paths.filter { !files.paths.contains($0) }
             drift.files = files
+            let data = files.incidental.filter { $0.kind == .regular && $0.roster == nil }.map(\.path)
             node.outOfDate = []
             node.renewal = Node.Renewal(
-                reasons: node.renewal.reasons + drift.reasons,
+                reasons: node.renewal.reasons + drift.reasons + data,
                 updated: node.renewal.updated + files.written.filter { $0.kind == .regular }.map(\.path),
                 outdated: outdated,
                 kept: files.kept + files.keptWithOldPeers
             )
             if node.renewal.reasons.isEmpty { continue }
+            // The advice on the last crash is about what has just been replaced.
+            node.history.explanation = nil
             let message = "\(node.name): gets the new \(ReadableText.few(node.renewal.reasons))"
             events.record(.nodeState, node: node.name, message: message)
         }

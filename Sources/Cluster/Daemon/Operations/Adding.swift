@@ -80,9 +80,9 @@ final class Adding {
         let renewed = drifts.filter { chosen.contains($0.node.number) || !$0.reasons.isEmpty }
         for node in waiting + renewed.map(\.node) { node.renewal = Node.Renewal() }
         if obstacle == nil {
-            // The lists in the files have to name the new nodes, too.
+            // The files are compared again, because their lists have to name the new nodes too.
             let inPlace = zip(new, changes.create).filter { $1.source != .template }.map(\.0)
-            let final = new.isEmpty ? renewed : try comparer.compare(renewed.map(\.node) + inPlace, with: latest)
+            let final = try comparer.compare(renewed.map(\.node) + inPlace, with: latest, inDetail: true)
             try update.renew(final, from: latest, isRequested: updates)
             // Without --update, nothing changes for nodes that run.
             if updates || isAlone || latest.keys(differingFrom: update.applied.current).isEmpty {
@@ -151,7 +151,7 @@ final class Adding {
         var new: [Node] = []
         if changes.create.isEmpty { return new }
         do throws(APIError) {
-            try store.create(changes) { folders throws(SystemCallError) in
+            try store.create(changes, by: configuration.plan) { folders throws(SystemCallError) in
                 for (stored, added) in folders {
                     let node = nodes.add(stored, from: configuration)
                     node.renewal = Node.Renewal(reasons: added, updated: added)

@@ -85,7 +85,7 @@ struct Reconciler {
             var total = request.amount == .present && !hasGrown ? 0 : plan.nodes
             if case .upTo(let wanted) = request.amount {
                 total = wanted
-            } else {
+            } else if total > 0 {
                 new = Array(
                     deleted.union(clones).union(known.isEmpty ? [plan.original].compactMap(\.self) : []).subtracting(
                         known

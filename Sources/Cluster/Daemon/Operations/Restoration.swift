@@ -83,6 +83,10 @@ struct Restoration {
 
     private func restore(_ node: Node, _ recorded: NodeRecord) throws(SystemCallError) {
         if try node.adopt(recorded, in: record) {
+            // A port of the node's own is no other node's concern, so its next process takes it without an update.
+            if mayStart, node.hasProcess, plan.overrides[node.number]?.port != nil {
+                node.plan(node.wanted(by: configuration), from: configuration)
+            }
             // The paths in the environment of a moved process are wrong.
             if hasMoved, recorded.intent == .running, mayStart { node.restart() }
         } else if recorded.intent == .removed {

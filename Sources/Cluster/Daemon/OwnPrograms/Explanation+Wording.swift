@@ -75,7 +75,9 @@ extension LastExit.Explanation {
         let isScanner = summary.contains("NoSuchElementException") && log.contains { $0.contains("java.util.Scanner") }
         // Python has its EOFError for pickles and pipes, too, but then without the word EOF.
         let saysEOF = summary.split { !$0.isLetter }.contains("EOF")
-        guard isScanner || saysEOF || endOfInputSigns.contains(where: summary.lowercased()[...].has) else {
+        let saysEnd = saysEOF || endOfInputSigns.contains(where: summary.lowercased()[...].has)
+        // A source file may end too early, too.
+        guard isScanner || saysEnd && !summary.hasPrefix("SyntaxError") else {
             return found
         }
         return Self(summary, advice: [cure, found?.advice].compactMap(\.self).joined(separator: ". Or else: "))

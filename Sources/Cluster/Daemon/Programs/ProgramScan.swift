@@ -121,6 +121,8 @@ private struct Walk {
                 bases += call.operands.prefix(1).flatMap { paths(of: $0, in: bases) }.filter(facts.isFolder)
                 continue
             }
+            // Libraries such as dotenv read the `.env` of the working directory.
+            if let base = bases.last, base != folder { add("\(base)/\(NodeTemplate.settingsFile)") }
             read(program: call.program, in: bases)
             for operand in call.operands { read(operand: operand, in: bases) }
             if call.operands.contains("run"), let (manifest, ending) = Self.compilers[tool] {
@@ -248,7 +250,7 @@ private struct Walk {
         let home = File.split(path).folder
         if let interpreter = source.interpreter { read(program: interpreter, in: [folder]) }
         guard isInProject else { return }
-        if let script = source.script { read(script, in: [folder, home]) }
+        if let script = source.script { read(script, in: [home, folder]) }
         let roots = root.isEmpty ? [home] : root
         for file in source.imports.files(besides: home, roots: roots, facts) { add(file, root: roots) }
     }

@@ -17,8 +17,7 @@ final class DiskStore: NodeStore {
     private let sync: FolderSync
     /// The user's clones that the latest survey has found.
     private var clones: [Int: HandMadeClone] = [:]
-    /// The latest comparison of each folder, because every `status` asks for it.
-    private var compared: [Int: (revision: Int, plan: ClusterPlan, changes: FileChanges)] = [:]
+    private var compared = ComparedFolders()
     private var hasHadFile: Bool
 
     init(_ parts: SharedParts, _ templates: Templates, _ sync: FolderSync) {
@@ -52,7 +51,7 @@ final class DiskStore: NodeStore {
     // MARK: New folders
 
     func survey(besides known: Set<Int>, by plan: ClusterPlan) throws(APIError) -> FolderSurvey {
-        try templates.reload(plan.template, for: nil)
+        try reloadTemplate(plan.template, for: nil)
         guard access(layout.directory, W_OK | X_OK) == 0 else {
             throw APIError(.internalError, "cannot create nodes here: \(SystemCallError("write to", layout.directory))")
         }
@@ -87,10 +86,14 @@ final class DiskStore: NodeStore {
         return .clone
     }
 
-    func create(_ changes: Changes, record: ([(StoredNode, added: [String])]) throws(SystemCallError) -> Void)
+    func create(
+        _ changes: Changes,
+        by plan: ClusterPlan,
+        record: ([(StoredNode, added: [String])]) throws(SystemCallError) -> Void
+    )
         throws(APIError)
     {
-        compared = [:]
+        compared.forgetDetails()
         var files: [Int: [NodeFile]] = [:]
         for (node, source) in changes.create {
             switch source {
@@ -121,6 +124,8 @@ final class DiskStore: NodeStore {
             let advice = error.isDiskFull ? "; make room on the disk, then try again" : ""
             throw APIError(.internalError, "cannot create the nodes' folders: \(error)\(advice)")
         }
+        for node in new.map(\.node.settings) { compared.forget(node.number) }
+        for node in made { compared.noteNew(node.settings.number, revision: templates.revision, plan: plan) }
         bringToDisk(made.map(\.name) + new.filter { !$0.added.isEmpty }.map(\.node.name))
     }
 
@@ -152,17 +157,22 @@ final class DiskStore: NodeStore {
 
     func reloadTemplate(_ name: String, for interest: TemplateFolder.Interest?) throws(APIError) {
         // A start looks at the folders again, since the user may have deleted a copy that was in the way.
-        if interest != .sources { compared = [:] }
+        if interest != .sources { compared.forgetDetails() }
         try templates.reload(name, for: interest)
     }
 
-    func changedFiles(of node: StoredNode, among all: @autoclosure () -> [NodeSettings], in plan: ClusterPlan)
+    func changedFiles(
+        of node: StoredNode,
+        among all: @autoclosure () -> [NodeSettings],
+        in plan: ClusterPlan,
+        inDetail: Bool
+    )
         throws(APIError) -> FileChanges
     {
         let number = node.settings.number
         if number == original { return FileChanges() }
-        if let known = compared[number], known.revision == templates.revision, known.plan == plan {
-            return known.changes
+        if let known = compared.changes(of: number, revision: templates.revision, plan: plan, inDetail: inDetail) {
+            return known
         }
         let files = try templates.files(of: node.settings, among: all())
         let rules = FileChanges.Rules(
@@ -179,13 +189,13 @@ final class DiskStore: NodeStore {
                 try templates.files(of: node.settings, among: $0.nodes(in: plan))
             }
         }
-        compared[number] = (templates.revision, plan, changes)
+        compared.note(changes, of: number, revision: templates.revision, plan: plan)
         return changes
     }
 
     func install(_ changes: FileChanges, in node: StoredNode) throws(APIError) {
         if changes.written.isEmpty, changes.deleted.isEmpty { return }
-        compared[node.settings.number] = nil
+        compared.forget(node.settings.number)
         try withAPIError(.internalError, "cannot copy the template's changes to \(node.name)") {
             try folders.install(changes.written, deleting: changes.deleted, in: node.name)
         }
@@ -206,7 +216,7 @@ final class DiskStore: NodeStore {
     }
 
     func renew(_ node: StoredNode, among all: [NodeSettings]) throws(APIError) {
-        compared = [:]
+        compared.forget(node.settings.number)
         let files = try templates.files(of: node.settings, among: all)
         try withAPIError(.internalError, "cannot reset the cluster") {
             guard node.settings.hooks.givesIDs else { return try folders.renew(node.name, files) }
@@ -249,9 +259,15 @@ final class DiskStore: NodeStore {
     }
 
     func movePort(of node: StoredNode, from old: Int, to new: Int) throws(SystemCallError) {
-        if old != new, node.folder != .original {
-            try DotEnv.movePort(from: old, to: new, in: layout.nodePath(node.name))
-        }
+        guard old != new, node.folder != .original else { return }
+        let (folder, name) = (layout.nodePath(node.name), NodeTemplate.settingsFile)
+        var installed = InstalledFiles(in: folder)
+        let isAsInstalled = try installed.mayReplace(name, in: folder)
+        guard let contents = try DotEnv.movePort(from: old, to: new, in: folder), isAsInstalled else { return }
+        // The file must not count as changed by the user.
+        installed.files[name]?.content = Fingerprint(of: contents)
+        try installed.write(in: folder)
+        compared.forget(node.settings.number)
     }
 
     func recordInstalledFiles(of nodes: [StoredNode]) {

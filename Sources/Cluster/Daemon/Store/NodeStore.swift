@@ -8,7 +8,7 @@ import Posix
 //     DiskStore       is the store; tests put one in memory in its place
 //     Templates       loads the template, and renders it for a node
 //     NodeFolders     makes and deletes folders safely; FolderSync brings new ones to the disk
-//     FileChanges     compares a folder with the template
+//     FileChanges     compares a folder with the template; ComparedFolders caches the results
 //     HandMadeClone   lets a folder run that the user has copied from their node-1
 
 /// A node's specification, and the folder that was made for it.
@@ -28,13 +28,24 @@ protocol NodeStore: AnyObject {
     ///
     /// - Parameter record: has to save the nodes, before their folders get their names. So a crash never leaves a folder
     ///   of unknown origin. It also gets the files that were added to the user's clones.
-    func create(_ changes: Changes, record: ([(StoredNode, added: [String])]) throws(SystemCallError) -> Void)
+    func create(
+        _ changes: Changes,
+        by plan: ClusterPlan,
+        record: ([(StoredNode, added: [String])]) throws(SystemCallError) -> Void
+    )
         throws(APIError)
 
     /// - Parameter interest: nil to read it even if no file seems to have changed.
     func reloadTemplate(_ name: String, for interest: TemplateFolder.Interest?) throws(APIError)
     /// Compares a node's folder with the template as it was last read. The settings are those that the plan gives.
-    func changedFiles(of node: StoredNode, among all: @autoclosure () -> [NodeSettings], in plan: ClusterPlan)
+    ///
+    /// - Parameter inDetail: false if the incidental changes may be left out.
+    func changedFiles(
+        of node: StoredNode,
+        among all: @autoclosure () -> [NodeSettings],
+        in plan: ClusterPlan,
+        inDetail: Bool
+    )
         throws(APIError) -> FileChanges
     func install(_ changes: FileChanges, in node: StoredNode) throws(APIError)
     /// - Throws: if a reset would empty a folder that the supervisor did not make.

@@ -6,7 +6,7 @@ import ControlAPI
 final class Templates {
     private let layout: Layout
     private(set) var current: TemplateFolder
-    /// Counts the readings, so that what derives from one can be cached.
+    /// Counts the changes of its files, so that what derives from them can be cached.
     private(set) var revision = 0
 
     init(_ template: TemplateFolder, _ layout: Layout) {
@@ -25,8 +25,8 @@ final class Templates {
                 "the template \(name) is gone; put it back, or write `template: none` into cluster.yaml"
             )
         }
+        if !new.hasSameSources(as: current) { revision += 1 }
         current = new
-        revision += 1
     }
 
     func files(of node: NodeSettings, among all: [NodeSettings]) throws(APIError) -> [NodeFile] {

@@ -87,7 +87,11 @@ package struct CrashReason: Equatable, Sendable {
         let isMarked = above.last?.unindented.allSatisfy { $0 == "^" } == true
         let isValue = below.first?.hasPrefix("(Use `node --trace-uncaught") == true
         guard uncaught != nil || isValue || namesError(line) else { return nil }
-        let marked = isMarked ? above.dropLast(2).last.flatMap(SourceLine.init(place:)) : nil
+        // At the end of a file, the source and the carets are blank.
+        let place = isMarked ? above.dropLast(2).last : line.hasPrefix("SyntaxError") ? above.last : nil
+        let marked = place.flatMap {
+            isMarked || $0.hasPrefix("/") || $0.hasPrefix("file:") ? SourceLine(place: $0) : nil
+        }
         let root = below.lastIndex { cause(in: $0) != nil }
         return CrashReason(
             uncaught ?? line,

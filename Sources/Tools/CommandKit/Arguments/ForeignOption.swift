@@ -40,8 +40,16 @@ package struct ForeignOption: Sendable {
         .init(["--wait"], after: ["up", "start"], "leave it out: the command waits for the nodes anyway"),
         .init(["--wait-timeout"], after: ["up", "start"], "write --timeout with a unit, such as --timeout 30s"),
         .init(["--scale"], after: ["up"], "name the number of nodes, as in: supervisor up 5"),
-        .init(["--build"], after: ["up"], "build the program yourself; --update hands out a changed template"),
-        .init(["--force-recreate"], after: ["up"], "`supervisor down` deletes the nodes, and `up` then makes new ones"),
+        .init(
+            ["--build"],
+            after: ["up"],
+            "name the command as hooks.build in cluster.yaml; --update restarts what it has changed"
+        ),
+        .init(
+            ["--force-recreate"],
+            after: ["up"],
+            "--update restarts what has changed; `supervisor down` deletes the nodes"
+        ),
         .init(["--attach", "--abort-on-container-exit"], after: ["up"], "--foreground stays and follows the logs"),
         .init(
             ["--remove-orphans"],

@@ -73,9 +73,8 @@ package struct Shortfall {
         }
         let explained = status.nodes.filter { $0.reason != nil && !$0.isSlowToStart }
         if status.mesh.hook == nil, let waiting = explained.first(where: { $0.state != .ready }) {
-            return "Fix this, then type: supervisor restart \(waiting.name) --update\n"
-                + (waiting.host == "localhost" ? "A program finds the port of its node in the variable PORT\n" : "")
-                + "After a change of cluster.yaml, type instead: supervisor down && supervisor up"
+            return "Fix this, then type: supervisor restart \(waiting.name) --update"
+                + (waiting.host == "localhost" ? "\nA program finds the port of its node in the variable PORT" : "")
         }
         let mayLinkOnDemand = !isStarting && !status.mesh.isFormed && readyNodes.contains { $0.transactions == nil }
         return "Wait longer with: supervisor wait \(includingPools ? "--converged " : "")--timeout 2m"

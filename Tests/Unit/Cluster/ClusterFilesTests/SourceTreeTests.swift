@@ -6,7 +6,7 @@ import Testing
 @Suite struct SourceTreeTests {
     @Test func aProjectLacksWhatGitIgnoresAndWhatProgramsWrite() throws {
         try withTemporaryLayout { layout in
-            let kept = ["a.c", "keep.gen", "src/build", "src/top.c", "docs/b.md"]
+            let kept = ["a.c", "keep.gen", "src/build", "src/top.c", "docs/b.txt"]
             let left = [
                 "a.gen", "top.c", "build/x.c", "src/own.c", "docs/a/b/c.tex", "docs/c.tex", "a.log", "node-1/a.c",
                 ".hidden",

@@ -17,6 +17,10 @@ import Testing
             "SyntaxError: Unexpected token (peer.js:2)"
         ),
         (
+            "/a/peer.js:3\n\n\n\nSyntaxError: Unexpected end of input\n    at load (/a/index.js:1:1)",
+            "SyntaxError: Unexpected end of input (peer.js:3)"
+        ),
+        (
             """
             Traceback (most recent call last):
               File "/a/main.py", line 3, in pay

@@ -106,7 +106,12 @@ final class SimulatedMachine {
 extension SimulatedMachine: NodeStore {
     func loadPlan(variables: [String: String]) -> ClusterPlan { plan }
 
-    func changedFiles(of node: StoredNode, among all: @autoclosure () -> [NodeSettings], in plan: ClusterPlan)
+    func changedFiles(
+        of node: StoredNode,
+        among all: @autoclosure () -> [NodeSettings],
+        in plan: ClusterPlan,
+        inDetail: Bool
+    )
         -> FileChanges
     {
         let isCurrent = folders[node.settings.number]?.file == versions.file
@@ -127,7 +132,11 @@ extension SimulatedMachine: NodeStore {
         return survey
     }
 
-    func create(_ changes: Changes, record: ([(StoredNode, added: [String])]) throws(SystemCallError) -> Void)
+    func create(
+        _ changes: Changes,
+        by plan: ClusterPlan,
+        record: ([(StoredNode, added: [String])]) throws(SystemCallError) -> Void
+    )
         throws(APIError)
     {
         let new = changes.create.map { node, source in

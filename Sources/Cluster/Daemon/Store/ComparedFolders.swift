@@ -1,0 +1,39 @@
+import ClusterConfig
+
+/// Caches the comparison of each folder with a revision of the template and a plan.
+///
+/// Every `status` and `add` asks for all folders, and rendering a list for each node takes the square of their number.
+struct ComparedFolders {
+    private struct Entry {
+        let revision: Int
+        let plan: ClusterPlan
+        let changes: FileChanges
+        /// Whether its incidental changes are still right.
+        var isDetailed = true
+    }
+
+    private var entries: [Int: Entry] = [:]
+
+    func changes(of number: Int, revision: Int, plan: ClusterPlan, inDetail: Bool) -> FileChanges? {
+        guard let entry = entries[number], entry.revision == revision, entry.plan == plan else { return nil }
+        return entry.isDetailed || !inDetail ? entry.changes : nil
+    }
+
+    mutating func note(_ changes: FileChanges, of number: Int, revision: Int, plan: ClusterPlan) {
+        entries[number] = Entry(revision: revision, plan: plan, changes: changes)
+    }
+
+    mutating func noteNew(_ number: Int, revision: Int, plan: ClusterPlan) {
+        note(FileChanges(), of: number, revision: revision, plan: plan)
+    }
+
+    mutating func forget(_ number: Int) { entries[number] = nil }
+
+    /// Keeps only the knowledge that a folder lacks no edit, which other members and changed copies cannot make wrong.
+    mutating func forgetDetails() {
+        entries = entries.compactMapValues { entry in
+            guard entry.changes.paths.isEmpty, entry.changes.kept.isEmpty else { return nil }
+            return Entry(revision: entry.revision, plan: entry.plan, changes: FileChanges(), isDetailed: false)
+        }
+    }
+}

@@ -92,7 +92,11 @@ extension Route.Operation {
             return [OpenAPI.parameter("update", in: "query", summary, flag)] + (self == .addNodes ? [] : [ready])
         case .compare:
             let summary = "Whether variables that the body lacks count as unset, as they do in an update."
-            return [OpenAPI.parameter("exact", in: "query", summary, flag)]
+            let nodes: JSONValue = ["type": "boolean", "default": true]
+            return [
+                OpenAPI.parameter("exact", in: "query", summary, flag),
+                OpenAPI.parameter("nodes", in: "query", "Whether to compare the nodes, or only the settings.", nodes),
+            ]
         case .join, .leave, .wipe, .setCommand, .reportWave:
             return []
         case .submit, .submitBatch:

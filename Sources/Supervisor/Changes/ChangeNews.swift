@@ -13,6 +13,9 @@ import ControlAPI
 struct ChangeNews {
     static let option = CommandOption("update", "apply what has changed in cluster.yaml, the template and the program")
 
+    static let noChange =
+        "found no change. After an edit of a file that only your program knows: supervisor restart all"
+
     private typealias Group = (nodes: [String], items: [String])
 
     let comparison: Comparison
@@ -74,14 +77,19 @@ struct ChangeNews {
     }
 
     /// Names the nodes beyond a count, which `up` does not remove.
-    func surplus(over count: Int?, among nodes: [String]) -> [String] {
-        let wanted = count ?? comparison.configuredNodes
+    func surplus(over count: Int?) -> [String] {
+        let (wanted, nodes) = (count ?? comparison.configuredNodes, comparison.nodes.map(\.name))
         guard nodes.count > wanted else { return [] }
-        let source = count == nil ? "\(comparison.file) asks for \(wanted)" : "not \(wanted)"
+        let source = count == nil ? "and \(comparison.file) asks for" : "not"
         return [
-            "the cluster has \(nodes.count) nodes, \(count == nil ? "and " : "")\(source); `up` removes none. "
+            "the cluster has \(nodes.count) nodes, \(source) \(wanted); `up` removes none. "
                 + "To delete the others: supervisor remove \(nodes.dropFirst(wanted).joined(separator: " "))"
         ]
+    }
+
+    /// What an update that has started no node has done, if this comparison was made before it; nil if nothing.
+    var appliedSettings: String? {
+        comparison.settings.isEmpty ? nil : "applied \(ReadableText.few(comparison.settings)) without a restart"
     }
 }
 

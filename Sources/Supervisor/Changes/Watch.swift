@@ -185,12 +185,12 @@ final class Watch {
         let new = added.names.filter { !existing.contains($0) && before.problem == nil }
         for line in news.restarts(of: added.names.filter { !new.contains($0) }) { console.note(line) }
         if !new.isEmpty { console.note("added \(NodeName.text(of: new))") }
-        if added.names.isEmpty, !before.settings.isEmpty, before.settings != after.settings {
-            console.note("applied \(ReadableText.few(before.settings)) without a restart")
+        if added.names.isEmpty, after.settings.isEmpty, let note = ChangeNews(comparison: before).appliedSettings {
+            console.note(note)
         }
         let notes = news.keptFiles(of: nil) + news.arrears(paused: status.pausedNodes)
         if exchange(&configuredNodes, with: after.configuredNodes) > after.configuredNodes {
-            for note in news.surplus(over: nil, among: status.nodes.map(\.name)) { console.note(note) }
+            for note in news.surplus(over: nil) { console.note(note) }
         }
         for note in notes where !standingNotes.contains(note) { console.note(note) }
         standingNotes = notes

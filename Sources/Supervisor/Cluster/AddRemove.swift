@@ -48,11 +48,11 @@ enum Add {
         for path in added.skipped {
             invocation.console.note("skipped \(path): \(FolderOrigin(of: path).text)")
         }
-        let progress = FormationProgress(wanted: wanted, before: before)
-        let cluster = try formation.wait(from: progress, added: added.names, until: invocation.deadlineForNodes())
-        // The comparison comes last, so that the daemon is not busy with it while the new nodes join.
+        // The daemon has time for the comparison while the new nodes start.
         let news = try client.compare(isExact: false).map(ChangeNews.init)
         for note in news?.arrears(paused: before.pausedNodes) ?? [] { invocation.console.note(note) }
+        let progress = FormationProgress(wanted: wanted, before: before)
+        let cluster = try formation.wait(from: progress, added: added.names, until: invocation.deadlineForNodes())
         try cluster.show(invocation)
     }
 }

@@ -67,7 +67,7 @@ enum Up {
         if let found = daemon.found {
             if let count { try refuseToShrink(found.nodes, to: count) }
             try build { () throws(Failure) in
-                before = try daemon.client.compare(isExact: true)
+                before = try daemon.client.compare(isExact: true, withNodes: false)
                 try checkFile(of: before, layout, invocation)
                 return before.flatMap(Build.init)
             }
@@ -84,7 +84,7 @@ enum Up {
         do {
             let start = MonotonicClock.now()
             let news = stays ? try CrashNews(layout, waiter) : nil
-            try grow(daemon.client, to: count, before: before, watch, invocation)
+            try grow(daemon, to: count, before: before, watch, invocation)
             UI.mention(daemon.client, invocation)
             if let news {
                 let client = try ControlClient(layout, waiter)
@@ -153,13 +153,13 @@ enum Up {
 
     /// - Parameter before: how the cluster has differed from its files; nil if this command has started the daemon.
     private static func grow(
-        _ client: ControlClient,
+        _ daemon: DaemonStart.RunningDaemon,
         to count: Int?,
         before: Comparison?,
         _ watch: Watch?,
         _ invocation: Invocation
     ) throws(Failure) {
-        let console = invocation.console
+        let (client, console) = (daemon.client, invocation.console)
         let formation = try Formation(client, console)
         let hadNodes = client.layout.hasRecord || OriginalNode(client.layout) != nil
         let amount = count.map(AddNodes.Amount.upTo) ?? .configured
@@ -171,23 +171,17 @@ enum Up {
             console.note("took \(name) back with the data that was kept; the next `down` deletes it, too")
         }
         if hadNodes || !added.takenBack.isEmpty || watch != nil, let after = try client.compare(isExact: true) {
-            let (news, status) = (ChangeNews(comparison: after), try client.status())
+            let news = ChangeNews(comparison: after)
+            let arrears = news.arrears(paused: daemon.found?.pausedNodes ?? [])
             var notes =
-                news.restarts(of: added.restarted) + news.renewals(of: names.filter { !added.restarted.contains($0) })
-            if updates(invocation), watch == nil, notes.isEmpty, names.isEmpty, let before, news.arrears().isEmpty {
-                notes.append(
-                    before.settings.isEmpty
-                        ? "found no change. After an edit of a file that only your program knows: supervisor restart all"
-                        : "applied \(ReadableText.few(before.settings)) without a restart"
-                )
+                news.restarts(of: added.restarted) + news.renewals(of: Array(Set(names).subtracting(added.restarted)))
+            if updates(invocation), watch == nil, names.isEmpty, arrears.isEmpty, let before {
+                notes.append(ChangeNews(comparison: before).appliedSettings ?? ChangeNews.noChange)
             }
-            let standing =
-                news.keptFiles(of: updates(invocation) ? nil : names) + news.arrears(paused: status.pausedNodes)
-            notes += standing
-            if count != nil || (try? FileInfo(at: client.layout.path(of: after.file))) != nil {
-                notes += news.surplus(over: count, among: status.nodes.map(\.name))
-            }
-            for note in notes { console.note(note) }
+            let standing = news.keptFiles(of: updates(invocation) ? nil : names) + arrears
+            // Without a file, `nodes` is only a default.
+            let hasCount = count != nil || (try? FileInfo(at: client.layout.path(of: after.file))) != nil
+            for note in notes + standing + (hasCount ? news.surplus(over: count) : []) { console.note(note) }
             try watch?.follow(after)
             watch?.hasSaid(standing)
         }

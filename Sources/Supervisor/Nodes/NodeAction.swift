@@ -50,7 +50,7 @@ struct NodeAction: Sendable {
     func prepared(_ client: ControlClient, _ invocation: Invocation) throws(Failure) -> NodeAction {
         let updates = startsNodes && invocation.arguments.has(ChangeNews.option)
         guard updates || operation == .restart else { return self }
-        let comparison = try client.compare(isExact: updates)
+        let comparison = try client.compare(isExact: updates, withNodes: false)
         if updates, comparison == nil { try client.requireLaterRelease() }
         if operation == .restart {
             let build = comparison.map(Build.init) ?? (try? client.layout.loadPlan()).flatMap(Build.init)
@@ -132,6 +132,7 @@ struct NodeAction: Sendable {
         let (_, status) = try watch.look(until: deadline) { status in
             outcomes(status).allSatisfy { if case .waiting = $0.1 { false } else { true } }
         }
+        if startsNodes { report.status = status }
         for (name, outcome) in outcomes(status) {
             let advice = "Find out why with: supervisor logs \(name)"
             switch outcome {
@@ -170,7 +171,7 @@ struct NodeReport {
     private(set) var done: [String]
     private(set) var failures: [(node: String, failure: Failure)] = []
     /// The cluster after a start or a restart.
-    private var status: ClusterStatus?
+    var status: ClusterStatus?
     private var news: ChangeNews?
 
     init(_ done: [String], _ participle: String) {
@@ -198,7 +199,6 @@ struct NodeReport {
     /// Finds out what the started nodes have got, and what is out of date.
     mutating func compare(_ client: ControlClient) throws(Failure) {
         news = try client.compare(isExact: false).map(ChangeNews.init)
-        status = try client.status()
     }
 
     /// Prints the successes, and throws the failures as one.
@@ -224,9 +224,6 @@ struct NodeReport {
             let isBehind = status.unappliedConfiguration != nil || status.nodes.contains { !$0.outdated.isEmpty }
             return isBehind ? ["the nodes lack changes of their files. To apply them: supervisor up --update"] : []
         }
-        let problem = news.comparison.problem ?? ""
-        // A refused update has the problem as its failure.
-        if failures.contains(where: { $0.failure.message == problem }) { return [] }
         return news.keptFiles(of: done + failures.map(\.node)) + news.arrears(paused: status.pausedNodes)
     }
 

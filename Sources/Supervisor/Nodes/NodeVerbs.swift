@@ -123,6 +123,7 @@ enum Restart {
         for name in names {
             let deadline = invocation.deadlineForNodes()
             let one = try action.perform(on: [name], client, invocation.console, until: deadline)
+            all.status = one.status ?? all.status
             try all.note(name) { () throws(Failure) in
                 if let failure = one.failures.first?.failure { throw failure }
             }

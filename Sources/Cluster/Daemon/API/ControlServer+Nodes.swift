@@ -14,6 +14,13 @@ extension ControlServer {
         }
     }
 
+    func compare(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
+        let (isExact, withNodes) = (try request.flag("exact"), try request.flag("nodes", default: true))
+        reply(
+            .success(cluster.comparer.compareAll(in: try request.shell(), isExact: isExact, withNodes: withNodes).json)
+        )
+    }
+
     func change(_ node: Node, _ operation: Route.Operation, _ request: ControlRequest, _ reply: Reply) throws(APIError)
     {
         let (downtime, timeToReady) = (try request.seconds("for"), try request.seconds("ready"))

@@ -158,9 +158,7 @@ final class ControlServer: ConnectionDelegate {
         switch operation {
         case .status: try answerStatus(request, reply)
         case .node: status.of(try findNode(name)) { reply(.success($0.json)) }
-        case .compare:
-            let comparison = cluster.comparer.compareAll(in: try request.shell(), isExact: try request.flag("exact"))
-            reply(.success(comparison.json))
+        case .compare: try compare(request, reply)
         case .nodes: status.ofCluster { reply(.success(["nodes": .array($0.nodes.map(\.json))])) }
         case .environment: reply(.success(try findNode(name).spawner.surroundings().json))
         case .addNodes: try addNodes(request, reply)

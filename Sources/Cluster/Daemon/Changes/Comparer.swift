@@ -146,16 +146,20 @@ final class Comparer {
     }
 
     /// Compares all nodes with the files, and notes on each what is out of date.
+    ///
+    /// - Parameter withNodes: false to compare only the settings.
     @discardableResult
-    func compareAll(in shell: [String: String]? = nil, isExact: Bool = false) -> Comparison {
+    func compareAll(in shell: [String: String]? = nil, isExact: Bool = false, withNodes: Bool = true) -> Comparison {
         var (latest, drifts, problem) = (applied.current, [Drift](), String?.none)
         do throws(APIError) {
             // A shell that lacks a variable which cluster.yaml needs is no reason to call the file wrong.
             let exact = isExact ? try? read(in: shell, isExact: true) : nil
             latest = if let exact { exact } else { try read(in: shell, isExact: false) }
             try check(latest, for: nodes.all)
-            try store.reloadTemplate(latest.plan.template, for: .sources)
-            drifts = try compare(nodes.all, with: latest)
+            if withNodes {
+                try store.reloadTemplate(latest.plan.template, for: .sources)
+                drifts = try compare(nodes.all, with: latest)
+            }
         } catch {
             problem = error.message
         }

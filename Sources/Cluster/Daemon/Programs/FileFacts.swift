@@ -26,6 +26,7 @@ final class FileFacts {
     private static let skippedFolders: Set<String> = ["node_modules", "__pycache__", "vendor", "target", "venv"]
 
     private let loop: EventLoop
+    private var nodeFolder = ""
     /// The turn of the loop for which the next three hold.
     private var turn: Instant?
     private var infos: [String: FileInfo?] = [:]
@@ -38,7 +39,8 @@ final class FileFacts {
         self.loop = loop
     }
 
-    func beginScan() {
+    func beginScan(ofNodeIn folder: String) {
+        nodeFolder = folder
         guard exchange(&turn, with: loop.now) != loop.now else { return }
         infos = [:]
         programs = [:]
@@ -57,8 +59,8 @@ final class FileFacts {
     }
 
     func info(of path: String) -> FileInfo? {
-        // An update may have written a file in a node's folder earlier in this turn.
-        if path.contains("/node-") { return try? FileInfo(at: path, followingLinks: true) }
+        // An update may have written a file in the node's folder earlier in this turn.
+        if path.utf8.starts(with: nodeFolder.utf8) { return try? FileInfo(at: path, followingLinks: true) }
         if let known = infos[path] { return known }
         let info = try? FileInfo(at: path, followingLinks: true)
         infos[path] = .some(info)

@@ -53,17 +53,21 @@ final class ProgramScan {
             known.flatMap { $0.revision == templates.revision ? $0.paths : nil }
             ?? Set(templates.current.template.outputPaths)
         known = (templates.revision, paths)
-        facts.beginScan()
         // Without the other nodes, `add` and `remove` cannot change what the command names.
         let filled = (try? node.filled(among: [node])) ?? node
         var walk = Walk(filled, environment, directory: layout.directory, templatePaths: paths, facts)
-        walk.add("\(walk.folder)/\(NodeTemplate.settingsFile)")
+        facts.beginScan(ofNodeIn: walk.folder)
         if !node.isBuiltIn { walk.readCommand() }
         // The user's own node-1 is its template, so no update of its files tells that they have changed.
-        for path in paths where node.number == original && !path.split(separator: "/").contains("node_modules") {
+        for path in node.number == original ? paths : [] where !path.split(separator: "/").contains("node_modules") {
             if NodeTemplate.isCode(path) || NodeTemplate.isSettings(path) { walk.add("\(walk.folder)/\(path)") }
         }
-        return walk.inputs
+        var inputs = walk.inputs
+        inputs[NodeTemplate.settingsFile] = facts.input(
+            at: "\(walk.folder)/\(NodeTemplate.settingsFile)",
+            byContent: true
+        )
+        return inputs
     }
 }
 
@@ -222,8 +226,7 @@ private struct Walk {
             let name = String(path.dropFirst(folder.count + 1))
             // Many servers rewrite their settings.
             let isProgram = NodeTemplate.isCode(name) || (facts.info(of: path)?.mode ?? 0) & 0o111 != 0
-            return name == NodeTemplate.settingsFile || templatePaths.contains(name) && (isProgram || isOriginal)
-                ? name : nil
+            return templatePaths.contains(name) && (isProgram || isOriginal) ? name : nil
         }
         if isInANode(path) { return nil }
         return path.isWithin(directory) ? "..\(path.dropFirst(directory.count))" : path

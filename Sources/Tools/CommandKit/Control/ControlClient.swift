@@ -68,10 +68,12 @@ package final class ControlClient {
     /// Compares the cluster with its files, as this shell sees them. Returns nil if the daemon is too old for that.
     ///
     /// - Parameter isExact: whether a variable that this shell lacks is unset, instead of keeping its value.
-    package func compare(isExact: Bool) throws(Failure) -> Comparison? {
+    package func compare(isExact: Bool, withNodes: Bool = true) throws(Failure) -> Comparison? {
         do {
             let shell = ShellVariables(environment: CurrentProcess.environment())
-            let bytes = try request(APICall(.compare, ["exact": isExact], body: shell.json.bytes()))
+            let bytes = try request(
+                APICall(.compare, ["exact": isExact, "nodes": withNodes], body: shell.json.bytes())
+            )
             return try Self.read(Comparison(parsing: bytes))
         } catch let error where error == .oldDaemon {
             return nil

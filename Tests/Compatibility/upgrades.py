@@ -67,6 +67,7 @@ def assert_up_replaces_only_the_daemon(cluster):
     cluster.do("up")
     assert cluster.daemon() != daemon
     assert cluster.status()["supervisor"]["version"] == json.loads(cluster.do("version", "--json"))["version"]
+    cluster.do("up", "--update")
     assert cluster.pids() == pids
 
 

@@ -1,49 +1,67 @@
+import ClusterConfig
 import ClusterFiles
 
 /// Tells the user's saves from the files that the build and the nodes write into the project.
 ///
 /// The kernel does not say who has written a file. A file that changes during a build may be its output, or a save that
-/// the build has missed. If in doubt, the build runs again: an output changes again, or not at all.
+/// the build has missed. If in doubt, the build runs again: an output then gets the same content, or is left alone.
 struct BuildOutputs {
-    /// How many builds in a row a file may cause without effect, unless it looks hand-written.
-    private static let maxIdleBuilds = 3
+    /// How many builds in a row may change a file before it counts as an output with the time in it. An editor that saves by
+    /// itself also changes a file during build after build, so one that was saved before gets more.
+    private static let maxRebuilds = (unknown: 4, saved: 20)
+    /// How many builds in a row a file may cause without effect before it counts as data. Code never does.
+    private static let maxIdleBuilds = (unknown: 3, settings: 10)
 
-    /// The files that are no longer watched.
+    /// The files whose changes cause no build.
     private(set) var data: Set<String> = []
+    /// The files that were given up as outputs, for the user to be told.
+    var givenUp: [String] = []
     private var saved: Set<String> = []
     private var generated: Set<String> = []
-    /// The files that changed during the latest build, and have caused another.
-    private var suspects: Set<String> = []
+    /// The content of each file when it was last seen to change.
+    private var contents: [String: Fingerprint] = [:]
+    private var rebuilds: [String: Int] = [:]
     private var idleBuilds: [String: Int] = [:]
     private var hasBuilt = false
 
     /// Returns those of the files changed between builds that call for a build.
-    ///
-    /// - Parameter isNew: whether a file was not there before.
-    mutating func saves(among paths: Set<String>, isNew: (String) -> Bool) -> Set<String> {
+    mutating func saves(in change: SourceWatch.Change) -> Set<String> {
         // Nodes make files of any name.
-        data.formUnion(paths.filter { isNew($0) && !SourceTree.isHandWritten($0) && !saved.contains($0) })
-        let saves = paths.subtracting(data)
+        data.formUnion(change.created.filter { !SourceTree.isHandWritten($0) && !saved.contains($0) })
+        let saves = change.sources.subtracting(data)
         saved.formUnion(saves.subtracting(generated))
+        for path in saves { contents[path] = change.content(path) }
         return saves
     }
 
     /// Returns those of the files changed during a build that call for another.
-    mutating func missedSaves(among paths: Set<String>, isNew: (String) -> Bool) -> Set<String> {
-        for path in paths.subtracting(saved) {
-            let isData = !SourceTree.isHandWritten(path) && (!hasBuilt || isNew(path))
-            if isData || suspects.contains(path) { generated.insert(path) }
+    mutating func missedSaves(in change: SourceWatch.Change) -> Set<String> {
+        var counts: [String: Int] = [:]
+        for path in change.sources.subtracting(generated).subtracting(data) {
+            let (content, isSaved) = (change.content(path), saved.contains(path))
+            let isRewritten = contents.updateValue(content, forKey: path) == content
+            let isData = !SourceTree.isHandWritten(path) && (!hasBuilt || change.created.contains(path))
+            let count = rebuilds[path, default: 0] + 1
+            if count > (isSaved ? Self.maxRebuilds.saved : Self.maxRebuilds.unknown) {
+                generated.insert(path)
+                givenUp.append(path)
+            } else if isData, !isSaved {
+                generated.insert(path)
+            } else if !isRewritten {
+                counts[path] = count
+            }
         }
         hasBuilt = true
-        suspects = paths.subtracting(generated).subtracting(data)
-        return suspects
+        rebuilds = counts
+        return Set(counts.keys)
     }
 
     /// Notes whether the build that these files have caused has restarted a node.
     mutating func built(for paths: Set<String>, hadEffect: Bool) {
-        for path in paths where !SourceTree.isHandWritten(path) {
+        for path in paths where !SourceTree.isHandWritten(path) || NodeTemplate.isSettings(path) {
             idleBuilds[path] = hadEffect ? nil : idleBuilds[path, default: 0] + 1
-            if idleBuilds[path] == Self.maxIdleBuilds { data.insert(path) }
+            let limit = NodeTemplate.isSettings(path) ? Self.maxIdleBuilds.settings : Self.maxIdleBuilds.unknown
+            if idleBuilds[path] == limit { data.insert(path) }
         }
     }
 }

@@ -19,8 +19,10 @@ final class SourceWatch {
 
     /// The changed paths of cluster.yaml, the template and the project.
     struct Change {
-        let sources: Set<String>
-        let created: Set<String>
+        var sources: Set<String>
+        var created: Set<String> = []
+        /// Reads a file. One that is gone, or too large to be a source, counts as empty.
+        var content = { (path: String) in Fingerprint(of: (try? File.read(path, limitInBytes: 16 << 20)) ?? []) }
     }
 
     /// How long files have to stay the same, since editors and checkouts write several in a row.

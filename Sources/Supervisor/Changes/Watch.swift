@@ -113,12 +113,15 @@ final class Watch {
     }
 
     private func missedSaves() -> Set<String> {
-        guard let change = duringBuild.take() else { return [] }
-        // The daemon has compared the programs' own files after the build.
-        return outputs.missedSaves(
-            among: change.sources.subtracting(sources.scope.inputs),
-            isNew: change.created.contains
-        )
+        guard var change = duringBuild.take() else { return [] }
+        // The daemon compares the programs' own files itself.
+        change.sources.subtract(sources.scope.inputs)
+        let saves = outputs.missedSaves(in: change)
+        let names = exchange(&outputs.givenUp, with: []).map(name).sorted()
+        if !names.isEmpty {
+            console.note("not building again for \(ReadableText.few(names)), which each build changes")
+        }
+        return saves
     }
 
     // MARK: Saves
@@ -129,7 +132,7 @@ final class Watch {
         let isDue = MonotonicClock.now() >= sources.nextLook
         let change = try sources.change()
         if let change {
-            saves.formUnion(outputs.saves(among: change.sources, isNew: change.created.contains))
+            saves.formUnion(outputs.saves(in: change))
             noteData(among: change.sources.subtracting(change.created))
         }
         guard change != nil || !saves.isEmpty || isDue, let before = try client.compare(isExact: true) else {
@@ -153,7 +156,7 @@ final class Watch {
         }
         if before.build != nil, !causes.isEmpty {
             if names.isEmpty { console.note("built; no program of a running node has changed") }
-            outputs.built(for: causes, hadEffect: !names.isEmpty)
+            outputs.built(for: causes.subtracting([layout.path(of: before.file)]), hadEffect: !names.isEmpty)
         }
         return !names.isEmpty
     }

@@ -151,9 +151,57 @@ def test_files_leave_and_modes_change_with_the_template(running):
     running.write("node-3/server.conf", "mine")
     running.path("templates/node/server.conf").unlink()
     running.path("templates/node/tool").chmod(0o755)
-    running.say("up", "--update")
+    said = running.say("up", "--update")
+    assert "server.conf (deleted)" in said and "node-3 keeps its own server.conf" in said
     assert running.seen("conf") == [None, None, "mine"]
     assert os.access(running.path("node-1/tool"), os.X_OK)
+    running.path("templates/node/tool").chmod(0o700)
+    assert "keeps" not in running.say("up", "--update")
+    assert running.path("node-1/tool").stat().st_mode & 0o777 == 0o700
+
+
+def test_a_file_becomes_a_folder_and_back(running):
+    running.write("templates/node/thing", "file")
+    running.say("up", "--update")
+    running.path("templates/node/thing").unlink()
+    running.write("templates/node/thing/inner", "folder")
+    running.say("up", "--update")
+    assert running.path("node-1/thing/inner").read_text() == "folder"
+    shutil.rmtree(running.path("templates/node/thing"))
+    running.write("templates/node/thing", "file")
+    running.say("up", "--update")
+    assert running.path("node-1/thing").read_text() == "file"
+
+
+def test_data_that_came_from_the_template_outlives_it(project):
+    for name in ("0001.sst", "MANIFEST"):
+        project.write(f"templates/node/data/{name}", "seed")
+    project.say("up")
+    project.write("node-1/data/MANIFEST", "more")
+    project.write("node-2/data/0002.sst", "more")
+    shutil.rmtree(project.path("templates/node/data"))
+    said = project.say("up", "--update")
+    assert "node-1 keeps its own" in said and "node-2 keeps its own" in said
+    assert [project.path(f"node-{number}/data/0001.sst").exists() for number in (1, 2, 3)] == [True, True, False]
+    assert "keeps" not in project.say("up", "--update")
+
+
+def test_an_update_without_a_restart_leaves_the_nodes_their_variables(project):
+    project.worker(env={})
+    project.say("up", LEVEL="inherited")
+    project.configure(name="other")
+    project.say("up", "--update")
+    project.say("restart", "all")
+    assert project.seen("LEVEL") == ["inherited"] * 3
+
+
+def test_an_optional_file_may_go(project):
+    project.write("local.sh", "export COLOUR=blue\n")
+    project.worker(command=["sh", "-c", "[ -f ../local.sh ] && . ../local.sh; exec python3 ../server.py"])
+    project.say("up")
+    project.path("local.sh").unlink()
+    project.say("up", "--update")
+    assert project.seen("COLOUR") == ["red"] * 3
 
 
 @pytest.mark.parametrize("how", ["running", "kept", "killed", "removed"])

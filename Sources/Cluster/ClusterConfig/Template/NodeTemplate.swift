@@ -119,15 +119,18 @@ package struct NodeTemplate: Equatable, Sendable {
     }
 
     /// Whether the name is that of a program's settings. Most other JSON is data.
-    package static func isSettings(_ path: String) -> Bool {
+    ///
+    /// - Parameter amongData: whether a running program writes into the folder. Then YAML and XML are as doubtful as JSON.
+    package static func isSettings(_ path: String, amongData: Bool = false) -> Bool {
         let name = path.split(separator: "/").last ?? ""
         guard name.contains("."), let ending = name.split(separator: ".").last else { return false }
-        return settingsEndings.contains(ending)
-            || ending == "json" && ["conf", "setting", "package"].contains { name.contains($0) }
+        let isMarkup = ["yaml", "yml", "xml"].contains(ending)
+        if settingsEndings.contains(ending) || isMarkup && !amongData { return true }
+        return (isMarkup || ending == "json") && ["conf", "setting", "package"].contains { name.contains($0) }
     }
 
     private static let settingsEndings: Set<Substring> = [
-        "env", "conf", "config", "cfg", "ini", "toml", "yaml", "yml", "xml", "properties", "hcl", "template",
+        "env", "conf", "config", "cfg", "ini", "toml", "properties", "hcl", "template",
     ]
 
     private static let codeEndings: Set<Substring> = [

@@ -24,7 +24,7 @@ package struct NodeFile: Equatable, Sendable {
     package var roster: NodeRoster?
 
     /// Whether a change of it in the user's running node-1 is an edit, and not data that the program has written.
-    package var isSource: Bool { isCode || roster != nil || NodeTemplate.isSettings(path) }
+    package var isSource: Bool { isCode || roster != nil || NodeTemplate.isSettings(path, amongData: true) }
 
     /// Whether it is a part of the program, and not data that the program might write.
     package var isCode: Bool {

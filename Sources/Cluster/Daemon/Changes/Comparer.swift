@@ -21,13 +21,15 @@ struct Drift {
 
     /// What has changed, for people. A new port changes the files that contain it, so they need no mention.
     var reasons: [String] {
-        let others = keys.contains("port") ? files.edited.filter { $0.roster == nil }.map(\.path) : files.paths
-        let names = inputs.map { $0.hasPrefix("../") ? String($0.dropFirst(3)) : $0 }
-        return keys + Set(names + others).sorted()
+        let edited = files.edited.filter { $0.roster == nil || !keys.contains("port") }.map(\.path)
+        let names = inputs.filter { !files.deleted.contains($0) }.map {
+            $0.hasPrefix("../") ? String($0.dropFirst(3)) : $0
+        }
+        return keys + Set(names + edited + files.deleted.map { "\($0) (deleted)" }).sorted()
     }
 }
 
-/// Reads the files, and compares the nodes with them. It changes nothing but ``Node/outOfDate``.
+/// Reads the files, and compares the nodes with them. It changes no node and no folder.
 final class Comparer {
     private let applied: AppliedConfiguration
     private let layout: Layout
@@ -187,8 +189,12 @@ final class Comparer {
             if node.planned == drift.wanted { lacking.keys = [] }
         }
         node.outOfDate = lacking.reasons
-        let kept = Set(drift.files.kept + node.renewal.kept).sorted()
-        return Comparison.Node(name: node.name, outOfDate: node.outOfDate, changed: node.renewal.reasons, kept: kept)
+        return Comparison.Node(
+            name: node.name,
+            outOfDate: node.outOfDate,
+            changed: node.renewal.reasons,
+            kept: drift.files.kept
+        )
     }
 
     private func unappliedKeys(of latest: Configuration) -> [String] {

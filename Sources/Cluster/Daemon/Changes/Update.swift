@@ -35,7 +35,7 @@ struct Update {
         apply(latest, to: others)
     }
 
-    /// Prepares starts that leave cluster.yaml aside.
+    /// Prepares starts with the nodes' present settings. Clones still get the changes of node-1.
     func keepSettings(of starting: [Node]) throws(APIError) {
         for node in starting {
             do throws(APIError) {
@@ -60,7 +60,8 @@ struct Update {
         guard let drift = drifts.first(where: { !$0.missing.isEmpty }) else { return }
         throw APIError(
             .configuration,
-            "the command needs \(drift.missing[0]), which is not there; nothing was restarted"
+            "the command needs \(drift.missing[0]), which is not there; nothing was restarted. "
+                + "If it is not needed: supervisor restart all"
         )
     }
 
@@ -75,9 +76,11 @@ struct Update {
     }
 
     /// Puts a configuration in force for the cluster as a whole, and for those of these nodes that need no new process.
-    func apply(_ latest: Configuration, to drifts: [Drift]) {
+    ///
+    /// - Parameter startsNodes: false keeps the variables for later nodes, unless cluster.yaml has changed.
+    func apply(_ latest: Configuration, to drifts: [Drift], startsNodes: Bool = true) {
         for drift in drifts where drift.reasons.isEmpty { drift.node.follow(drift.wanted, from: latest) }
-        applied.current = latest
+        if startsNodes || latest.plan != applied.current.plan { applied.current = latest }
         saver.changed()
     }
 
@@ -99,15 +102,35 @@ struct Update {
             node.renewal = Node.Renewal(
                 reasons: node.renewal.reasons + drift.reasons + data,
                 updated: node.renewal.updated + files.written.filter { $0.kind == .regular }.map(\.path),
-                outdated: outdated,
-                kept: files.kept + files.keptWithOldPeers
+                outdated: outdated
             )
+            warn(node, keeps: files.spared, Self.reasonToSpare)
+            warn(node, keeps: files.keptWithOldPeers, "changed in its folder, so without the present peers")
             if node.renewal.reasons.isEmpty { continue }
             // The advice on the last crash is about what has just been replaced.
             node.history.explanation = nil
             let message = "\(node.name): gets the new \(ReadableText.few(node.renewal.reasons))"
             events.record(.nodeState, node: node.name, message: message)
         }
+    }
+
+    /// Says once which files stay in nodes that are not restarted, although they have left the template.
+    func spareFiles(of drifts: [Drift]) throws(APIError) {
+        for drift in drifts where !drift.files.spared.isEmpty {
+            try store.install(FileChanges(spared: drift.files.spared), in: drift.node.stored)
+            warn(drift.node, keeps: drift.files.spared, Self.reasonToSpare)
+        }
+    }
+
+    private static let reasonToSpare = "gone from the template, but changed or in use in the node"
+
+    private func warn(_ node: Node, keeps paths: [String], _ reason: String) {
+        if paths.isEmpty { return }
+        events.record(
+            .warning,
+            node: node.name,
+            message: "\(node.name) keeps its own \(ReadableText.few(paths)): \(reason)"
+        )
     }
 
     /// Records that running processes have older files than their folders are about to have. If this daemon is killed

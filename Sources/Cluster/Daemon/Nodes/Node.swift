@@ -56,8 +56,6 @@ final class Node {
         /// The files of the template that the node has got, and those that it has not.
         var updated: [String] = []
         var outdated: [String] = []
-        /// The files that it has not got because its copies were changed.
-        var kept: [String] = []
     }
 
     private static let healthGrain: Duration = .milliseconds(100)
@@ -72,6 +70,8 @@ final class Node {
     }
     /// The configuration from which ``planned`` derives.
     private(set) var configuration: Configuration
+    /// The variables that its next process inherits.
+    private(set) var environment: [String: String]
     /// The specification of the present process. It differs from ``planned`` for one that was adopted, or that an update
     /// is about to replace.
     private(set) var settings: NodeSettings
@@ -112,6 +112,7 @@ final class Node {
         planned = settings
         self.settings = settings
         self.configuration = configuration
+        environment = configuration.environment
         self.folder = folder
         self.options = options
         self.services = services
@@ -190,6 +191,7 @@ final class Node {
     func plan(_ wanted: NodeSettings, from configuration: Configuration) {
         planned = wanted
         self.configuration = configuration
+        environment = configuration.environment
         // The spawner also has a record of an exited process that has left others.
         if !hasProcess, spawner.record == nil { return use(wanted) }
         // A user who has raised `stop.timeout` wants that for this stop, unless it is meant for another program.
@@ -201,7 +203,10 @@ final class Node {
 
     /// Takes settings that differ only in what the present process can follow, such as `health`.
     func follow(_ wanted: NodeSettings, from configuration: Configuration) {
+        // The program may read variables that cluster.yaml does not name, and needs them again after a crash.
+        let inherited = environment
         plan(wanted, from: configuration)
+        environment = inherited
         started?.settings = wanted
         started?.configuration = configuration
         guard wanted != settings else { return }
@@ -236,14 +241,14 @@ final class Node {
     }
 
     private func noteStart() {
-        let inputs = services.platform.inputs(of: settings, environment: configuration.environment)
+        let inputs = services.platform.inputs(of: settings, environment: environment)
         started = Start(settings: settings, configuration: configuration, inputs: inputs.mapValues(\.fingerprint))
         outOfDate = []
     }
 
     /// Assumes that a process without a record has today's files, except those that were written after its start.
     private func guessInputs(ofStartAt start: Timestamp) {
-        let inputs = services.platform.inputs(of: settings, environment: configuration.environment)
+        let inputs = services.platform.inputs(of: settings, environment: environment)
         let since = start.milliseconds + 1...max(start.milliseconds + 1, Timestamp.now().milliseconds)
         started = started ?? Start(settings: settings, configuration: configuration)
         started?.inputs = inputs.mapValues { since.contains($0.modifiedMilliseconds) ? .replaced : $0.fingerprint }

@@ -82,11 +82,17 @@ final class Adding {
         if obstacle == nil {
             // The files are compared again, because their lists have to name the new nodes too.
             let inPlace = zip(new, changes.create).filter { $1.source != .template }.map(\.0)
+            let sparing = drifts.filter { updates && $0.reasons.isEmpty && !chosen.contains($0.node.number) }
+            try update.spareFiles(of: sparing)
             let final = try comparer.compare(renewed.map(\.node) + inPlace, with: latest, inDetail: true)
             try update.renew(final, from: latest, isRequested: updates)
             // Without --update, nothing changes for nodes that run.
             if updates || isAlone || latest.keys(differingFrom: update.applied.current).isEmpty {
-                update.apply(latest, to: drifts.filter { !chosen.contains($0.node.number) })
+                update.apply(
+                    latest,
+                    to: drifts.filter { !chosen.contains($0.node.number) },
+                    startsNodes: !updates || !(waiting + new).isEmpty
+                )
             }
         } else {
             try update.keepSettings(of: waiting)
@@ -135,7 +141,7 @@ final class Adding {
             deleted: deleted
         )
         reconciler.hasGrown = latest.plan.nodes > update.applied.current.plan.nodes
-        // A node that waits for its process needs no restart to get the new one.
+        // A node that has not spawned yet will start with the new settings anyway.
         for drift in drifts
         where updates && !drift.reasons.isEmpty && (drift.node.hasProcess || drift.node.state != .starting) {
             reconciler.outOfDate[drift.node.number] = drift.node.settings

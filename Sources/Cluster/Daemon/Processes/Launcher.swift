@@ -92,7 +92,7 @@ final class Launcher {
         var variables: [String: String]
         do {
             // The built-in node reads `.env` itself, so its driver does not pass these variables on.
-            variables = NodeEnvironment(inherited: node.configuration.environment).variables(
+            variables = NodeEnvironment(inherited: node.environment).variables(
                 of: try filled(node),
                 with: .init(fromFolderOf: node),
                 marker: ""
@@ -113,7 +113,7 @@ final class Launcher {
 
     private func request(for node: Node) throws(TemplateError) -> SpawnRequest {
         let settings = try filled(node)
-        let inherited = node.configuration.environment
+        let inherited = node.environment
         let program = WorkerProgram.asConfigured(settings, in: templates.current, environment: inherited)
         var request = SpawnRequest(
             command: program.command,

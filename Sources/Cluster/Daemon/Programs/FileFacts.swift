@@ -27,7 +27,7 @@ final class FileFacts {
 
     private let loop: EventLoop
     private var nodeFolder = ""
-    /// The turn of the loop for which the next three hold.
+    /// The turn of the loop in which `infos`, `programs` and `trees` were filled.
     private var turn: Instant?
     private var infos: [String: FileInfo?] = [:]
     private var programs: [[String]: String?] = [:]
@@ -70,10 +70,13 @@ final class FileFacts {
     func isFolder(_ path: String) -> Bool { info(of: path)?.kind == .folder }
 
     /// Whether a file was installed with the system or into a virtual environment, and is not the user's own work.
-    func isTool(_ path: String) -> Bool {
+    ///
+    /// - Parameter project: the cluster's directory, which containers often have below /usr/src or /opt.
+    func isTool(_ path: String, besides project: String) -> Bool {
         let folder = File.split(path).folder
-        return folder.hasSuffix("bin")
-            && (Self.toolFolders.contains(where: path.isWithin) || info(of: "\(folder)/../pyvenv.cfg") != nil)
+        guard folder.hasSuffix("bin") else { return false }
+        return !path.isWithin(project) && Self.toolFolders.contains(where: path.isWithin)
+            || info(of: "\(folder)/../pyvenv.cfg") != nil
     }
 
     /// Returns the file that a PATH has for a name, so that `/bin` and `/usr/bin` give the same.

@@ -17,21 +17,26 @@ struct Imports {
     init() {}
 
     init(in text: String, isPython: Bool) {
+        // The lines of an import whose parenthesis is still open.
+        var open = ""
         for bytes in text.utf8.split(separator: UInt8(ascii: "\n")) {
             // Most lines are no imports, and comparing bytes is much faster than splitting characters.
             let start = bytes.drop { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
-            if isPython {
-                if start.starts(with: "import ".utf8) || start.starts(with: "from ".utf8) {
-                    read(python: Substring(start))
+            if !isPython {
+                if start.contains(where: { $0 == UInt8(ascii: "\"") || $0 == UInt8(ascii: "'") }) {
+                    read(line: Substring(start))
                 }
-            } else if start.contains(where: { $0 == UInt8(ascii: "\"") || $0 == UInt8(ascii: "'") }) {
-                read(line: Substring(start))
+            } else if !open.isEmpty || start.starts(with: "import ".utf8) || start.starts(with: "from ".utf8) {
+                let line = Substring(start).prefix { $0 != "#" }
+                let goesOn = (!open.isEmpty || line.contains("(")) && !line.contains(")")
+                open += line + " "
+                if !goesOn { read(python: exchange(&open, with: "")[...]) }
             }
         }
     }
 
     private mutating func read(python line: Substring) {
-        let words = line.prefix { $0 != "#" }.split { $0.isWhitespace || ",();".contains($0) }.map(String.init)
+        let words = line.split { $0.isWhitespace || ",();".contains($0) }.map(String.init)
         guard words.first == "from", words.count > 2 else { return modules += words.dropFirst() }
         // In `from package import name`, the name may be a module.
         let package = words[1].hasSuffix(".") ? words[1] : words[1] + "."

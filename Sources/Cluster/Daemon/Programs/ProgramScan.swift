@@ -26,7 +26,7 @@ struct ProgramInput {
 extension Fingerprint {
     /// Stands for a program that is named, but is not there.
     static let missing = Fingerprint(text: "missing")
-    /// The same for a file that the program may do without, and for a folder.
+    /// Stands for an absent optional file, or for a folder.
     static let none = Fingerprint(text: "none")
     /// Stands for a file that was written after the process had started.
     static let replaced = Fingerprint(text: "replaced")
@@ -57,10 +57,15 @@ final class ProgramScan {
         let filled = (try? node.filled(among: [node])) ?? node
         var walk = Walk(filled, environment, directory: layout.directory, templatePaths: paths, facts)
         facts.beginScan(ofNodeIn: walk.folder)
-        if !node.isBuiltIn { walk.readCommand() }
-        // The user's own node-1 is its template, so no update of its files tells that they have changed.
+        if !node.isBuiltIn {
+            if filled.worker != node.worker { walk.ownWords = Self.words(of: filled).subtracting(Self.words(of: node)) }
+            walk.readCommand()
+        }
+        // The user's own node-1 has no copies to compare, so its code and settings count as inputs.
         for path in node.number == original ? paths : [] where !path.split(separator: "/").contains("node_modules") {
-            if NodeTemplate.isCode(path) || NodeTemplate.isSettings(path) { walk.add("\(walk.folder)/\(path)") }
+            if NodeTemplate.isCode(path) || NodeTemplate.isSettings(path, amongData: true) {
+                walk.add("\(walk.folder)/\(path)")
+            }
         }
         var inputs = walk.inputs
         inputs[NodeTemplate.settingsFile] = facts.input(
@@ -69,11 +74,18 @@ final class ProgramScan {
         )
         return inputs
     }
+
+    private static func words(of node: NodeSettings) -> Set<String> {
+        Set(ScriptWords(command: node.worker.command).calls.flatMap(\.operands) + node.environment.values)
+    }
 }
 
 /// One scan of one node.
 private struct Walk {
     private static let maxInputs = 5_000
+    private static let maxBases = 8
+    /// The longest chain of files that name each other, since each takes room on the stack.
+    private static let maxDepth = 500
     /// The tools that find their sources themselves, with the file that marks a project and the ending of its sources.
     private static let compilers = ["go": ("go.mod", ".go"), "cargo": ("Cargo.toml", ".rs")]
     private static let packageManagers: Set<String> = ["npm", "yarn", "pnpm"]
@@ -84,6 +96,11 @@ private struct Walk {
 
     let folder: String
     private(set) var inputs: ProgramInputs = [:]
+    /// The words of the command and its variables in which placeholders were filled.
+    var ownWords: Set<String> = []
+    /// The paths whose existence a script tests.
+    private var optional: Set<String> = []
+    private var depth = 0
     private let node: NodeSettings
     private let environment: [String: String]
     private let directory: String
@@ -118,15 +135,21 @@ private struct Walk {
         for name in script.variables where !Self.unrelated.contains(name) && node.environment[name] == nil {
             guard !NodeEnvironment.workerSettings.contains(name), let value = environment[name] else { continue }
             inputs["$\(name)"] = ProgramInput(fingerprint: Fingerprint(of: Array(value.utf8)))
+            read(operand: value, in: bases)
         }
         for call in script.calls {
             let tool = File.split(call.program).name
             if tool == "cd" {
-                bases += call.operands.prefix(1).flatMap { paths(of: $0, in: bases) }.filter(facts.isFolder)
+                // The script is most likely in the last base.
+                guard let next = paths(of: call.operands.first ?? "", in: bases).last(where: facts.isFolder) else {
+                    continue
+                }
+                bases = bases.filter { $0 != next }.prefix(Self.maxBases - 1) + [next]
                 continue
             }
             // Libraries such as dotenv read the `.env` of the working directory.
             if let base = bases.last, base != folder { add("\(base)/\(NodeTemplate.settingsFile)") }
+            if ["[", "[[", "test"].contains(tool) { optional.formUnion(call.operands) }
             read(program: call.program, in: bases)
             for operand in call.operands { read(operand: operand, in: bases) }
             if call.operands.contains("run"), let (manifest, ending) = Self.compilers[tool] {
@@ -151,14 +174,16 @@ private struct Walk {
             let input = facts.input(at: path, byContent: false)
         else { return }
         inputs[program] = input
-        follow(path, isInProject: path.isWithin(directory) && !facts.isTool(path))
+        follow(path, isInProject: path.isWithin(directory) && !facts.isTool(path, besides: directory))
     }
 
     /// Reads a word that may be a path, or contain some, as `--config=../a.toml` and `../lib:../classes` do.
     private mutating func read(operand: String, in bases: [String], isProgram: Bool = false) {
         for part in operand.split(whereSeparator: { "=:,".contains($0) }).map(String.init) {
             let isCode = isProgram || NodeTemplate.isCode(part)
-            let isSource = isCode || NodeTemplate.isSettings(part) || part.hasSuffix(".json")
+            // JSON that each node has for itself is its data.
+            let isSource =
+                isCode || NodeTemplate.isSettings(part) || part.hasSuffix(".json") && !ownWords.contains(operand)
             let found = paths(of: part, in: bases).compactMap { path in facts.info(of: path).map { (path, $0) } }
             for (path, info) in found {
                 if info.kind == .regular, isSource || info.mode & 0o111 != 0 { add(path) }
@@ -170,7 +195,10 @@ private struct Walk {
             if found.isEmpty, isSource, part.hasPrefix("../"), !part.contains("$"), !part.contains("*") {
                 let path = FileFacts.normal("\(folder)/\(part)")
                 if let name = name(of: path) {
-                    inputs[name] = ProgramInput(fingerprint: isCode ? .missing : .none, path: path)
+                    inputs[name] = ProgramInput(
+                        fingerprint: isCode && !optional.contains(part) ? .missing : .none,
+                        path: path
+                    )
                 }
             }
         }
@@ -239,7 +267,7 @@ private struct Walk {
     /// - Parameter root: where Python looks for modules, besides the file's own folder.
     @discardableResult
     mutating func add(_ path: String, root: [String] = []) -> Bool {
-        let isInProject = !facts.isTool(path)
+        let isInProject = !facts.isTool(path, besides: directory)
         guard inputs.count < Self.maxInputs, let name = name(of: path), inputs[name] == nil,
             let input = facts.input(at: path, byContent: isInProject)
         else { return false }
@@ -249,6 +277,9 @@ private struct Walk {
     }
 
     private mutating func follow(_ path: String, isInProject: Bool, root: [String] = []) {
+        guard depth < Self.maxDepth else { return }
+        depth += 1
+        defer { depth -= 1 }
         let source = facts.source(at: path)
         let home = File.split(path).folder
         if let interpreter = source.interpreter { read(program: interpreter, in: [folder]) }

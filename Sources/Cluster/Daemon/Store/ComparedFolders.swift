@@ -29,10 +29,12 @@ struct ComparedFolders {
 
     mutating func forget(_ number: Int) { entries[number] = nil }
 
-    /// Keeps only the knowledge that a folder lacks no edit, which other members and changed copies cannot make wrong.
+    /// Drops all entries except those of up-to-date folders, which stay valid when members or copies change.
     mutating func forgetDetails() {
         entries = entries.compactMapValues { entry in
-            guard entry.changes.paths.isEmpty, entry.changes.kept.isEmpty else { return nil }
+            guard entry.changes.paths.isEmpty, entry.changes.kept.isEmpty, entry.changes.spared.isEmpty else {
+                return nil
+            }
             return Entry(revision: entry.revision, plan: entry.plan, changes: FileChanges(), isDetailed: false)
         }
     }

@@ -194,10 +194,10 @@ final class DiskStore: NodeStore {
     }
 
     func install(_ changes: FileChanges, in node: StoredNode) throws(APIError) {
-        if changes.written.isEmpty, changes.deleted.isEmpty { return }
+        if changes.written.isEmpty, changes.deleted.isEmpty, changes.spared.isEmpty { return }
         compared.forget(node.settings.number)
         try withAPIError(.internalError, "cannot copy the template's changes to \(node.name)") {
-            try folders.install(changes.written, deleting: changes.deleted, in: node.name)
+            try folders.install(changes.written, deleting: changes.deleted, sparing: changes.spared, in: node.name)
         }
         bringToDisk([node.name])
     }

@@ -11,10 +11,12 @@ struct FileChanges {
     var incidental: [NodeFile] = []
     /// The paths that have left the template.
     var deleted: [String] = []
-    /// The paths that would be among the edited or the deleted ones, if their copies had not been changed.
+    /// The paths that would be among the edited ones, if their copies had not been changed.
     var kept: [String] = []
     /// The same for lists after `add` and `remove`.
     var keptWithOldPeers: [String] = []
+    /// The paths that have left the template, but stay because they are the node's data now.
+    var spared: [String] = []
     /// Whether the folder was made for another port than the node has now.
     var hasOtherPort = false
 
@@ -50,6 +52,9 @@ extension FileChanges {
             earlier = [:]
             for file in try render(roster) { earlier?[file.path] = file.record?.content }
         }
+        if rules.deletes {
+            try findDeleted(in: folder, installed, besides: Set(files.filter { $0.kind != .folder }.map(\.path)), rules)
+        }
         for file in files {
             guard let new = file.record else {
                 if file.kind == .folder, !rules.isClone, try FileInfo.ifExists(at: "\(folder)/\(file.path)") == nil,
@@ -60,7 +65,7 @@ extension FileChanges {
                 continue
             }
             let old = installed.files[file.path]
-            let lacksMode = try Self.lacksExecutableBit(file, in: folder)
+            let lacksMode = try Self.lacksMode(of: file, in: folder)
             if old?.content == new.content, !lacksMode { continue }
             if old == nil, rules.isClone, !file.isCode, file.path != NodeTemplate.settingsFile { continue }
             // Earlier releases have recorded no roster. Then only a change of the template's file is known to be an edit.
@@ -68,24 +73,32 @@ extension FileChanges {
                 installed.roster == nil ? old?.source == new.source : old != nil && earlier?[file.path] == old?.content
             let isData = rules.isClone && !file.isSource
             let isEdit = lacksMode || !isOnlyRelisted && !isData
-            if try installed.mayReplace(file.path, in: folder, by: new.content) {
+            if try installed.mayReplace(file.path, in: folder, by: new.content) || isMadeRoomFor(file.path, in: folder)
+            {
                 if isEdit { edited.append(file) } else { incidental.append(file) }
             } else if !isData, old?.content != new.content {
                 if isEdit { kept.append(file.path) } else { keptWithOldPeers.append(file.path) }
             }
         }
-        if rules.deletes { try findDeleted(in: folder, installed, besides: Set(files.map(\.path)), rules) }
         if let settings = edited.first(where: { $0.path == NodeTemplate.settingsFile }) {
             let port = try DotEnv.load(from: folder)["PORT"]
             hasOtherPort = port != nil && port != DotEnv(settings.contents)["PORT"]
         }
     }
 
-    private static func lacksExecutableBit(_ file: NodeFile, in folder: String) throws(SystemCallError) -> Bool {
-        guard file.mode & 0o111 != 0, let info = try FileInfo.ifExists(at: "\(folder)/\(file.path)") else {
-            return false
-        }
-        return info.kind == .regular && info.mode & 0o111 == 0
+    /// Whether the copy is not executable although the template's file is, or is open to more users. A program may well
+    /// narrow the mode of its copy.
+    private static func lacksMode(of file: NodeFile, in folder: String) throws(SystemCallError) -> Bool {
+        guard file.mode != NodeFile.ordinaryMode, let info = try FileInfo.ifExists(at: "\(folder)/\(file.path)"),
+            info.kind == .regular
+        else { return false }
+        return file.mode & 0o111 != 0 && info.mode & 0o111 == 0 || info.mode & ~file.mode & 0o066 != 0
+    }
+
+    /// Whether only deleted files are in the way, because a file of the template has become a folder or the reverse.
+    private func isMadeRoomFor(_ path: String, in folder: String) -> Bool {
+        deleted.contains(where: path.isBelow)
+            || (try? Directory.list("\(folder)/\(path)"))?.allSatisfy { deleted.contains("\(path)/\($0)") } == true
     }
 
     private mutating func findDeleted(
@@ -99,7 +112,21 @@ extension FileChanges {
                 !path.split(separator: "/").contains(where: { $0 == ".." || NodeTemplate.isLitter($0) }),
                 try FileInfo.ifExists(at: "\(folder)/\(path)") != nil
             else { continue }
-            if try installed.mayReplace(path, in: folder) { deleted.append(path) } else { kept.append(path) }
+            if try installed.mayReplace(path, in: folder) { deleted.append(path) } else { spared.append(path) }
         }
+        // A database whose first files came from the template needs all of them, also those that it has not changed.
+        let places = Set(deleted.map { File.split($0).folder })
+        let inUse = places.filter { place in
+            let path = place == "." ? folder : "\(folder)/\(place)"
+            let isNew = { (name: String) in
+                installed.files["\(place)/\(name)"] == nil && !NodeTemplate.isLitter(name)
+                    && !installed.files.keys.contains { $0.isBelow("\(place)/\(name)") }
+            }
+            return spared.contains { File.split($0).folder == place }
+                || path != folder && ((try? Directory.list(path)) ?? []).contains(where: isNew)
+        }
+        let data = deleted.filter { inUse.contains(File.split($0).folder) && !NodeTemplate.isCode($0) }
+        deleted.removeAll(where: data.contains)
+        spared += data
     }
 }

@@ -161,7 +161,11 @@ struct NodeFolders {
     // MARK: Changes of the template
 
     /// Writes files into a node's folder, after deleting others.
-    func install(_ files: [NodeFile], deleting paths: [String] = [], in name: String) throws(SystemCallError) {
+    ///
+    /// - Parameter spared: the paths that stay, but no longer count as the template's.
+    func install(_ files: [NodeFile], deleting paths: [String] = [], sparing spared: [String] = [], in name: String)
+        throws(SystemCallError)
+    {
         for path in paths { try File.remove("\(layout.nodePath(name))/\(path)") }
         for file in files {
             let path = "\(layout.nodePath(name))/\(file.path)"
@@ -170,14 +174,16 @@ struct NodeFolders {
                 try file.create(in: layout.nodePath(name))
                 continue
             }
+            // The file may take the place of a folder that is empty now.
+            _ = rmdir(path)
             try Directory.createParents(of: path)
             try File.replace(path, with: file.contents, mode: file.mode, isDurable: false)
         }
-        try record(files, deleting: paths, in: name)
+        try record(files, forgetting: paths + spared, in: name)
     }
 
     /// Records that the node got these files. One whose content differs later counts as edited, and is never replaced.
-    func record(_ files: [NodeFile], deleting paths: [String] = [], in name: String) throws(SystemCallError) {
+    func record(_ files: [NodeFile], forgetting paths: [String] = [], in name: String) throws(SystemCallError) {
         var installed = InstalledFiles(in: layout.nodePath(name))
         for path in paths { installed.files[path] = nil }
         for file in files { installed.insert(file) }

@@ -24,7 +24,8 @@ import Testing
 
     @Test func pythonsImportsAreFollowedThroughPackages() throws {
         let files = [
-            "app.py": "import os, util\nfrom net import peer", "util.py": "", "net/__init__.py": "",
+            "app.py": "import os, util\nfrom net import (  # formatted\n    peer,\n)", "util.py": "",
+            "net/__init__.py": "",
             "net/peer.py": "from . import wire\nfrom ..util import x", "net/wire.py": "", "net/unused.py": "",
             "other.py": "",
         ]
@@ -57,6 +58,20 @@ import Testing
         let files = ["classes/A.class": "", "a.toml": "", "a.db": "", "out.json": "", "data/1.json": ""]
         let script = "java -cp ../classes:x A --config=../a.toml ../a.db ../data $A $UNSET > ../out.json"
         #expect(try inputs("[sh, -c, '\(script)']", files) == ["$A", "../a.toml", "../classes/A.class"])
+    }
+
+    @Test func aScriptMayChangeItsFolderOften() throws {
+        let script = String(repeating: "cd ../a; make; cd ../node-1\n", count: 40) + "cd ../a; python3 main.py"
+        #expect(
+            try inputs("[sh, ../run.sh]", ["run.sh": script, "a/main.py": "", "node-1/x": ""]) == [
+                "../a/main.py", "../run.sh",
+            ]
+        )
+    }
+
+    @Test func jsonOfANodesOwnIsData() throws {
+        let files = ["node-1.json": "", "peers.json": ""]
+        #expect(try inputs("[db, '../{{name}}.json', ../peers.json]", files) == ["../peers.json"])
     }
 
     @Test func scriptsThatCallEachOtherEnd() throws {

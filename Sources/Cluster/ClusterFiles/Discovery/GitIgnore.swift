@@ -1,3 +1,4 @@
+import Basics
 import Glibc
 import Posix
 
@@ -35,7 +36,7 @@ package struct GitIgnore {
     private mutating func read(_ file: String, for folder: String) {
         // Git, too, goes on without a file that it cannot read.
         guard let bytes = try? File.read(file, limitInBytes: Self.limitInBytes) else { return }
-        for var line in String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
+        for var line in String(decoding: TextDecoder.decode(bytes), as: UTF8.self).split(whereSeparator: \.isNewline)
         where line.first != "#" {
             while line.last == " ", !line.hasSuffix("\\ ") { line.removeLast() }
             let (isNegated, needsFolder) = (line.first == "!", line.last == "/")

@@ -13,7 +13,8 @@ import Testing
                 "a.c~", "target/CACHEDIR.TAG", "target/a.rs", "node_modules/a.js",
             ]
             let rules = [
-                ".gitignore": "# a.c\n*.gen \n!keep.gen\n/top.c\nbuild/\ndocs/**/*.tex\n", "src/.gitignore": "own.c",
+                ".gitignore": "# a.c\n*.gen \n!keep.gen\n/top.c\nbuild/\ndocs/**/*.tex\n",
+                "src/.gitignore": "\u{FEFF}own.c\r\n",
             ]
             for path in kept + left + rules.keys {
                 try Directory.createParents(of: layout.path(of: path))

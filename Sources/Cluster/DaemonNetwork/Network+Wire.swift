@@ -5,7 +5,7 @@ import Posix
 import WireCalls
 import WireModel
 
-/// Controls the wire process: starts and stops it, sends it requests, and routes its reports.
+/// The wire process relays the nodes' traffic. These methods start and stop it, send it requests, and handle its reports.
 extension Network {
     /// Takes over the wire process of an earlier daemon, or starts one. Call this before any node is started or adopted.
     package func start(after record: ClusterRecord?, mayStartWire: Bool) {

@@ -6,10 +6,10 @@ import ClusterFiles
 /// The kernel does not say who has written a file. A file that changes during a build may be its output, or a save that
 /// the build has missed. If in doubt, the build runs again: an output then gets the same content, or is left alone.
 struct BuildOutputs {
-    /// How many builds in a row may change a file before it counts as an output with the time in it. An editor that saves by
-    /// itself also changes a file during build after build, so one that was saved before gets more.
+    /// A file counts as a build output once it has changed during this many builds in a row. A file that the user has saved
+    /// before has a higher limit, because an editor's autosave also changes it during builds.
     private static let maxRebuilds = (unknown: 4, saved: 20)
-    /// How many builds in a row a file may cause without effect before it counts as data. Code never does.
+    /// A file counts as data once it has caused this many builds in a row that changed nothing. Source code is exempt.
     private static let maxIdleBuilds = (unknown: 3, settings: 10)
 
     /// The files whose changes cause no build.

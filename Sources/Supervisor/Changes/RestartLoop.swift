@@ -13,7 +13,7 @@ struct RestartLoop {
     /// Whether only files that the nodes write are out of date.
     func isCaused(by files: Set<String>) -> Bool { !files.isEmpty && files.isSubset(of: written) }
 
-    /// Notes a restart. Returns true when these files turn out to be written by the nodes.
+    /// Records a restart. Returns true after too many quick restarts for the same files: the nodes probably write them.
     mutating func restarted(for files: Set<String>, at now: Instant) -> Bool {
         let count = last.map { $0.files == files && now - $0.at < Self.maxPause ? $0.count + 1 : 1 } ?? 1
         last = (files, now, count)

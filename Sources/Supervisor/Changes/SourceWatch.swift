@@ -25,9 +25,9 @@ final class SourceWatch {
         var content = { (path: String) in Fingerprint(of: (try? File.read(path, limitInBytes: 16 << 20)) ?? []) }
     }
 
-    /// How long files have to stay the same, since editors and checkouts write several in a row.
+    /// The watch waits this long for further changes, because editors and git write several files in a row.
     private static let pause: Duration = .milliseconds(20)
-    /// The most pauses in a row, since a program may write without end.
+    /// The watch waits at most this many times in a row, because a program may never stop writing.
     private static let maxPauses = 50
     private static let interval: Duration = .seconds(1)
 

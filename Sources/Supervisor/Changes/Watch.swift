@@ -25,7 +25,7 @@ final class Watch {
     /// What was said at the last save, and need not be said again.
     private var standingNotes: [String] = []
 
-    /// - Parameter plan: nil if cluster.yaml is wrong, or needs variables that only the daemon has.
+    /// - Parameter plan: nil if cluster.yaml has an error, or uses a variable that this shell lacks.
     init(_ layout: Layout, _ plan: ClusterPlan?, _ console: Console, _ interruption: SignalWatch) throws(Failure) {
         self.layout = layout
         self.console = console
@@ -139,7 +139,7 @@ final class Watch {
             return false
         }
         try follow(before)
-        // The daemon may know of a change that no watched file shows, such as a module that was missing.
+        // The daemon also finds changes in files that are not watched yet, such as a newly created module.
         let stale = Set(before.nodes.flatMap(\.outOfDate))
         let isNews = exchange(&lastStale, with: stale) != stale && !stale.isEmpty
         guard change != nil || !saves.isEmpty || isNews else { return false }

@@ -102,7 +102,7 @@ enum Up {
         invocation.arguments.has(ChangeNews.option) || invocation.arguments.has(watch)
     }
 
-    /// Tells the user if `--file` names another file than the running daemon reads, and refuses to update from the wrong one.
+    /// Warns if `--file` differs from the running daemon's configuration file. An update then fails.
     private static func checkFile(of running: Comparison?, _ layout: Layout, _ invocation: Invocation) throws(Failure) {
         guard let file = layout.file, let running,
             Directory.resolved(layout.configFile) != Directory.resolved(layout.path(of: running.file))

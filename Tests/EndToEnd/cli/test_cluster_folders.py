@@ -6,6 +6,7 @@ import os
 import re
 import select
 import shutil
+import signal
 import subprocess
 import sys
 
@@ -131,8 +132,12 @@ def test_a_node_without_a_folder_stops_and_the_next_up_makes_it(mesh):
 def test_a_deleted_cluster_ends(own):
     own.do("up")
     processes = [os.pidfd_open(pid) for pid in [*own.pids(), own.wire_process(), own.status()["supervisor"]["pid"]]]
-    # The daemon may write its state into a folder that rm has just emptied.
-    eventually(lambda: subprocess.run(["rm", "-rf", own.directory]).returncode == 0, "the directory is deleted")
+    # The daemon is paused, because a state file that it writes during the deletion makes rm fail.
+    signal.pidfd_send_signal(processes[-1], signal.SIGSTOP)
+    try:
+        subprocess.run(["rm", "-rf", own.directory], check=True)
+    finally:
+        signal.pidfd_send_signal(processes[-1], signal.SIGCONT)
     for process in processes:
         assert select.select([process], [], [], 20)[0]
         os.close(process)

@@ -6,8 +6,8 @@ extension ClusterPlan {
     /// Returns the keys that have other values in another plan, such as `restart.policy`.
     package func keys(differingFrom other: ClusterPlan) -> [String] { json.paths(differingFrom: other.json) }
 
-    /// Returns the change from another plan that a running daemon cannot follow, as the subject of a sentence; nil if
-    /// there is none. These settings decide which processes and addresses the daemon has set up at its start.
+    /// Names the first difference between two plans that needs a new daemon, or returns nil. The daemon sets up its
+    /// processes and addresses from these settings only once. The caller begins its error message with the result.
     package func fixedSetting(differingFrom other: ClusterPlan) -> String? {
         zip(fixedSettings, other.fixedSettings).first { $0.value != $1.value }?.0.name
     }
@@ -33,12 +33,12 @@ extension NodeSettings {
         processKeys.paths(differingFrom: other.processKeys)
     }
 
-    /// Whether the node leaves an address or a port that it has in an earlier specification.
+    /// Returns true if the earlier settings have an address or a port that these settings no longer use.
     package func leavesPorts(of earlier: NodeSettings) -> Bool {
         host != earlier.host || port != earlier.port || !earlier.namedPorts.allSatisfy(namedPorts.contains)
     }
 
-    /// What a process gets at its start, and the place in the network that its connections keep.
+    /// A change of these settings needs a restart: the process or its open connections keep the old values.
     private var processKeys: JSONValue {
         var keys = worker.members
         keys["port"] = .number(JSONNumber(port))

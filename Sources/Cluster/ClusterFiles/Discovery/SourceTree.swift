@@ -47,14 +47,14 @@ package struct SourceTree {
 
     /// Adds one file, which need not exist, or the names in one folder.
     ///
-    /// - Parameter directory: the folders up to this one are watched too, since any of them may be replaced.
+    /// - Parameter directory: the top folder to watch. A build may replace any folder between it and the path.
     package mutating func add(_ path: String, below directory: String) {
         files[path] = try? FileInfo(at: path, followingLinks: true)
         var folder = files[path]?.kind == .folder ? path : File.split(path).folder
         while folders.insert(folder).inserted, folder.isBelow(directory) { folder = File.split(folder).folder }
     }
 
-    /// - Parameter isNode: whether it is the user's running node-1, in which most files may be data.
+    /// - Parameter isNode: true for `template: node-1`. That node runs in the folder, so most files may be its data.
     package mutating func addTemplate(at root: String, isNode: Bool, below directory: String) {
         add(root, below: directory)
         files[root] = nil

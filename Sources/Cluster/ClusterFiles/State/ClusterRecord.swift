@@ -122,7 +122,7 @@ package struct NodeRecord: Equatable, Sendable {
     /// The text of the cluster.yaml with which its latest process was started, with defaults and variables filled in;
     /// nil in records of earlier releases.
     package var configuration: String?
-    /// The files and variables that its latest process was started from; nil if that is not recorded.
+    /// The node's latest process started with these files and variables. Earlier releases did not record them.
     package var inputs: [String: Fingerprint]?
 
     package init(

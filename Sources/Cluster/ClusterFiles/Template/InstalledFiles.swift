@@ -7,8 +7,8 @@ import Posix
 ///
 /// So a later start knows which files have changed in the template, and which of the node's copies somebody has edited.
 package struct InstalledFiles: Equatable, Sendable {
-    /// The file in a node's folder with the record: a line `SOURCE CONTENT PATH` for each file, and one with the roster.
-    /// That one has no space, so earlier releases skip it.
+    /// Each node's folder stores the record in this file. It has a line `SOURCE CONTENT PATH` for each file, and a line for
+    /// the roster. Earlier releases skip the roster's line, because it contains no space.
     static let fileName = NodeTemplate.filesRecord
     private static let rosterMark = "among\t"
     private static let limitInBytes = 64 << 20
@@ -27,7 +27,7 @@ package struct InstalledFiles: Equatable, Sendable {
 
     /// The files by their path in the node's folder.
     package var files: [String: File] = [:]
-    /// The nodes that the files' placeholders were filled with; nil if an earlier release has written the record.
+    /// The cluster had these nodes when the placeholders were filled. Records of earlier releases lack the roster.
     package var roster: NodeRoster?
 
     package init() {}

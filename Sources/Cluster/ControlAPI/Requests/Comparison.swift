@@ -52,7 +52,7 @@ package struct Comparison: Equatable, Sendable {
     package var build: [String]?
     package var buildSeconds: Double
     package var nodes: [Node] = []
-    /// The files and folders that the nodes' programs consist of, as far as they are known.
+    /// The daemon has found that the nodes' programs use these files and folders. It may miss some.
     package var paths: [String] = []
 
     package init(file: String, configuredNodes: Int, template: String, build: [String]?, buildSeconds: Double) {

@@ -132,7 +132,7 @@ final class ControlServer: ConnectionDelegate {
         case .operation(let operation, let name):
             do throws(APIError) {
                 var request = try ControlRequest(request, for: operation)
-                // Variables such as LD_PRELOAD would let the page run any program, and root's are not the user's.
+                // Only the cluster's owner may pass variables, on the control socket: LD_PRELOAD can run any program.
                 request.takesShell = client != nil && (try? connection.peerCredentials())?.uid == CurrentProcess.uid
                 // A refused `up` may have to end the daemon, so `Adding` checks the mode itself.
                 if operation != .addNodes { try parts.mode.check(operation) }

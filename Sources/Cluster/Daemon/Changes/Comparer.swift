@@ -7,19 +7,19 @@ import Posix
 /// How a node differs from what the files say.
 struct Drift {
     let node: Node
-    /// The settings that the files give it.
+    /// The files now give the node these settings.
     let wanted: NodeSettings
-    /// The keys of cluster.yaml that have changed since its latest start, and that need a new process.
+    /// These keys of cluster.yaml have changed since the node's latest start, and need a restart.
     var keys: [String] = []
-    /// The programs, files and variables that have changed since then.
+    /// These programs, files and variables have changed since that start.
     var inputs: [String] = []
-    /// The programs that it cannot start without, and that are gone.
+    /// The node needs these programs to start, but they no longer exist.
     var missing: [String] = []
     var files = FileChanges()
-    /// Where its inputs are.
+    /// The node's program uses these files and folders.
     var paths: [String] = []
 
-    /// What has changed, for people. A new port changes the files that contain it, so they need no mention.
+    /// Lists the changes for a message. After a change of port, it omits the files that are filled from the roster.
     var reasons: [String] {
         let edited = files.edited.filter { $0.roster == nil || !keys.contains("port") }.map(\.path)
         let names = inputs.filter { !files.deleted.contains($0) }.map {

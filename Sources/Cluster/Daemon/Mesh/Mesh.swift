@@ -3,8 +3,8 @@ import ClusterConfig
 import ControlAPI
 import Supervision
 
-// Mesh computes whether the nodes are formed and converged, and has no side effects. MeshWatch gives it the time. If no
-// wire process reports the links, MeshWatch reads them from the kernel with KernelLinks.
+// Mesh computes whether all expected links exist and all pools are equal. It has no side effects: MeshWatch passes in
+// the time and the links. The links come from the wire process if one runs, and otherwise from KernelLinks.
 
 /// The links and pools of the nodes, and how many links to expect.
 ///

@@ -222,7 +222,7 @@ final class Node {
     private func use(_ specification: NodeSettings) {
         var new = specification
         new.id = planned.id
-        // The place is the network's, and changes at once. Only the built-in node is told whether it is public.
+        // The network applies a new region or NAT at once. A built-in node learns only at its start whether it is public.
         new.place = planned.place
         if new.isBuiltIn { new.place.isPublic = specification.isPublic }
         guard new != settings else { return }
@@ -246,7 +246,7 @@ final class Node {
         outOfDate = []
     }
 
-    /// Assumes that a process without a record has today's files, except those that were written after its start.
+    /// Earlier releases recorded no inputs. This method counts a file as changed if it is newer than the process.
     private func guessInputs(ofStartAt start: Timestamp) {
         let inputs = services.platform.inputs(of: settings, environment: environment)
         let since = start.milliseconds + 1...max(start.milliseconds + 1, Timestamp.now().milliseconds)

@@ -6,8 +6,8 @@ import DaemonNetwork
 import Posix
 import Supervision
 
-/// Carries out `up` and `add`: starts existing nodes that are not running, creates new ones, and with `--update` restarts
-/// those that are out of date.
+/// Adding runs `up` and `add`. It starts stopped nodes and creates new ones. With `--update`, it also restarts the nodes
+/// that are out of date.
 final class Adding {
     private let update: Update
     private let layout: Layout
@@ -177,7 +177,7 @@ final class Adding {
 }
 
 extension Node {
-    /// Whether a request may give this node other settings. A paused node would have to be resumed for its stop.
+    /// Returns true if the request may change this node's settings. It skips paused nodes, since a stop would resume them.
     fileprivate func isCovered(by amount: AddNodes.Amount, updates: Bool) -> Bool {
         if case .more = amount { return false }
         return switch state {

@@ -83,7 +83,7 @@ struct Restoration {
 
     private func restore(_ node: Node, _ recorded: NodeRecord) throws(SystemCallError) {
         if try node.adopt(recorded, in: record) {
-            // A port of the node's own is no other node's concern, so its next process takes it without an update.
+            // A `port` in `overrides` affects only this node, so its next process uses that port without an update.
             if mayStart, node.hasProcess, plan.overrides[node.number]?.port != nil {
                 node.plan(node.wanted(by: configuration), from: configuration)
             }

@@ -76,7 +76,7 @@ extension LastExit.Explanation {
         // Python has its EOFError for pickles and pipes, too, but then without the word EOF.
         let saysEOF = summary.split { !$0.isLetter }.contains("EOF")
         let saysEnd = saysEOF || endOfInputSigns.contains(where: summary.lowercased()[...].has)
-        // A source file may end too early, too.
+        // A syntax error can mention EOF too, but it means the source file, not standard input.
         guard isScanner || saysEnd && !summary.hasPrefix("SyntaxError") else {
             return found
         }

@@ -78,7 +78,7 @@ struct Imports {
         return candidates.first { facts.info(of: $0)?.kind == .regular }
     }
 
-    /// Returns the files that Python runs for a dotted name: the module, and the packages above it.
+    /// Returns the files that Python loads for `import a.b`: the module's file, and each package's `__init__.py`.
     static func files(ofModule name: String, in roots: [String], _ facts: FileFacts) -> [String] {
         roots.flatMap { root in
             var (path, found) = (root, [String]())

@@ -23,10 +23,6 @@ struct ComparedFolders {
         entries[number] = Entry(revision: revision, plan: plan, changes: changes)
     }
 
-    mutating func noteNew(_ number: Int, revision: Int, plan: ClusterPlan) {
-        note(FileChanges(), of: number, revision: revision, plan: plan)
-    }
-
     mutating func forget(_ number: Int) { entries[number] = nil }
 
     /// Drops all entries except those of up-to-date folders, which stay valid when members or copies change.

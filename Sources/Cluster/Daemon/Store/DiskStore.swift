@@ -125,7 +125,9 @@ final class DiskStore: NodeStore {
             throw APIError(.internalError, "cannot create the nodes' folders: \(error)\(advice)")
         }
         for node in new.map(\.node.settings) { compared.forget(node.number) }
-        for node in made { compared.noteNew(node.settings.number, revision: templates.revision, plan: plan) }
+        for node in made {
+            compared.note(FileChanges(), of: node.settings.number, revision: templates.revision, plan: plan)
+        }
         bringToDisk(made.map(\.name) + new.filter { !$0.added.isEmpty }.map(\.node.name))
     }
 

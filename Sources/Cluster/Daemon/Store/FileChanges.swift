@@ -6,8 +6,8 @@ import Posix
 struct FileChanges {
     /// The files that somebody has changed or added in the template, or changed through cluster.yaml.
     var edited: [NodeFile] = []
-    /// What is no reason for a restart, but comes with one: lists after `add` and `remove`, new folders, and data of the
-    /// user's node-1.
+    /// These changes cause no restart, but an update writes them too: peer lists after `add` and `remove`, new folders,
+    /// and data of the user's node-1.
     var incidental: [NodeFile] = []
     /// The paths that have left the template.
     var deleted: [String] = []
@@ -32,7 +32,7 @@ struct FileChanges {
 extension FileChanges {
     /// What kind of folder is compared.
     struct Rules {
-        /// Whether the template is the user's running node-1, in which a new or changed file may be data.
+        /// True for `template: node-1`. That node runs in the template's folder, so a changed file may be its data.
         var isClone = false
         var deletes = true
     }
@@ -86,8 +86,8 @@ extension FileChanges {
         }
     }
 
-    /// Whether the copy is not executable although the template's file is, or is open to more users. A program may well
-    /// narrow the mode of its copy.
+    /// Returns true if the node's copy lacks the template's execute permission, or gives more users access. Other
+    /// differences do not count, because a program may restrict access to its own copy.
     private static func lacksMode(of file: NodeFile, in folder: String) throws(SystemCallError) -> Bool {
         guard file.mode != NodeFile.ordinaryMode, let info = try FileInfo.ifExists(at: "\(folder)/\(file.path)"),
             info.kind == .regular
@@ -114,7 +114,7 @@ extension FileChanges {
             else { continue }
             if try installed.mayReplace(path, in: folder) { deleted.append(path) } else { spared.append(path) }
         }
-        // A database whose first files came from the template needs all of them, also those that it has not changed.
+        // Files stay if their folder holds the node's data: a database needs all its files, even unchanged ones.
         let places = Set(deleted.map { File.split($0).folder })
         let inUse = places.filter { place in
             let path = place == "." ? folder : "\(folder)/\(place)"

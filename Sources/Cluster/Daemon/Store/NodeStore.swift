@@ -37,7 +37,7 @@ protocol NodeStore: AnyObject {
 
     /// - Parameter interest: nil to read it even if no file seems to have changed.
     func reloadTemplate(_ name: String, for interest: TemplateFolder.Interest?) throws(APIError)
-    /// Compares a node's folder with the template as it was last read. The settings are those that the plan gives.
+    /// Compares a node's folder with the loaded template. The caller passes the node's settings from the plan.
     ///
     /// - Parameter inDetail: false if the incidental changes may be left out.
     func changedFiles(

@@ -1,7 +1,7 @@
 import Basics
 import ControlAPI
 
-/// Sums how late the wire process has delivered delayed messages, to detect an overloaded machine.
+/// LatenessHistory detects an overloaded machine. It adds up how far the wire process exceeds the requested delays.
 struct LatenessHistory {
     /// How long a report counts as recent.
     private static let window = Duration.seconds(5)

@@ -65,7 +65,7 @@ package struct Build: Equatable {
         Failure(code, "\(problem), so no node was started or stopped", advice: advice)
     }
 
-    /// Waits for the build of another command, such as `up --watch` in a second terminal.
+    /// Takes the build lock. Another command may hold it, such as `up --watch` in a second terminal.
     private func lock(
         _ directory: borrowing FileDescriptor,
         _ console: Console,

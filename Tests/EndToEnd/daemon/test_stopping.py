@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import resource
 import shutil
 import subprocess
@@ -98,6 +99,24 @@ def test_a_successor_starts_only_when_the_server_has_saved(wrapped: Start, scrip
     assert command.returncode == 0
     assert diary(cluster) == ["started", "asked", "saved", "started"]
     assert "goodbye" in cluster.do("logs")
+
+
+@pytest.mark.skipif(shutil.which("strace") is None, reason="strace is not installed")
+@pytest.mark.parametrize("before", ["status", "pause all"])
+def test_no_sigcont_follows_the_stop_signal(wrapped: Start, tmp_path: Path, before: str) -> None:
+    """LeakSanitizer suspends the threads of a program that exits, and waits for ever if a SIGCONT discards its SIGSTOP."""
+    cluster = wrapped("exec $SERVER")
+    trace = ["strace", "-f", "-o", str(tmp_path / "trace"), "-e", "trace=kill,pidfd_send_signal", "-e", "signal=none"]
+    let_save(cluster)
+    with subprocess.Popen([*trace, *cluster.command("up")], stdout=subprocess.PIPE) as tracer:
+        try:
+            tracer.stdout.readline()
+            cluster.do(*before.split())
+            cluster.do("stop", 1)
+        finally:
+            cluster.down()
+    signals = re.findall(r"SIG(?:CONT|TERM)", (tmp_path / "trace").read_text())
+    assert signals[-2:] == ["SIGCONT", "SIGTERM"] and diary(cluster) == ["started", "asked", "saved"]
 
 
 def test_an_adopted_server_is_stopped_as_it_was_started(wrapped: Start) -> None:

@@ -26,7 +26,7 @@ extension NodeProcesses {
             }
         } else {
             // An earlier daemon may have sent the signal, and many programs give up saving when they get a second one.
-            if !node.history.wasAskedToStop { first?.signalGroup(signal) }
+            for each in node.history.wasAskedToStop ? [.resume] : signal.afterResuming { first?.signalGroup(each) }
             first?.sparesGroup = true
             others.ask(with: signal, besides: first != nil || node.history.wasAskedToStop ? group : nil)
         }

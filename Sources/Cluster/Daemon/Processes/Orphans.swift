@@ -73,7 +73,12 @@ final class Orphans {
     /// Watches a process, unless it has already exited.
     private func watch(_ process: ProcessStat) throws(SystemCallError) {
         guard let handle = try ProcessHandle.adopt(process.identity()) else { return }
-        if isKilling { try handle.send(.kill) }
+        if isKilling {
+            try handle.send(.kill)
+        } else if process.state == "T" {
+            // Its parent may be waiting for it to exit.
+            try handle.send(.resume)
+        }
         let pid = process.pid
         members[pid] = try ChildExitSource(handle, loop: loop) { [weak self] _ in self?.ended(pid) }
     }
@@ -87,8 +92,9 @@ final class Orphans {
         let groups = Set(unasked.filter { $0.parent != leader && members[$0.parent] == nil }.map(\.group))
         askedGroups.formUnion(groups)
         for process in unasked where groups.contains(process.group) {
-            // A suspended process takes the signal only after SIGCONT.
-            for signal in [stopSignal, .resume] { DaemonLog.noting { try members[process.pid]?.process.send(signal) } }
+            for signal in stopSignal.afterResuming {
+                DaemonLog.noting { try members[process.pid]?.process.send(signal) }
+            }
         }
     }
 
@@ -96,6 +102,14 @@ final class Orphans {
         members[pid] = nil
         if members.isEmpty { emptied() } else { askAbandonedGroups() }
     }
+}
+
+extension Signal {
+    /// SIGCONT and then this stop signal, so that a suspended process takes it too.
+    ///
+    /// SIGCONT must not come second, because it discards a pending SIGSTOP. LeakSanitizer sends one to each thread of a
+    /// program that exits, and would wait for ever.
+    var afterResuming: [Signal] { [.resume, self] }
 }
 
 extension ProcessStat {

@@ -45,13 +45,13 @@ struct LowDescriptorStop {
         let descendants = Set(groups.flatMap { ProcessTree.members(under: $0) })
         let all = try ProcessStat.all().filter { groups.contains($0.group) || descendants.contains($0.pid) }
         // All groups exit at the same time, so the wait is no longer than for one.
-        for leader in leaders { try signal(leader, [policy.signal, .resume]) }
+        for leader in leaders { try signal(leader, policy.signal.afterResuming) }
         let deadline = MonotonicClock.now() + policy.timeout
         // Those outside the groups come last, because their parents may stop them.
         for stat in all.filter({ groups.contains($0.group) }) + all.filter({ !groups.contains($0.group) }) {
             let process = try stat.identity()
             guard let handle = try ProcessHandle.adopt(process) else { continue }
-            if !groups.contains(stat.group) { for signal in [policy.signal, .resume] { try handle.send(signal) } }
+            if !groups.contains(stat.group) { for signal in policy.signal.afterResuming { try handle.send(signal) } }
             let exit = [handle.descriptor.rawValue]
             if try Readable.wait(for: exit, until: deadline) { continue }
             if groups.contains(stat.pid) { try signal(process, [.kill]) }

@@ -121,12 +121,12 @@ extension NodeLifecycle {
 /// Stops processes, and changes what happens after that.
 extension NodeLifecycle {
     /// Asks a process and its group to exit, and arms the timeout.
-    ///
-    /// CONT follows the signal, because a stopped process receives no other signal except KILL.
     mutating func beginGracefulStop(of incarnation: Incarnation, then goal: Goal, at now: Instant) -> [LifecycleAction]
     {
         let end = Deadline(.stop, at: now + policy.stop.timeout)
-        return [.signal(policy.stop.signal, incarnation.id), .signal(.resume, incarnation.id)]
+        // A paused process receives no other signal except KILL.
+        let resumption: [LifecycleAction] = if case .paused = phase { [.signal(.resume, incarnation.id)] } else { [] }
+        return resumption + [.signal(policy.stop.signal, incarnation.id)]
             + enter(.stopping(incarnation, goal, .asked), until: end)
             + [.report(.stopping(incarnation.id))]
     }

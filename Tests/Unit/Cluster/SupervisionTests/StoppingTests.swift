@@ -15,7 +15,7 @@ struct StoppingTests {
         let end = now + .seconds(5)
         #expect(
             node.stopRequested(at: now) == [
-                .signal(.terminate, id), .signal(.resume, id), .arm(Deadline(.stop, at: end)), .report(.stopping(id)),
+                .signal(.terminate, id), .arm(Deadline(.stop, at: end)), .report(.stopping(id)),
             ]
         )
         #expect(node.deadlineReached(at: end) == [.killGroup(id), .report(.killing(id, .stopTimedOut(.seconds(5))))])

@@ -54,9 +54,14 @@ package struct ClusterRecord: Equatable, Sendable {
         return ProcessIdentity(pid: process.pid, startTicks: process.startTicks, bootID: bootID)
     }
 
+    /// Whether the node's recorded process still runs.
+    package func isAlive(_ node: NodeRecord, in layout: Layout) -> Bool {
+        (try? identity(of: node, in: layout)?.isAlive()) == true
+    }
+
     /// Whether the directory is a copy of the recorded one, or has been moved, and none of the nodes runs here.
     package func isCopy(in layout: Layout) -> Bool {
-        !isFrom(layout) && !nodes.contains { (try? identity(of: $0, in: layout)?.isAlive()) == true }
+        !isFrom(layout) && !nodes.contains { isAlive($0, in: layout) }
     }
 
     /// Whether the cluster is still in the recorded directory.

@@ -56,7 +56,7 @@ final class ControlServer: ConnectionDelegate {
         let reply = Reply(transport, to: connection)
         memory.trimWhenIdle()
         do {
-            var client: Int32?
+            var client: PeerCredentials?
             if connection.listener === page.listener {
                 guard try page.passes(request, reply) else { return }
             } else if connection.isAbandoned {
@@ -89,9 +89,9 @@ final class ControlServer: ConnectionDelegate {
     }
 
     /// Refuses other users, web pages that reach the socket through a proxy, and processes with too many connections.
-    ///
-    /// - Returns: the client's process id.
-    private func authorise(_ request: IncomingRequest, _ connection: Connection) throws(RequestRefusal) -> Int32 {
+    private func authorise(_ request: IncomingRequest, _ connection: Connection) throws(RequestRefusal)
+        -> PeerCredentials
+    {
         let credentials: PeerCredentials?
         do {
             credentials = try connection.peerCredentials()
@@ -109,7 +109,7 @@ final class ControlServer: ConnectionDelegate {
         } catch {
             throw RequestRefusal(error, endsConnection: true)
         }
-        return credentials.pid
+        return credentials
     }
 
     // MARK: Routes
@@ -117,7 +117,7 @@ final class ControlServer: ConnectionDelegate {
     /// - Parameter client: the process at the control socket; nil for the page.
     private func route(
         _ request: IncomingRequest,
-        from client: Int32?,
+        from client: PeerCredentials?,
         on connection: Connection,
         _ reply: Reply
     ) throws(RequestRefusal) {
@@ -133,10 +133,10 @@ final class ControlServer: ConnectionDelegate {
             do throws(APIError) {
                 var request = try ControlRequest(request, for: operation)
                 // Only the cluster's owner may pass variables, on the control socket: LD_PRELOAD can run any program.
-                request.takesShell = client != nil && (try? connection.peerCredentials())?.uid == CurrentProcess.uid
+                request.takesShell = client?.uid == CurrentProcess.uid
                 // A refused `up` may have to end the daemon, so `Adding` checks the mode itself.
                 if operation != .addNodes { try parts.mode.check(operation) }
-                try perform(operation, name ?? "", request, from: client, on: connection, reply)
+                try perform(operation, name ?? "", request, from: client?.pid, on: connection, reply)
             } catch {
                 throw RequestRefusal(error)
             }

@@ -109,8 +109,8 @@ extension ClusterRecord {
     /// knows which ports are about to be given up.
     mutating func holdBackNodes(movedBy plan: ClusterPlan, in layout: Layout) {
         guard nodes.contains(where: { plan.node($0.number).port != $0.port }) else { return }
-        for (index, node) in nodes.enumerated() where node.isMeantToRun {
-            if (try? identity(of: node, in: layout)?.isAlive()) != true { nodes[index].intent = .stopped }
+        for (index, node) in nodes.enumerated() where node.isMeantToRun && !isAlive(node, in: layout) {
+            nodes[index].intent = .stopped
         }
     }
 }

@@ -43,7 +43,7 @@ struct Preflight {
     func checkRestart(of record: ClusterRecord?) throws(APIError) {
         guard let record else { return }
         try DescriptorNeed(record.nodes.count, of: plan).check()
-        let isAlive = { (node: NodeRecord) in (try? record.identity(of: node, in: layout)?.isAlive()) == true }
+        let isAlive = { record.isAlive($0, in: layout) }
         if (record.hosts != nil) != (plan.hosts == .separate), record.nodes.contains(where: isAlive) {
             throw APIError(
                 .configuration,

@@ -24,13 +24,13 @@ let tools: [Target] = [
     .library("Tools/LiveValues", on: ["HuntRunner"], .unoptimised),
     .library("Tools/Hunt/HuntRunner", on: ["Copies", "HuntSearch", "Inspect", "Workload"], .unoptimised),
     .library("Tools/Hunt/HuntSearch", on: ["HuntModel"], .unoptimised),
-    .library("Tools/Hunt/Workload", on: ["HuntModel", "MaelstromLines", "Transport", "WireCalls"]),
+    .library("Tools/Hunt/Workload", on: ["HuntModel", "MaelstromLines", "Submitting", "WireCalls"]),
     .library("Tools/Hunt/HuntModel", on: ["HuntStories", "MaelstromModel"]),
     // The optimiser of Swift 6.3.1 has crashed here, when it inlined `Fault.Kind.direction` into `FaultLedger`.
     .library("Tools/Hunt/HuntStories", on: ["ClusterConfig", "ControlAPI"], .unoptimised),
     // `check` sends the transactions of `bench`.
     .library("Tools/Check", on: ["BenchLoad", "Copies"], .unoptimised),
-    .library("Tools/Bench/BenchLoad", on: ["CommandKit", "Transport"]),
+    .library("Tools/Bench/BenchLoad", on: ["CommandKit", "Submitting"]),
     .library("Tools/Simulate", on: ["Inspect"], .unoptimised),
     .library("Tools/Inspect", on: ["CommandKit", "PageFiles", "Simulation"]),
     .library("Tools/Copies", on: ["CommandKit"], .unoptimised),
@@ -41,7 +41,7 @@ let tools: [Target] = [
 let cluster: [Target] = [
     .library(
         "Cluster/Daemon",
-        on: ["APIDescription", "DaemonNetwork", "Gossip", "MaelstromLines", "PageFiles", "Transport"]
+        on: ["APIDescription", "DaemonNetwork", "Gossip", "MaelstromLines", "PageFiles", "Submitting"]
     ),
     .library("Cluster/DaemonNetwork", on: ["WireCalls"]),
     .library("Cluster/Wire/WireProcess", on: ["MaelstromLines", "WireCalls"]),
@@ -62,6 +62,7 @@ let cluster: [Target] = [
 /// The built-in node.
 let mesh: [Target] = [
     .library("Mesh/BuiltInNode", on: ["ClusterConfig", "Gossip", "Transport", "WireModel"]),
+    .library("Mesh/Submitting", on: ["JSON", "Transport"]),
     .library("Mesh/Simulation", on: ["Gossip"], .alwaysOptimised),
     .library("Mesh/Gossip", on: ["JSON", "WebSocket"]),
 ]

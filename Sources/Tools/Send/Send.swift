@@ -6,6 +6,7 @@ import ControlAPI
 import JSON
 import LiveValues
 import Posix
+import Submitting
 import Workload
 
 // `send` submits transactions through the daemon, or writes values as hunt.yaml says.

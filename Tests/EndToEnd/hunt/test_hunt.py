@@ -107,6 +107,16 @@ def test_the_built_in_node_needs_no_file_and_is_not_accused(folder):
     assert list(folder.iterdir()) == []
 
 
+def test_a_node_without_websocket_takes_writes(folder):
+    (folder / "cluster.yaml").write_text("overrides: {node-2: {websocket: false}}\n")
+    # Only a breach saves the history.
+    (folder / "hunt.yaml").write_text("""keep: [sh, -c, '! grep -q v77 "$HUNT_HISTORY"']\nsettle: 100ms\n""")
+    save(folder, "0ms write v77 at node-2")
+    assert hunt(folder, "again", "--times", 1)["broken"]
+    [call] = [call for call in json.loads((folder / "hunt/1.json").read_text())["calls"] if call.get("value") == "v77"]
+    assert call["outcome"] == "acknowledged", call
+
+
 def test_the_solution_of_the_course_misses_what_is_sent_during_a_cut(new_cluster):
     learner = Learner(new_cluster)
     (learner.cluster.directory / "hunt.yaml").write_text("settle: 1s\n")

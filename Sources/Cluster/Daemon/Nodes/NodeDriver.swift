@@ -3,6 +3,7 @@ import ControlAPI
 import DaemonNetwork
 import JSON
 import Posix
+import Submitting
 import Supervision
 
 /// Everything that the daemon knows of a node's program, and may ask of it.
@@ -92,9 +93,9 @@ struct Submission {
         (self.object, text) = (object, String(decoding: body, as: UTF8.self))
     }
 
-    /// The submitted text as a TRANSACTION message, wrapped if necessary. Copying the text keeps all digits of its numbers.
+    /// The submitted text as a TRANSACTION message, wrapped if necessary.
     var transactionMessage: String {
-        object["type"] == "TRANSACTION" && object["data"] != nil ? text : "{\"type\":\"TRANSACTION\",\"data\":\(text)}"
+        object["type"] == "TRANSACTION" && object["data"] != nil ? text : TransactionClient.message(data: text)
     }
 }
 

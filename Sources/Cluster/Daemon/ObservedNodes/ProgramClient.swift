@@ -2,19 +2,18 @@ import Basics
 import ControlAPI
 import EventLoop
 import Gossip
-import HTTP1
 import JSON
 import Posix
+import Submitting
 import Transport
 import WebSocket
 
-/// Submits transactions to a program of the user's own, as any client would: over WebSocket, or with POST if the node
-/// speaks only HTTP.
+/// Queues transactions for a program of the user's own, and decides when it has received each.
 ///
 /// Over WebSocket, a ping follows the transactions. Its pong shows that the program's end of the connection has received
 /// them. Some programs also answer with SUCCESS or ERROR, which may come later. The first transaction on a
 /// connection shows whether this program does.
-final class ProgramClient: ConnectionOwner {
+final class ProgramClient {
     /// How long the first answer may take before the program counts as one that does not answer.
     private static let firstAnswerTime: Duration = .milliseconds(100)
     /// How long a program that has answered before may take.
@@ -43,7 +42,7 @@ final class ProgramClient: ConnectionOwner {
     private let url: WebSocketURL
     private let addresses: [SocketAddress]
     private let transport: Transport
-    private var connection: Connection?
+    private var client: TransactionClient?
     private var answerStyle = AnswerStyle.unknown
     /// Submissions that are not yet sent, and those that are sent and not settled, each in order.
     private var waiting: [Submission] = []
@@ -84,32 +83,21 @@ final class ProgramClient: ConnectionOwner {
     /// Sends the waiting submissions, or dials first. If the connection is closing, they wait until it has ended.
     private func sendWaiting() {
         guard !waiting.isEmpty else { return }
-        guard let connection else {
+        guard let client else {
             answerStyle = .unknown
             silenceAt = nil
-            self.connection =
-                speaksWebSocket ? transport.dial(url, via: addresses) : transport.dial(requestsTo: url, via: addresses)
-            self.connection?.owner = self
+            self.client = TransactionClient(url, via: addresses, over: transport) { [self] event, _ in handle(event) }
             return
         }
-        if !speaksWebSocket {
-            guard sent.isEmpty, isOpen else { return }
-            isOpen = false
-            let next = waiting.removeFirst()
-            sent.append(next)
-            let fields = [("Host", url.hostField), ("Content-Type", "application/json"), ("Connection", "close")]
-            connection.request("POST", "/broadcast", fields: HTTPFields(fields), body: next.message)
-        } else if connection.canSend {
-            for submission in waiting { connection.send(text: submission.message) }
-            sent += waiting
-            waiting = []
-            ping()
-            rearmTimer()
-        }
+        guard client.canSubmit else { return }
+        let batch = waiting.prefix(speaksWebSocket ? .max : 1)
+        for submission in batch { client.submit(submission.message) }
+        sent += batch
+        waiting.removeFirst(batch.count)
+        guard speaksWebSocket else { return }
+        ping()
+        rearmTimer()
     }
-
-    /// Whether the connection for a request is established and has not carried one yet.
-    private var isOpen = false
 
     /// Sends a ping if transactions were sent since the last one, and none is on its way.
     private func ping() {
@@ -117,18 +105,23 @@ final class ProgramClient: ConnectionOwner {
             return
         }
         for index in sent.indices { sent[index].isPinged = true }
-        connection?.ping()
+        client?.connection?.ping()
     }
 
     // MARK: Events of the connection
 
-    func opened(_: Connection) {
-        isOpen = true
-        sendWaiting()
+    private func handle(_ event: TransactionClient.Event) {
+        switch event {
+        case .opened: sendWaiting()
+        case .answered(let answer, let payload): answered(answer, payload)
+        case .responded(let response): received(response)
+        case .ponged: ponged()
+        case .ended(let end): ended(end)
+        }
     }
 
     /// The program's end has received everything that was sent before the ping.
-    func ponged(_: Connection) {
+    private func ponged() {
         for index in sent.indices where sent[index].isPinged { sent[index].isReceived = true }
         silenceAt = silenceAt ?? transport.loop.now + Self.firstAnswerTime
         settleReceived()
@@ -145,21 +138,17 @@ final class ProgramClient: ConnectionOwner {
         rearmTimer()
     }
 
-    func received(_ payload: UnsafeRawBufferPointer, _: MessageKind, on _: Connection) {
-        guard answerStyle != .isSilent, let type = JSONPeek.string("type", in: payload), !sent.isEmpty else { return }
-        if type.elementsEqual("SUCCESS".utf8) {
-            let submission = sent.removeFirst()
-            submission.answer(.success(Receipt(id: submission.id, node: name)))
-        } else if type.elementsEqual("ERROR".utf8) {
-            sent.removeFirst().answer(.failure(refusal(Array(payload))))
-        } else {
-            return
-        }
+    private func answered(_ answer: TransactionClient.Answer, _ payload: UnsafeRawBufferPointer) {
+        guard answerStyle != .isSilent, !sent.isEmpty else { return }
+        let submission = sent.removeFirst()
+        submission.answer(
+            answer == .success ? .success(Receipt(id: submission.id, node: name)) : .failure(refusal(Array(payload)))
+        )
         answerStyle = .answers
         settleReceived()
     }
 
-    func received(_ response: IncomingResponse, on _: Connection) {
+    private func received(_ response: IncomingResponse) {
         guard !sent.isEmpty else { return }
         let submission = sent.removeFirst()
         switch response.head.status {
@@ -169,13 +158,11 @@ final class ProgramClient: ConnectionOwner {
             submission.answer(.failure(unreachable("it answered POST /broadcast with \(status)")))
         default: submission.answer(.failure(refusal(response.body)))
         }
-        connection?.drop()
     }
 
-    func ended(_: Connection, _ end: ConnectionEnd) {
+    private func ended(_ end: ConnectionEnd) {
         timer.cancel()
-        connection = nil
-        isOpen = false
+        client = nil
         for submission in exchange(&sent, with: []) {
             let isConfirmed = submission.isReceived && end.isOrderly
             submission.answer(isConfirmed ? .success(Receipt(id: submission.id, node: name)) : .failure(lost(end)))
@@ -199,7 +186,7 @@ final class ProgramClient: ConnectionOwner {
             settleReceived()
         } else {
             // The end of the connection settles the unanswered submissions.
-            connection?.close(.normal)
+            client?.connection?.close(.normal)
         }
     }
 

@@ -3,22 +3,30 @@ import EventLoop
 import HTTP1
 import JSON
 import Posix
+import Submitting
 import Transport
 import WebSocket
 
 /// Handles connections.
 extension BroadcastBench: ConnectionDelegate {
-    package func dial(_ purpose: Purpose) {
-        let index: Int
-        switch purpose {
-        case .joining(let target), .client(let target): index = target
-        case .watching: return
-        }
+    /// Connects to a node as a peer, to announce the bench's address.
+    func join(_ index: Int) {
         guard let address = targets[index].address else { return }
         let connection = transport.dial(address)
         connection.pausesWhenCongested = false
-        purposes[connection.id] = purpose
-        if case .client = purpose { clients[index] = connection }
+        purposes[connection.id] = .joining(index)
+    }
+
+    /// Connects to a node as a client.
+    func connect(_ index: Int) {
+        guard let address = targets[index].address else { return }
+        clients[index] = TransactionClient(address, over: transport) { [unowned self] event, _ in
+            if case .answered(let answer, let payload) = event { answered(answer, payload, by: index) }
+            guard case .ended = event else { return }
+            ledger.sourceEnded(index)
+            redial { $0.connect(index) }
+        }
+        clients[index]?.connection?.pausesWhenCongested = false
     }
 
     package func received(_ request: IncomingRequest, on connection: Connection) {
@@ -36,7 +44,6 @@ extension BroadcastBench: ConnectionDelegate {
 
     package func received(_ payload: UnsafeRawBufferPointer, _ kind: MessageKind, on connection: Connection) {
         switch purposes[connection.id] {
-        case .client(let index): answered(payload, by: index)
         case .watching(let index?): arrived(payload, from: index)
         case .watching(nil): introduced(payload, on: connection)
         case .joining, nil: break
@@ -46,10 +53,7 @@ extension BroadcastBench: ConnectionDelegate {
     /// Redials a node, which may have been restarted.
     package func ended(_ connection: Connection, _ end: ConnectionEnd) {
         switch purposes.removeValue(forKey: connection.id) {
-        case .joining(let index): redial(.joining(index))
-        case .client(let index):
-            ledger.sourceEnded(index)
-            redial(.client(index))
+        case .joining(let index): redial { $0.join(index) }
         case .watching(let index?) where watched[index] === connection:
             watched[index] = nil
             if phase == .sending || phase == .draining { disconnected.insert(index) }
@@ -57,10 +61,10 @@ extension BroadcastBench: ConnectionDelegate {
         }
     }
 
-    private func redial(_ purpose: Purpose) {
+    private func redial(_ dial: @escaping (BroadcastBench) -> Void) {
         loop.schedule(after: Self.redialPause) { [weak self] in
             guard let self, phase != .done else { return }
-            dial(purpose)
+            dial(self)
         }
     }
 
@@ -87,11 +91,8 @@ extension BroadcastBench: ConnectionDelegate {
         ledger.seen(number, by: place, at: now)
     }
 
-    /// Takes a SUCCESS or an ERROR. They come in the order of the submissions.
-    private func answered(_ payload: UnsafeRawBufferPointer, by index: Int) {
-        guard let type = JSONPeek.string("type", in: payload) else { return }
-        let isSuccess = type.elementsEqual("SUCCESS".utf8)
-        guard isSuccess || type.elementsEqual("ERROR".utf8) else { return }
+    private func answered(_ answer: TransactionClient.Answer, _ payload: UnsafeRawBufferPointer, by index: Int) {
+        let isSuccess = answer == .success
         let now = MonotonicClock.now()
         lastProgress = now
         ledger.answered(by: index, isSuccess: isSuccess, at: now)

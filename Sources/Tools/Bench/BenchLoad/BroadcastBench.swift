@@ -4,6 +4,7 @@ import ControlAPI
 import EventLoop
 import JSON
 import Posix
+import Submitting
 import Transport
 import WebSocket
 
@@ -19,7 +20,6 @@ package final class BroadcastBench {
     /// The purpose of a connection.
     package enum Purpose {
         case joining(Int)
-        case client(Int)
         /// Opened by a node, which its first message identifies.
         case watching(Int?)
     }
@@ -54,7 +54,7 @@ package final class BroadcastBench {
     package var transactions: BenchTransactions
     package var phase = Phase.joining
     package var purposes: [UInt64: Purpose] = [:]
-    package var clients: [Int: Connection] = [:]
+    package var clients: [Int: TransactionClient] = [:]
     /// Connections from the targets, by index. Those open when the load begins are measured.
     package var watched: [Int: Connection] = [:]
     package var places: [Int: Int] = [:]
@@ -160,6 +160,7 @@ package final class BroadcastBench {
     private func leave() throws(Failure) {
         phase = .done
         transport.stopListening()
+        for client in clients.values { client.close() }
         for id in purposes.keys {
             guard let connection = transport.connection(id) else { continue }
             if connection.canSend { connection.close(.normal) } else { connection.drop() }
@@ -175,11 +176,11 @@ package final class BroadcastBench {
 
     /// Connects to every node and waits until they have dialled back.
     private func join() throws(Failure) {
-        for index in targets.indices { dial(.joining(index)) }
-        for index in sources { dial(.client(index)) }
+        for index in targets.indices { join(index) }
+        for index in sources { connect(index) }
         let began = MonotonicClock.now()
         let deadline = began + Self.joinTimeout
-        while watched.count < targets.count || clients.values.contains(where: { !$0.canSend }) {
+        while watched.count < targets.count || clients.values.contains(where: { !$0.canSubmit }) {
             try turn(until: deadline)
             if phase == .done { throw .interrupted }
             if loop.now >= deadline { break }
@@ -265,8 +266,8 @@ package final class BroadcastBench {
                 return
             }
             if due > now { return wake(at: due) }
-            guard let source = nextSource, let connection = clients[source] else { break }
-            connection.send(text: transactions.message(ledger.sentCount))
+            guard let source = nextSource, let client = clients[source] else { break }
+            client.submit(transactions.message(ledger.sentCount))
             ledger.sent(to: source, due: due)
         }
         if loop.now >= end { phase = .draining }
@@ -275,8 +276,8 @@ package final class BroadcastBench {
     /// The next source in turn that can be written to.
     private var nextSource: Int? {
         (0..<sources.count).lazy.map { [self] in sources[(ledger.sentCount + $0) % sources.count] }.first { source in
-            guard let client = clients[source] else { return false }
-            return client.canSend && client.backlog < transport.limits.highMark
+            guard let connection = clients[source]?.connection else { return false }
+            return connection.canSend && connection.backlog < transport.limits.highMark
         }
     }
 

@@ -4,6 +4,8 @@ import ClusterFiles
 import HuntModel
 import JSON
 import Posix
+import Submitting
+import WebSocket
 
 /// Writes values as TRANSACTION messages, and reads them from transactions.json.
 final class GossipDialect: Dialect {
@@ -46,17 +48,14 @@ final class GossipDialect: Dialect {
         }
         exchange.limit(to: WorkloadLimits.requestTime + client.extraTime)
         let port = NodePort(node.port, of: node, client.loopback)
-        if node.usesWebSocket {
-            WebSocketCall(message(value), port: port, path: "/", over: client.transport, for: exchange) {
-                self.received($0.plain, from: node, for: exchange)
+        do {
+            let url = try WebSocketURL("\(node.usesWebSocket ? "ws" : "http")://\(port.authority)")
+            let submitter = TransactionClient(url, via: port.addresses, over: client.transport) {
+                self.handle($0, of: $1, writing: value, at: node, for: exchange)
             }
-        } else {
-            exchange.send(HTTPCall(method: "POST", target: "/broadcast", body: message(value), port: port)) {
-                response in
-                let answer = AnswerRules().answer(toStatus: response.status, body: response.body)
-                guard answer.outcome == .acknowledged else { return exchange.finish(answer) }
-                self.received(response.body.plain, from: node, for: exchange)
-            }
+            exchange.atEnd(submitter.close)
+        } catch {
+            return exchange.fail("\(error)")
         }
         look(
             for: value,
@@ -67,21 +66,36 @@ final class GossipDialect: Dialect {
         )
     }
 
-    private func message(_ value: String) -> String { #"{"type":"TRANSACTION","data":\#(transaction(value))}"# }
-
     /// Returns a transaction with the five members of the teaching network.
     private func transaction(_ value: String) -> String {
         SampleTransaction(recipient: Self.mark + value, amount: 1, time: time).json.text()
     }
 
-    private func received(_ text: String, from node: NodeSettings, for exchange: Exchange) {
-        switch (try? JSONValue(parsing: text))?["type"]?.string {
-        case "SUCCESS":
-            answering.insert(node.program.command)
-            exchange.finish(NodeAnswer(.acknowledged, text))
-        // The node may have forwarded a transaction that it could not store.
-        case "ERROR": exchange.finish(NodeAnswer(.unknown, text))
-        default: break
+    private func handle(
+        _ event: TransactionClient.Event,
+        of submitter: TransactionClient,
+        writing value: String,
+        at node: NodeSettings,
+        for exchange: Exchange
+    ) {
+        switch event {
+        case .opened:
+            guard exchange.beginSending(on: submitter.connection) else { return }
+            submitter.submit(Array(TransactionClient.message(data: transaction(value)).utf8))
+        case .answered(let answer, let payload):
+            if answer == .success { answering.insert(node.program.command) }
+            // After an error, the node may have forwarded the transaction that it could not store.
+            exchange.finish(NodeAnswer(answer == .success ? .acknowledged : .unknown, AnswerText(payload).plain))
+        case .responded(let response):
+            let result = AnswerRules().answer(toStatus: response.head.status, body: AnswerText(response.body))
+            guard result.outcome == .acknowledged else { return exchange.finish(result) }
+            response.body.withUnsafeBytes { body in
+                guard let answer = TransactionClient.Answer(body) else { return }
+                handle(.answered(answer, body), of: submitter, writing: value, at: node, for: exchange)
+            }
+        // The POST has been answered, and the node's file will tell the rest.
+        case .ended(.dropped), .ponged: break
+        case .ended(let end): exchange.fail(submitter.connection, end)
         }
     }
 

@@ -29,22 +29,31 @@ final class WebSocketCall: ConnectionOwner {
     }
 
     func opened(_ connection: Connection) {
-        do {
-            try connection.resetWhenClosed()
-            exchange.isSent = true
-            connection.send(text: Array(message.utf8))
-        } catch {
-            exchange.fail("\(error)")
-        }
+        if exchange.beginSending(on: connection) { connection.send(text: Array(message.utf8)) }
     }
 
     func received(_ payload: UnsafeRawBufferPointer, _: MessageKind, on _: Connection) {
         if !exchange.isOver { reader(AnswerText(payload)) }
     }
 
-    func ended(_ connection: Connection, _ end: ConnectionEnd) {
+    func ended(_ connection: Connection, _ end: ConnectionEnd) { exchange.fail(connection, end) }
+}
+
+extension Exchange {
+    /// Prepares an open connection for the request. Returns false if that has failed, and the exchange with it.
+    func beginSending(on connection: Connection?) -> Bool {
+        do {
+            try connection?.resetWhenClosed()
+            isSent = true
+        } catch {
+            fail("\(error)")
+        }
+        return isSent
+    }
+
+    func fail(_ connection: Connection?, _ end: ConnectionEnd) {
         // The server closes first (RFC 6455, section 7.1.1), so lingering would leave its port in TIME_WAIT.
-        connection.drop()
-        exchange.fail("\(end)")
+        connection?.drop()
+        fail("\(end)")
     }
 }

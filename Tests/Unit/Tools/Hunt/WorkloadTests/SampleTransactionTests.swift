@@ -1,8 +1,7 @@
 import JSON
 import Posix
+import Submitting
 import Testing
-
-@testable import Workload
 
 @Suite struct SampleTransactionTests {
     @Test func itsHashIsThatOfTheOtherMembers() {

@@ -14,6 +14,8 @@ struct BuildOutputs {
 
     /// The files whose changes cause no build.
     private(set) var data: Set<String> = []
+    /// Those of them that only look like data, because they are new.
+    private var guessed: Set<String> = []
     /// The files that were given up as outputs, for the user to be told.
     var givenUp: [String] = []
     private var saved: Set<String> = []
@@ -25,9 +27,15 @@ struct BuildOutputs {
     private var hasBuilt = false
 
     /// Returns those of the files changed between builds that call for a build.
-    mutating func saves(in change: SourceWatch.Change) -> Set<String> {
+    ///
+    /// - Parameter isTracked: whether git tracks a file, which then is the user's.
+    mutating func saves(in change: SourceWatch.Change, isTracked: (String) -> Bool = { _ in false }) -> Set<String> {
         // Nodes make files of any name.
-        data.formUnion(change.created.filter { !SourceTree.isHandWritten($0) && !saved.contains($0) })
+        let new = change.created.filter { !SourceTree.isHandWritten($0) && !saved.contains($0) && !data.contains($0) }
+        guessed.formUnion(new)
+        let tracked = guessed.intersection(change.sources).filter(isTracked)
+        guessed.subtract(tracked)
+        data = data.union(new).subtracting(tracked)
         let saves = change.sources.subtracting(data)
         saved.formUnion(saves.subtracting(generated))
         for path in saves { contents[path] = change.content(path) }

@@ -12,6 +12,9 @@ final class Watch {
     private let interruption: SignalWatch
     private let sources: SourceWatch
     private var outputs = BuildOutputs()
+    private var index: GitIndex
+    /// False once a command in another shell has given the nodes its variables, which the watch must not take back.
+    private var usesOwnShell = true
     /// What has changed during the latest build, until the daemon has said which of it is the program.
     private var duringBuild: SourceWatch.Change?
     /// The saves that no successful build has seen yet.
@@ -30,6 +33,7 @@ final class Watch {
         self.layout = layout
         self.console = console
         self.interruption = interruption
+        index = GitIndex(around: layout.directory)
         let plan = plan ?? ClusterPlan()
         configuredNodes = plan.nodes
         sources = try SourceWatch(
@@ -132,18 +136,21 @@ final class Watch {
         let isDue = MonotonicClock.now() >= sources.nextLook
         let change = try sources.change()
         if let change {
-            saves.formUnion(outputs.saves(in: change))
+            saves.formUnion(outputs.saves(in: change) { index.tracks($0) })
             noteData(among: change.sources.subtracting(change.created))
         }
-        guard change != nil || !saves.isEmpty || isDue, let before = try client.compare(isExact: true) else {
-            return false
-        }
+        guard change != nil || !saves.isEmpty || isDue, var before = try compare(client) else { return false }
+        if change == nil, saves.isEmpty { try yieldToOtherShell(&before, client) }
         try follow(before)
         // The daemon also finds changes in files that are not watched yet, such as a newly created module.
         let stale = Set(before.nodes.flatMap(\.outOfDate))
         let isNews = exchange(&lastStale, with: stale) != stale && !stale.isEmpty
         guard change != nil || !saves.isEmpty || isNews else { return false }
         if saves.isEmpty, loop.isCaused(by: stale) { return false }
+        // A program that is gone, as after `make clean`, calls for a build.
+        if isNews {
+            saves.formUnion(before.paths.filter { (try? FileInfo(at: $0)) == nil && stale.contains(name(of: $0)) })
+        }
         unbuilt.formUnion(saves)
         if let build = Build(before), !unbuilt.isEmpty || build != lastBuild {
             // After a failed build, only a save is a reason to try again.
@@ -161,9 +168,26 @@ final class Watch {
         return !names.isEmpty
     }
 
+    private func compare(_ client: ControlClient) throws(Failure) -> Comparison? {
+        try client.compare(isExact: true, inOwnShell: usesOwnShell)
+    }
+
+    /// Gives up this shell's variables if nodes have become out of date by them alone, although no file has changed.
+    private func yieldToOtherShell(_ comparison: inout Comparison, _ client: ControlClient) throws(Failure) {
+        let stale = Set(comparison.nodes.flatMap(\.outOfDate))
+        guard usesOwnShell, !stale.isEmpty, stale != lastStale,
+            let other = try client.compare(isExact: true, inOwnShell: false), other.problem == nil,
+            zip(comparison.nodes, other.nodes).contains(where: { !$0.outOfDate.allSatisfy($1.outOfDate.contains) })
+        else { return }
+        usesOwnShell = false
+        comparison = other
+        console.note("an update has given the nodes the variables of another shell; the watch keeps them")
+    }
+
     /// Says once for each folder that changes of a file cause no build.
     private func noteData(among changed: Set<String>) {
-        guard sources.scope.hasBuild, let path = changed.intersection(outputs.data).min() else { return }
+        let data = changed.intersection(outputs.data).filter { !$0.isBelow(layout.path(of: sources.scope.template)) }
+        guard sources.scope.hasBuild, let path = data.min() else { return }
         guard dataFolders.insert(File.split(path).folder).inserted else { return }
         console.note(
             "not building for \(name(of: path)), which looks like data. To build anyway: supervisor up --update"
@@ -174,13 +198,14 @@ final class Watch {
     private func update(_ client: ControlClient, before: Comparison) throws(Failure) -> [String]? {
         let added: NodeNames
         do {
-            added = try client.addNodes(AddNodes(.present, environment: CurrentProcess.environment()), updates: true)
+            let shell = usesOwnShell ? CurrentProcess.environment() : nil
+            added = try client.addNodes(AddNodes(.present, environment: shell), updates: true)
         } catch {
             if [.interrupted, .noCluster].contains(error.exitCode) { throw error }
             tell(error)
             return nil
         }
-        guard let after = try client.compare(isExact: true) else { return added.names }
+        guard let after = try compare(client) else { return added.names }
         try follow(after)
         lastStale = Set(after.nodes.flatMap(\.outOfDate))
         let (news, status) = (ChangeNews(comparison: after), try client.status())

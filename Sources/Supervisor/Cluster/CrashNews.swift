@@ -6,6 +6,8 @@ import ControlAPI
 struct CrashNews {
     /// Nil once the daemon has exited.
     private var events: EventStream<ClusterEvent>?
+    /// Whether the daemon has said that the cluster goes down.
+    private(set) var hasSeenShutdown = false
 
     /// Subscribes, so that no later crash is missed.
     init(_ layout: Layout, _ waiter: DaemonWaiter) throws(Failure) {
@@ -19,15 +21,20 @@ struct CrashNews {
     ///
     /// - Parameter withCrashes: false if the user has been told of a crash that all nodes repeat.
     mutating func take(withCrashes: Bool) throws(Failure) -> [String] {
-        var news: [ClusterEvent]?
+        var news: [ClusterEvent] = []
         do {
-            news = try events?.drain()
+            while let next = try events?.next(until: .origin) {
+                if case .end = next { events = nil }
+                guard case .event(let event) = next else { break }
+                news.append(event)
+            }
         } catch {
             // The caller watches the daemon's process itself.
             guard error.exitCode == .noCluster else { throw error }
+            events = nil
         }
-        if news == nil { events = nil }
-        return (news ?? []).compactMap { event in
+        if news.contains(where: \.announcesShutdown) { hasSeenShutdown = true }
+        return news.compactMap { event in
             guard event.kind == .nodeState, let node = event.node else { return nil }
             if event.state == .failed, event.message.hasPrefix("\(node): failed") {
                 return "\(event.message)\nStart it again with: supervisor start \(node)"

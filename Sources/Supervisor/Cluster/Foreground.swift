@@ -29,6 +29,7 @@ struct Foreground {
     }
 
     private static let maxHold: Duration = .seconds(3)
+    private static let exitTimeout: Duration = .seconds(10)
 
     /// - Parameters:
     ///   - watch: nil without `--watch`.
@@ -58,13 +59,34 @@ struct Foreground {
         // Following a log takes several descriptors.
         CurrentProcess.raiseDescriptorLimit()
         var logs = try followLogs()
-        var directory = client.layout.directory
         guard let daemon = try client.daemon() else { return }
         let ends = [interruption.rawValue, daemon.descriptor.rawValue]
         try reportFormation()
         Readable.endWaitsWithReaderOfOutput()
         // The cluster has to be stopped afterwards, with or without a reader.
         defer { Readable.endWaitsWithReaderOfOutput(false) }
+        do {
+            try follow(&logs, until: ends)
+        } catch {
+            // A request fails while the daemon is exiting. Without its folder, the daemon first stops the nodes.
+            let isEnding = error.exitCode == .noCluster || !client.layout.hasSocket
+            guard error.exitCode != .interrupted, isEnding,
+                try reporting(Readable.wait(for: ends, until: MonotonicClock.now() + Self.exitTimeout))
+            else { throw error }
+        }
+        if try reporting(Readable.wait(for: [interruption.rawValue], until: .origin)) { throw .interrupted }
+        try release()
+        try printer.printRest(of: logs)
+        _ = try news.take(withCrashes: false)
+        let isDeleted = !news.hasSeenShutdown && (try? FileInfo(at: client.layout.daemonLogPath)) == nil
+        let end = isDeleted ? "the cluster has stopped, because .supervisor was deleted" : "the cluster was taken down"
+        console.note(client.layout.hasSocket ? "the daemon was killed" : end)
+    }
+
+    /// Returns when one of the descriptors is readable.
+    private mutating func follow(_ logs: inout LogFollower, until ends: [Int32]) throws(Failure) {
+        let console = invocation.console
+        var directory = client.layout.directory
         while true {
             try reportCrashes(in: logs)
             let others = [crashes.descriptor, isHeld ? nil : news.descriptor, watch?.descriptor].compactMap(\.self)
@@ -87,10 +109,6 @@ struct Foreground {
             // Show the logs here too: while files keep changing, the wait may never return for the logs.
             try show(try reporting(logs.readNewLines()))
         }
-        if try reporting(Readable.wait(for: [interruption.rawValue], until: .origin)) { throw .interrupted }
-        try release()
-        try printer.printRest(of: logs)
-        console.note(client.layout.hasSocket ? "the daemon was killed" : "the cluster was taken down")
     }
 
     private func followLogs(fromEnd: Bool = false) throws(Failure) -> LogFollower {

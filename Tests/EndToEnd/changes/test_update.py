@@ -419,3 +419,8 @@ def test_the_control_api_compares_and_updates(running):
 def test_another_file_is_not_taken_for_the_running_one(running):
     shutil.copy(running.path("cluster.yaml"), running.path("other.yaml"))
     assert "follows cluster.yaml, not other.yaml" in running.say("up", "--update", "--file", "other.yaml", code=1)
+
+
+def test_status_names_a_file_with_an_error(running):
+    running.worker(evn={})
+    assert "unknown key 'evn'" in running.cluster.do("status")

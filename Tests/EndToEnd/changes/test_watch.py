@@ -179,3 +179,43 @@ def test_it_follows_go_run_through_a_checkout(project):
         git("checkout", "HEAD~")
         output.expect("restarted node-1: version.go has changed")
         output.expect("version 1")
+
+
+def test_it_keeps_the_variables_of_an_update_in_a_second_terminal(project, monkeypatch):
+    project.worker(env={"LEVEL": "${MODE:-dev}"})
+    with project.watching() as output:
+        output.expect("3 nodes ready")
+        monkeypatch.setenv("MODE", "prod")
+        project.say("up", "--update")
+        output.expect("the variables of another shell")
+        project.write("server.py", program(2))
+        output.expect("version 2", 3)
+        eventually(lambda: project.seen("LEVEL") == ["prod"] * 3, "the value has stayed")
+        assert "env.LEVEL" not in output.text
+
+
+def test_a_new_file_that_git_tracks_is_no_data_and_a_deleted_program_is_built(project):
+    project.configure(hooks={"build": ["sh", "-c", "mkdir -p dist; cp server.py dist; cat words.py *.txt > dist/words.py"]})
+    project.worker(command=["python3", "../dist/server.py"])
+    project.write("empty.txt", "")
+    project.write(".gitignore", "dist\n")
+    subprocess.run(["git", "init", "-q"], cwd=project.cluster.directory, check=True)
+    with project.watching() as output:
+        output.expect("3 nodes ready")
+        project.write("new.txt", "")
+        subprocess.run(["git", "add", "new.txt"], cwd=project.cluster.directory, check=True)
+        eventually(lambda: project.write("new.txt", "WORD = 'new'\n") or project.seen("word") == ["new"] * 3, "it is built")
+        shutil.rmtree(project.path("dist"))
+        eventually(project.path("dist/words.py").exists, "the program is built again")
+
+
+@pytest.mark.parametrize("is_deleted", [True, False])
+def test_it_says_why_the_cluster_has_ended(project, is_deleted):
+    with project.watching() as output:
+        output.expect("3 nodes ready")
+        if is_deleted:
+            project.path(".supervisor").rename(project.path("doomed"))
+            shutil.rmtree(project.path("doomed"))
+        else:
+            project.say("down")
+        output.expect(".supervisor was deleted" if is_deleted else "the cluster was taken down")

@@ -152,11 +152,11 @@ final class ControlServer: ConnectionDelegate {
         _ reply: Reply
     ) throws(APIError) {
         // The other verbs and the page ask for the status often, and get the result of the latest comparison.
-        if [.status, .node, .nodes].contains(operation), client != nil, !request.isMinimal, parts.copy == nil {
-            cluster.comparer.compareAll()
-        }
+        let compares =
+            [.status, .node, .nodes].contains(operation) && client != nil && !request.isMinimal && parts.copy == nil
+        let problem = compares ? cluster.comparer.compareAll().problem : nil
         switch operation {
-        case .status: try answerStatus(request, reply)
+        case .status: try answerStatus(request, noting: problem, reply)
         case .node: status.of(try findNode(name)) { reply(.success($0.json)) }
         case .compare: try compare(request, reply)
         case .nodes: status.ofCluster { reply(.success(["nodes": .array($0.nodes.map(\.json))])) }
@@ -217,9 +217,16 @@ final class ControlServer: ConnectionDelegate {
     }
 
     /// With `sync`, answers only when every worker has reported its current pool or the time is up.
-    private func answerStatus(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
+    ///
+    /// - Parameter problem: why the files cannot be applied.
+    private func answerStatus(_ request: ControlRequest, noting problem: String?, _ reply: Reply) throws(APIError) {
         let measures = try request.flag("measure", default: !request.isMinimal && status.measuresByDefault)
-        let answer = { [status] sync in status.ofCluster(since: sync, measuring: measures) { reply(.success($0.json)) }
+        let answer = { [status] sync in
+            status.ofCluster(since: sync, measuring: measures) { status in
+                var status = status
+                if let problem { status.notes.append("the nodes keep their settings and files: \(problem)") }
+                reply(.success(status.json))
+            }
         }
         guard let timeout = try request.seconds("sync") else { return answer(0) }
         parts.syncs.request(within: timeout, done: answer)

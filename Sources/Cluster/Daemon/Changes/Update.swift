@@ -61,7 +61,8 @@ struct Update {
         throw APIError(
             .configuration,
             "the command needs \(drift.missing[0]), which is not there; nothing was restarted. "
-                + "If it is not needed: supervisor restart all"
+                + (drift.keys.contains("command")
+                    ? "Make it, or correct the command" : "If it is not needed: supervisor restart all")
         )
     }
 

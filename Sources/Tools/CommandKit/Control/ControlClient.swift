@@ -67,10 +67,13 @@ package final class ControlClient {
 
     /// Compares the cluster with its files, as this shell sees them. Returns nil if the daemon is too old for that.
     ///
-    /// - Parameter isExact: whether a variable that this shell lacks is unset, instead of keeping its value.
-    package func compare(isExact: Bool, withNodes: Bool = true) throws(Failure) -> Comparison? {
+    /// - Parameters:
+    ///   - isExact: whether a variable that this shell lacks is unset, instead of keeping its value.
+    ///   - inOwnShell: false for the variables that the cluster has.
+    package func compare(isExact: Bool, withNodes: Bool = true, inOwnShell: Bool = true) throws(Failure) -> Comparison?
+    {
         do {
-            let shell = ShellVariables(environment: CurrentProcess.environment())
+            let shell = ShellVariables(environment: inOwnShell ? CurrentProcess.environment() : nil)
             let bytes = try request(
                 APICall(.compare, ["exact": isExact, "nodes": withNodes], body: shell.json.bytes())
             )

@@ -207,7 +207,7 @@ package struct FormationProgress: Equatable, Sendable {
     mutating func take(_ event: ClusterEvent) {
         if let mesh = event.mesh { progress = mesh }
         if event.kind == .hookFailed { hookFailure = event.message }
-        if event.kind == .supervisor, event.message.hasSuffix("going down") { isGoingDown = true }
+        if event.announcesShutdown { isGoingDown = true }
         if event.kind == .nodeRemoved, let node = event.node { halt(node) }
         guard let node = event.node, let state = event.state else { return }
         switch state {
@@ -266,6 +266,10 @@ package struct FormationProgress: Equatable, Sendable {
         let links = max(progress?.mesh.linksExpected ?? 0, nodes * (nodes - 1) / 2)
         return ready + "\(progress?.mesh.links ?? 0) of \(ReadableText.count(links, "link"))"
     }
+}
+
+extension ClusterEvent {
+    package var announcesShutdown: Bool { kind == .supervisor && message.hasSuffix("going down") }
 }
 
 extension ClusterStatus {

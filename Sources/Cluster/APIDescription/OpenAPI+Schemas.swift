@@ -89,9 +89,9 @@ extension OpenAPI {
     private static func mesh(with more: JSONObject) -> JSONValue {
         let common: JSONObject = [
             "formed": flag, "converged": optional("boolean"), "links": count, "links_expected": count,
-            "links_cut": count, "degree": count, "sparse": flag, "hook": text,
+            "links_cut": count, "degree": count, "sparse": flag, "hook": text, "blocked": count,
         ]
-        return object(common.adding(more), optional: ["degree", "sparse", "hook"])
+        return object(common.adding(more), optional: ["degree", "sparse", "hook", "blocked"])
     }
 
     private static var faults: JSONValue {
@@ -131,7 +131,8 @@ extension OpenAPI {
     private static var link: JSONValue { object(["peer": text, "bytes_sent": count, "bytes_received": count]) }
 
     private static let occasionalNodeMembers = [
-        "maelstrom_id", "slow_start", "nat", "gateway", "region", "uplink_bytes_per_second",
+        "maelstrom_id", "slow_start", "nat", "gateway", "region", "uplink_bytes_per_second", "role", "index",
+        "waits_for",
     ]
 
     private static var node: JSONObject {
@@ -146,6 +147,7 @@ extension OpenAPI {
             "next_restart_seconds": optional("number"), "stored_nothing": flag, "slow_start": flag,
             "uptime_seconds": optional("number"), "cpu_seconds": optional("number"),
             "memory_bytes": optional("integer"), "directory": text, "maelstrom_id": text, "id": optional("string"),
+            "role": text, "index": count, "waits_for": list(text),
             "nat": text, "gateway": text, "region": text, "uplink_bytes_per_second": count,
             "bytes_sent": optional("integer"), "bytes_received": optional("integer"),
             "traffic": ["type": ["array", "null"], "items": link],
@@ -168,20 +170,27 @@ extension OpenAPI {
         let amount: JSONValue = ["type": "integer", "minimum": 1, "maximum": .integer(AddNodes.maxCount)]
         let total: JSONValue = ["anyOf": [amount, words(["configured", "present"])]]
         return object(
-            ["count": amount, "up_to": total, "public": flag, "environment": variables],
-            optional: ["count", "up_to", "public", "environment"]
+            ["count": amount, "up_to": total, "role": text, "public": flag, "environment": variables],
+            optional: ["count", "up_to", "role", "public", "environment"]
         )
     }
 
     private static var variables: JSONValue { ["type": "object", "additionalProperties": text] }
 
     private static var comparison: JSONValue {
-        let node = object(["name": text, "out_of_date": list(text), "changed": list(text), "kept": list(text)])
-        return object([
-            "file": text, "problem": optional("string"), "settings": list(text), "configured_nodes": count,
-            "template": text, "build": ["type": ["array", "null"], "items": text], "build_seconds": seconds,
-            "nodes": list(node), "paths": list(text),
-        ])
+        let node = object(
+            ["name": text, "role": text, "out_of_date": list(text), "changed": list(text), "kept": list(text)],
+            optional: ["role"]
+        )
+        return object(
+            [
+                "file": text, "problem": optional("string"), "settings": list(text), "configured_nodes": count,
+                "template": text, "build": ["type": ["array", "null"], "items": text], "build_seconds": seconds,
+                "nodes": list(node), "paths": list(text),
+                "roles": list(object(["name": text, "nodes": count, "template": text])),
+            ],
+            optional: ["roles"]
+        )
     }
 
     private static var event: JSONValue {

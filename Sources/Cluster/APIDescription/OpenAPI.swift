@@ -17,7 +17,7 @@ package enum OpenAPI {
                 "name": parameter(
                     "name",
                     in: "path",
-                    "A node by its name or number: node-2 or 2. For a trap, any name.",
+                    "A node by its name or number: node-2 or 2. A role stands for its nodes, and the answer then lists them under `nodes`. For a trap, any name.",
                     ["type": "string"]
                 )
             ],

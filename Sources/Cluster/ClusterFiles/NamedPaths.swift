@@ -14,18 +14,19 @@ package struct NamedPaths: Sendable {
 
     /// Looks at the nodes' commands, hooks and variables, at the template's configuration files, and at hunt.yaml.
     package init(of plan: ClusterPlan, in layout: Layout) {
-        let nodes = (1...max(plan.nodes, plan.overrides.keys.max() ?? 1)).map(plan.node)
+        let nodes = (1...max(plan.nodes, plan.overrides.keys.max() ?? 1)).map(plan.node) + plan.roles.map(plan.sample)
         let texts = nodes.flatMap { $0.program.command + $0.environment.values } + plan.commands.flatMap(\.command)
-        let template = layout.path(of: plan.template)
-        let settings = ((try? Directory.list(template)) ?? []).filter {
-            !NodeTemplate.isCode($0) && !NodeTemplate.isLog($0)
+        let settings = plan.templates.map(layout.path).flatMap { template in
+            ((try? Directory.list(template)) ?? []).filter { !NodeTemplate.isCode($0) && !NodeTemplate.isLog($0) }
+                .map { "\(template)/\($0)" }
         }
         // Resolve paths from node-0, which never exists, so that `..` cannot lead through a symbolic link of the
         // user's.
         let nodeFolder = layout.nodePath("node-0")
         for text in Set(texts) { add(text, from: nodeFolder) }
-        for name in settings {
-            for line in Self.lines(of: "\(template)/\(name)") where line.contains("../") { add(line, from: nodeFolder) }
+        for word in plan.hooks.commands[.setup] ?? [] { add(word, from: layout.directory) }
+        for path in settings {
+            for line in Self.lines(of: path) where line.contains("../") { add(line, from: nodeFolder) }
         }
         for line in Self.lines(of: layout.path(of: "hunt.yaml")) { add(line, from: layout.directory) }
     }

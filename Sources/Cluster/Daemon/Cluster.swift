@@ -118,7 +118,7 @@ final class Cluster {
     }
 
     private var record: ClusterRecord {
-        ClusterRecord(
+        var record = ClusterRecord(
             directory: parts.layout.directory,
             bootID: bootID,
             name: parts.plan.name,
@@ -127,6 +127,8 @@ final class Cluster {
             page: page,
             hosts: parts.plan.separateHosts
         )
+        record.isSetUp = nodes.isSetUp
+        return record
     }
 
     // MARK: Events
@@ -144,7 +146,8 @@ final class Cluster {
     }
 
     private func recordProgress() {
-        let progress = parts.mesh.progress(during: hooks.running)
+        var progress = parts.mesh.progress(during: hooks.running)
+        progress.mesh.blocked = hooks.blockedCount
         guard progress != exchange(&recordedProgress, with: progress) else { return }
         parts.events.record(.mesh, message: progress.sentence, mesh: progress)
     }

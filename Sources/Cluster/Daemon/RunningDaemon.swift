@@ -21,7 +21,7 @@ struct RunningDaemon {
     /// - Parameter isForStopping: whether the daemon only stops the nodes of an earlier one.
     init(_ layout: Layout, isForStopping: Bool) throws(APIError) {
         var record = try StateMigration(layout: layout).load()
-        var setup = isForStopping ? try ClusterSetup.forStopping(layout) : try ClusterSetup.load(layout)
+        var setup = isForStopping ? ClusterSetup.forStopping(layout) : try ClusterSetup.load(layout)
         // The copy of `hunt` or `check` has a loopback of its own, so its addresses are in nobody's way.
         let needsHosts =
             setup.plan.hosts == .separate && setup.canStart && (try? TemporaryRoot(around: layout))?.isForRun != false
@@ -31,6 +31,7 @@ struct RunningDaemon {
         // Even a copy reserves its gateway addresses, because servers outside the cluster see them as source addresses.
         gateways = setup.canStart && plan.hasNAT ? try HostClaim(layout, recorded: nil) : nil
         if setup.canStart {
+            try record?.assignRoles(by: plan, in: layout)
             record?.holdBackNodes(movedBy: plan, in: layout)
             try Preflight(plan: plan, layout: layout, loopback: Loopback(hosts: plan.separateHosts)).checkRestart(
                 of: record
@@ -39,7 +40,7 @@ struct RunningDaemon {
         do throws(SystemCallError) {
             var stopped: [String] = []
             if isForStopping, var known = record, !DescriptorNeed(known.nodes.count, of: plan).fits() {
-                stopped = try LowDescriptorStop(layout: layout, policy: plan.lifecycle.stop).perform(on: &known)
+                stopped = try LowDescriptorStop(layout: layout).perform(on: &known, by: plan)
                 record = known
             }
             let transport = try Self.listen(in: layout, nodes: plan.nodeNumbers.count)
@@ -53,7 +54,7 @@ struct RunningDaemon {
                 copy: copy,
                 gateways: gateways?.block
             )
-            let (templates, program) = (Templates(setup.template, layout), try CurrentProcess.executablePath())
+            let (templates, program) = (Templates(setup.templates, layout), try CurrentProcess.executablePath())
             platform = try LinuxPlatform(parts, templates, transport, program: program)
             let store = DiskStore(parts, templates, FolderSync(program: program, parts))
             let cluster = Cluster(parts, platform, store, bootID: try ProcessIdentity.currentBootID())

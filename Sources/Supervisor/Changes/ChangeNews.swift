@@ -59,7 +59,7 @@ struct ChangeNews {
     }
 
     /// What the files say and the cluster does not do, with the command that applies it.
-    func arrears(paused: [String] = []) -> [String] {
+    func unapplied(paused: [String] = []) -> [String] {
         if let problem = comparison.problem { return ["the nodes keep their settings and files: \(problem)"] }
         let behind = groups(of: nil, by: \.outOfDate)
         guard !behind.isEmpty else {
@@ -76,15 +76,26 @@ struct ChangeNews {
         }
     }
 
-    /// Names the nodes beyond a count, which `up` does not remove.
+    /// Names the nodes beyond a count, and those whose role is gone. `up` removes none of them.
     func surplus(over count: Int?) -> [String] {
-        let (wanted, nodes) = (count ?? comparison.configuredNodes, comparison.nodes.map(\.name))
-        guard nodes.count > wanted else { return [] }
-        let source = count == nil ? "and \(comparison.file) asks for" : "not"
-        return [
-            "the cluster has \(nodes.count) nodes, \(source) \(wanted); `up` removes none. "
-                + "To delete the others: supervisor remove \(nodes.dropFirst(wanted).joined(separator: " "))"
-        ]
+        let roles = Dictionary(grouping: comparison.nodes, by: \.role).sorted { $0.key ?? "" < $1.key ?? "" }
+        return roles.compactMap { role, members in
+            let nodes = members.map(\.name)
+            let remove = { (kept: Int) in "supervisor remove \(nodes.dropFirst(kept).joined(separator: " "))" }
+            guard
+                let configured = role == nil
+                    ? comparison.configuredNodes : comparison.roles.first(where: { $0.name == role })?.nodes
+            else {
+                return "\(comparison.file) no longer has the role \(role ?? "") of \(NodeName.text(of: nodes)); "
+                    + "`up` removes no node. To delete \(nodes.count == 1 ? "it" : "them"): \(remove(0))"
+            }
+            let wanted = count ?? configured
+            guard nodes.count > wanted else { return nil }
+            let source = count == nil ? "and \(comparison.file) asks for" : "not"
+            return
+                "the \(role.map { "role \($0)" } ?? "cluster") has \(ReadableText.count(nodes.count, "node")), \(source) \(wanted); "
+                + "`up` removes none. To delete the others: \(remove(wanted))"
+        }
     }
 
     /// What an update that has started no node has done, if this comparison was made before it; nil if nothing.

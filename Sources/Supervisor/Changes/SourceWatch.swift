@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ClusterFiles
 import CommandKit
 import Posix
@@ -10,8 +11,7 @@ import Posix
 final class SourceWatch {
     struct Scope: Equatable {
         var file: String
-        var template: String
-        var templateIsNode: Bool
+        var templates: [String]
         var hasBuild: Bool
         /// The files of the programs, as the daemon knows them.
         var inputs: [String] = []
@@ -83,7 +83,9 @@ final class SourceWatch {
         _ = try reporting(watch.changes())
         var (sources, inputs) = (SourceTree(), SourceTree())
         sources.add(layout.path(of: scope.file), below: directory)
-        sources.addTemplate(at: layout.path(of: scope.template), isNode: scope.templateIsNode, below: directory)
+        for name in scope.templates {
+            sources.addTemplate(at: layout.path(of: name), isNode: ClusterPlan.isOriginal(name), below: directory)
+        }
         if scope.hasBuild { sources.addProject(at: directory) }
         for path in scope.inputs { inputs.add(path, below: directory) }
         // A folder that cannot be watched is still looked at.

@@ -24,7 +24,8 @@ final class Watch {
     private var lastStale: Set<String> = []
     private var dataFolders: Set<String> = []
     private var lastBuild: Build?
-    private var configuredNodes: Int
+    /// How many nodes cluster.yaml asked for at the last save, by role.
+    private var counts: [String?: Int]
     /// What was said at the last save, and need not be said again.
     private var standingNotes: [String] = []
 
@@ -35,10 +36,14 @@ final class Watch {
         self.interruption = interruption
         index = GitIndex(around: layout.directory)
         let plan = plan ?? ClusterPlan()
-        configuredNodes = plan.nodes
+        counts = Dictionary(uniqueKeysWithValues: plan.allRoles.map { ($0.name, $0.nodes) })
         sources = try SourceWatch(
             layout,
-            Self.scope(layout.file ?? "cluster.yaml", plan.template, hasBuild: plan.hooks.build != nil)
+            SourceWatch.Scope(
+                file: layout.file ?? "cluster.yaml",
+                templates: plan.templates,
+                hasBuild: plan.hooks.build != nil
+            )
         )
     }
 
@@ -47,20 +52,11 @@ final class Watch {
     /// When to call ``applyChanges(with:)`` although ``descriptor`` is not readable.
     var nextLook: Instant { duringBuild == nil ? sources.nextLook : .origin }
 
-    private static func scope(_ file: String, _ template: String, hasBuild: Bool) -> SourceWatch.Scope {
-        var plan = ClusterPlan()
-        plan.template = template
-        return SourceWatch.Scope(
-            file: file,
-            template: template,
-            templateIsNode: plan.original != nil,
-            hasBuild: hasBuild
-        )
-    }
-
     /// Takes the files to watch from the daemon.
     func follow(_ comparison: Comparison) throws(Failure) {
-        var scope = Self.scope(comparison.file, comparison.template, hasBuild: comparison.build != nil)
+        let templates =
+            comparison.roles.isEmpty ? [comparison.template] : Set(comparison.roles.map(\.template)).sorted()
+        var scope = SourceWatch.Scope(file: comparison.file, templates: templates, hasBuild: comparison.build != nil)
         // While a file is wrong, the daemon names no programs.
         scope.inputs = comparison.problem == nil ? comparison.paths : sources.scope.inputs
         try sources.follow(scope)
@@ -73,10 +69,10 @@ final class Watch {
             $0.isBelow(directory) && NodeName.number(ofName: String(name(of: $0).prefix { $0 != "/" })) == nil
                 && (try? FileInfo(at: $0))?.kind != .folder
         }
-        let template = layout.path(of: sources.scope.template)
-        var names =
-            [sources.scope.file]
-            + (sources.sources.files.keys.contains { $0.isBelow(template) } ? [sources.scope.template] : [])
+        let templates = sources.scope.templates.filter { name in
+            sources.sources.files.keys.contains { $0.isBelow(layout.path(of: name)) }
+        }
+        var names = [sources.scope.file] + templates
         names += sources.scope.hasBuild ? ["the project's sources"] : own.map(name)
         let limit = sources.sources.isFull ? " (only \(SourceTree.maxFiles) files; let .gitignore name the others)" : ""
         return ReadableText.few(names) + limit
@@ -186,7 +182,9 @@ final class Watch {
 
     /// Says once for each folder that changes of a file cause no build.
     private func noteData(among changed: Set<String>) {
-        let data = changed.intersection(outputs.data).filter { !$0.isBelow(layout.path(of: sources.scope.template)) }
+        let data = changed.intersection(outputs.data).filter {
+            !sources.scope.templates.map(layout.path).contains(where: $0.isBelow)
+        }
         guard sources.scope.hasBuild, let path = data.min() else { return }
         guard dataFolders.insert(File.split(path).folder).inserted else { return }
         console.note(
@@ -216,8 +214,13 @@ final class Watch {
         if added.names.isEmpty, after.settings.isEmpty, let note = ChangeNews(comparison: before).appliedSettings {
             console.note(note)
         }
-        let notes = news.keptFiles(of: nil) + news.arrears(paused: status.pausedNodes)
-        if exchange(&configuredNodes, with: after.configuredNodes) > after.configuredNodes {
+        let notes = news.keptFiles(of: nil) + news.unapplied(paused: status.pausedNodes)
+        let roles = after.roles.map { (Optional($0.name), $0.nodes) }
+        let earlier = exchange(
+            &counts,
+            with: Dictionary(roles.isEmpty ? [(nil, after.configuredNodes)] : roles, uniquingKeysWith: +)
+        )
+        if earlier.contains(where: { $1 > counts[$0] ?? -1 }) {
             for note in news.surplus(over: nil) { console.note(note) }
         }
         for note in notes where !standingNotes.contains(note) { console.note(note) }

@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ClusterFiles
 import CommandKit
 import ControlAPI
@@ -8,11 +9,14 @@ extension Verb {
     static let add = Verb(
         name: "add",
         summary: "add nodes to the running cluster",
-        operands: "[COUNT]",
-        operandCount: 0...1,
+        operands: "[ROLE] [COUNT]",
+        operandCount: 0...2,
         options: [Add.isPrivate],
         details: "The new nodes get the lowest free numbers. Returns when they have joined the mesh.",
-        examples: [("add", "one more node"), ("add 2 --private", "two nodes that accept no connections")],
+        examples: [
+            ("add", "one more node"), ("add 2 --private", "two nodes that accept no connections"),
+            ("add peer 2", "two nodes of the role peer"),
+        ],
         run: Add.run
     )
 
@@ -37,23 +41,39 @@ enum Add {
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let arguments = invocation.arguments
-        let count = try arguments.count(in: 1...AddNodes.maxCount, of: invocation.verb) ?? 1
+        let (role, count) = try operands(of: invocation)
         let client = try ControlClient(invocation)
         let before = try client.status()
         let wanted = before.nodes.count(where: \.state.isMeantToRun) + count
         let formation = try Formation(client, invocation.console)
         let added = try client.addNodes(
-            AddNodes(.more(count), isPublic: !arguments.has(isPrivate), environment: CurrentProcess.environment())
+            AddNodes(
+                .more(count),
+                role: role,
+                isPublic: !arguments.has(isPrivate),
+                environment: CurrentProcess.environment()
+            )
         )
         for path in added.skipped {
             invocation.console.note("skipped \(path): \(FolderOrigin(of: path).text)")
         }
         // The daemon has time for the comparison while the new nodes start.
         let news = try client.compare(isExact: false).map(ChangeNews.init)
-        for note in news?.arrears(paused: before.pausedNodes) ?? [] { invocation.console.note(note) }
+        for note in news?.unapplied(paused: before.pausedNodes) ?? [] { invocation.console.note(note) }
         let progress = FormationProgress(wanted: wanted, before: before)
         let cluster = try formation.wait(from: progress, added: added.names, until: invocation.deadlineForNodes())
         try cluster.show(invocation)
+    }
+
+    /// Reads a role and a count, in either order.
+    private static func operands(of invocation: Invocation) throws(Failure) -> (role: String?, count: Int) {
+        var rest = invocation.arguments
+        let place = rest.operands.firstIndex(where: RoleName.isValid)
+        // Without roles, a word is a mistaken count. A file with an error is left to the daemon.
+        let hasRoles = place != nil && (try? invocation.layout().loadPlan())?.roles.isEmpty != true
+        let role = place.flatMap { hasRoles ? rest.operands.remove(at: $0) : nil }
+        guard rest.operands.count < 2 else { throw .usage("add takes one role and one count", of: invocation.verb) }
+        return (role, try rest.count(in: 1...AddNodes.maxCount, of: invocation.verb) ?? 1)
     }
 }
 
@@ -63,6 +83,13 @@ enum Remove {
     static let force = CommandOption("force", "remove a node even if the hook `removed` fails")
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        if let (role, nodes) = try invocation.roles(in: invocation.arguments.operands).min(by: { $0.key < $1.key }) {
+            throw Failure(
+                .usage,
+                "remove deletes data, so it takes nodes and no role; \(role) has \(NodeName.text(of: nodes))",
+                advice: "Name the nodes, as in: supervisor remove \(nodes[nodes.count - 1])"
+            )
+        }
         let selection = try NodeSelection(invocation)
         let layout = try invocation.announcedLayout()
         let client = try ControlClient(layout, DaemonWaiter(invocation, layout))

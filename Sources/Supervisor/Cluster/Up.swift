@@ -65,7 +65,8 @@ enum Up {
         }
         var before: Comparison?
         if let found = daemon.found {
-            if let count { try refuseToShrink(found.nodes, to: count) }
+            // The daemon refuses any count for several roles.
+            if let count, Set(found.nodes.map(\.role)).count < 2 { try refuseToShrink(found.nodes, to: count) }
             try build { () throws(Failure) in
                 before = try daemon.client.compare(isExact: true, withNodes: false)
                 try checkFile(of: before, layout, invocation)
@@ -172,13 +173,13 @@ enum Up {
         }
         if hadNodes || !added.takenBack.isEmpty || watch != nil, let after = try client.compare(isExact: true) {
             let news = ChangeNews(comparison: after)
-            let arrears = news.arrears(paused: daemon.found?.pausedNodes ?? [])
+            let unapplied = news.unapplied(paused: daemon.found?.pausedNodes ?? [])
             var notes =
                 news.restarts(of: added.restarted) + news.renewals(of: Array(Set(names).subtracting(added.restarted)))
-            if updates(invocation), watch == nil, names.isEmpty, arrears.isEmpty, let before {
+            if updates(invocation), watch == nil, names.isEmpty, unapplied.isEmpty, let before {
                 notes.append(ChangeNews(comparison: before).appliedSettings ?? ChangeNews.noChange)
             }
-            let standing = news.keptFiles(of: updates(invocation) ? nil : names) + arrears
+            let standing = news.keptFiles(of: updates(invocation) ? nil : names) + unapplied
             // Without a file, `nodes` is only a default.
             let hasCount = count != nil || (try? FileInfo(at: client.layout.path(of: after.file))) != nil
             for note in notes + standing + (hasCount ? news.surplus(over: count) : []) { console.note(note) }
@@ -192,7 +193,7 @@ enum Up {
         try formation.wait(from: progress, until: invocation.deadlineForNodes()).show(invocation)
     }
 
-    /// Returns what to wait for. Paused nodes do not count, because they never get ready.
+    /// Returns what to wait for. Paused nodes never get ready, nor do stopped ones whose role is gone.
     private static func progress(
         of amount: AddNodes.Amount,
         starting names: [String],
@@ -200,7 +201,11 @@ enum Up {
     ) throws(Failure) -> FormationProgress {
         if case .upTo(names.count) = amount { return FormationProgress(wanted: names.count) }
         let status = try client.status()
-        var progress = FormationProgress(wanted: status.nodes.count { $0.state != .paused })
+        let started = Set(names)
+        let isAwaited = { (node: NodeStatus) in
+            node.state != .paused && (node.state != .stopped || started.contains(node.name))
+        }
+        var progress = FormationProgress(wanted: status.nodes.count(where: isAwaited))
         // There may be no further event to learn the mesh from: no node had to be started, or those that were fail again.
         progress.take(status)
         return progress

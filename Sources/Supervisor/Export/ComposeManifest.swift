@@ -8,25 +8,37 @@ struct ComposeManifest {
     private let deployment: Deployment
     private let images: NodeImages
 
-    init(_ plan: ClusterPlan, _ template: NodeTemplate, _ images: NodeImages) throws(Failure) {
+    init(_ plan: ClusterPlan, _ templates: NodeTemplates, _ images: NodeImages) throws(Failure) {
         let place = Place(
             name: "Compose",
-            supportedKeys: ["worker.tty", "restart.policy", "stop.signal", "health.ready"],
+            supportedKeys: ["worker.tty", "restart.policy", "stop.signal", "health.ready", "after"],
             folder: NodeImages.folder,
-            host: { NodeName.name(of: $0) },
+            host: { plan.exportedName(of: $0) },
             changesAddresses: true
         )
-        deployment = try Deployment(plan, template, at: place)
+        deployment = try Deployment(plan, templates, at: place)
         self.images = images
     }
 
-    var notes: [String] {
+    var notes: [String] { deployment.notes + notesOnPorts + notesOnOrder }
+
+    private var notesOnOrder: [String] {
+        let unchecked = Set(
+            deployment.nodes.flatMap(prerequisites).filter { check(of: $0) == nil }.compactMap(\.role?.name)
+        )
+        if unchecked.isEmpty { return [] }
+        return [
+            "after: without health.ready, Compose waits only for the start of \(ReadableText.list(unchecked.sorted()))"
+        ]
+    }
+
+    private var notesOnPorts: [String] {
         let moved = deployment.nodes.lazy.map { ($0.name, $0.ports.filter { $0.local != $0.number }) }
-        guard let (name, ports) = moved.first(where: { !$0.1.isEmpty }) else { return deployment.notes }
+        guard let (name, ports) = moved.first(where: { !$0.1.isEmpty }) else { return [] }
         let pairs = ReadableText.list(
             ports.map { "\($0.number) at \($0.isPublishable ? "\($0.local)" : "a free port")" }
         )
-        return deployment.notes + [
+        return [
             "ports: the nodes cannot share a port of this machine, so \(name) publishes \(pairs); "
                 + "`docker compose ps` lists all"
         ]
@@ -37,7 +49,7 @@ struct ComposeManifest {
         return """
             \(header(hasSecrets: hasSecrets))
             x-node: &node
-              restart: \(restart)
+              restart: \(Self.restart(deployment.plan.lifecycle))
               \(deployment.plan.worker.usesTerminal ? "tty: true" : "")
               user: "65532:65532"
               read_only: true
@@ -72,16 +84,38 @@ struct ComposeManifest {
         # The nodes read them only when they start. After a change: docker compose up --detach --force-recreate
         """
 
-    private var restart: String {
-        switch deployment.plan.lifecycle.restart {
+    private static func restart(_ lifecycle: LifecyclePolicy) -> String {
+        switch lifecycle.restart {
         case .always: "unless-stopped"
         case .onFailure: "on-failure"
         case .never: "\"no\""
         }
     }
 
+    /// Returns the settings of `x-node` that a role can change.
+    private static func settings(_ lifecycle: LifecyclePolicy, usesTerminal: Bool) -> [String] {
+        [
+            "  restart: \(restart(lifecycle))", "  tty: \(usesTerminal)", "  stop_signal: \(lifecycle.stop.signal)",
+            "  stop_grace_period: \(lifecycle.stop.timeout.roundedUpToSeconds)s",
+        ]
+    }
+
+    private func prerequisites(of node: ExportedNode) -> [ExportedNode] {
+        deployment.nodes.filter { $0.role.map { node.prerequisites.contains($0.name) } ?? false }
+    }
+
+    private func check(of node: ExportedNode) -> [String]? {
+        node.isBuiltIn ? ["/node-worker", "--check", "/data"] : node.readiness
+    }
+
     private func service(_ node: ExportedNode) -> [String] {
         var lines = ["\(node.name):", "  <<: *node", "  image: \(text(images.image(of: node)))"]
+        let common = Self.settings(deployment.plan.lifecycle, usesTerminal: deployment.plan.worker.usesTerminal)
+        lines += Self.settings(node.lifecycle, usesTerminal: node.usesTerminal).filter { !common.contains($0) }
+        let awaited = prerequisites(of: node).map {
+            "    \($0.name): {condition: \(check(of: $0) == nil ? "service_started" : "service_healthy")}"
+        }
+        if !awaited.isEmpty { lines += ["  depends_on:"] + awaited }
         if !node.isBuiltIn {
             lines += ["  entrypoint: \(texts(node.command))", "  working_dir: /data", "  tmpfs: [/tmp]"]
         }
@@ -94,8 +128,7 @@ struct ComposeManifest {
             lines.append("  ports: \(texts(ports))  # for clients on this machine only")
         }
         if node.isBuiltIn { lines.append("  secrets: [mesh-secret\(node.isPublic ? ", client-token" : "")]") }
-        let check = node.isBuiltIn ? ["/node-worker", "--check", "/data"] : node.readiness
-        if let check {
+        if let check = check(of: node) {
             lines.append(
                 "  healthcheck: {test: \(texts(["CMD"] + check)), interval: 5s, timeout: 5s, start_period: 30s}"
             )

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import CommandKit
+import Supervision
 
 /// A cluster as it runs elsewhere: what the manifests of Kubernetes, Compose and systemd have in common.
 struct Deployment: Sendable {
@@ -9,15 +10,15 @@ struct Deployment: Sendable {
     /// What the user has to know or to do, one sentence each.
     let notes: [String]
 
-    /// - Parameter template: the files of the nodes' folders. Only the variables in `.env` are exported.
-    init(_ plan: ClusterPlan, _ template: NodeTemplate, at place: Place) throws(Failure) {
-        var exporter = NodeExporter(plan, template, place)
+    /// - Parameter templates: the files of the nodes' folders. Only the variables in `.env` are exported.
+    init(_ plan: ClusterPlan, _ templates: NodeTemplates, at place: Place) throws(Failure) {
+        var exporter = NodeExporter(plan, templates, place)
         var nodes: [ExportedNode] = []
         do throws(TemplateError) {
             for number in 1...plan.nodes { nodes.append(try exporter.node(number)) }
             notes = try exporter.notes + exporter.omissions()
         } catch {
-            throw Failure(.configuration, "\(plan.template)/\(error)")
+            throw Failure(.configuration, "\(plan.node(min(nodes.count + 1, plan.nodes)).template)/\(error)")
         }
         self.plan = plan
         self.nodes = nodes
@@ -28,6 +29,9 @@ struct Deployment: Sendable {
     /// Whether a program of the user's own has a host to itself. It may then dial node names, and use any port for UDP.
     var hasProgramsOnSeparateHosts: Bool { plan.hosts == .separate && runsOwnPrograms }
 }
+
+/// The templates of a cluster, by their names in cluster.yaml.
+typealias NodeTemplates = [String: NodeTemplate]
 
 /// A node as it runs elsewhere.
 struct ExportedNode: Equatable, Sendable {
@@ -43,6 +47,14 @@ struct ExportedNode: Equatable, Sendable {
     let variables: [String: String]
     /// Where the node listens for other nodes and, on its named ports, for clients.
     let ports: [ExportedPort]
+    var role: NodeRole?
+    /// The roles whose nodes start before this one.
+    var prerequisites: Set<String> = []
+    var lifecycle = LifecyclePolicy()
+    var usesTerminal = false
+
+    /// The number at the end of its name.
+    var ordinal: Int { role?.index ?? number }
 
     /// The variables, sorted by name.
     var sortedVariables: [(name: String, value: String)] {
@@ -68,8 +80,8 @@ struct Place: Sendable {
     let folder: String
     /// Returns the host name of the node with a number; nil if all nodes are on one machine and use only its loopback.
     var host: (@Sendable (Int) -> String)?
-    /// What stands for a node's own name and host name in its texts, if nodes share these texts.
-    var shared: (name: String, host: String)?
+    /// What stands for a node's own name, host name and `{{index}}` in its texts, if nodes share these texts.
+    var shared: (name: String, host: String, index: String)?
     /// Whether a node may get another IP address when it is started again.
     var changesAddresses = false
     /// The value of BIND.
@@ -83,13 +95,29 @@ struct Place: Sendable {
     ///
     /// - Parameter index: 0 for the port of the mesh, 1 for the first name in `worker.ports`.
     func port(_ index: Int, of number: Int, _ plan: ClusterPlan) -> Int {
-        let written = index == 0 ? plan.overrides[number]?.port : plan.worker.portNumbers[plan.worker.ports[index - 1]]
+        let worker = plan.worker(of: number)
+        let written = index == 0 ? plan.overrides[number]?.port : worker.portNumbers[worker.ports[index - 1]]
         return written ?? derivedPort(index, of: number, plan)
     }
 
     /// Returns a port that follows from `worker.port` or from `base_port`. Nodes that share their texts also have the
     /// same ports, those of an imaginary node 0.
     func derivedPort(_ index: Int, of number: Int, _ plan: ClusterPlan) -> Int {
-        (plan.worker.port ?? plan.basePort + (shared == nil ? number : 0)) + index * NamedPort.distance
+        (plan.worker(of: number).port ?? plan.basePort + (shared == nil ? number : 0)) + index * NamedPort.distance
     }
+}
+
+extension ClusterPlan {
+    func worker(of number: Int) -> WorkerPlan { roles.first { $0.name == role(of: number)?.name }?.worker ?? worker }
+
+    /// Returns `node-4`, or `peer-3` for a node with a role. Volumes are named after their nodes, and the number of a
+    /// node changes when an earlier role grows.
+    func exportedName(of number: Int) -> String {
+        role(of: number).map { "\($0.name.asHostName)-\($0.index)" } ?? NodeName.name(of: number)
+    }
+}
+
+extension String {
+    /// A role's name without `_`, which a host name cannot contain.
+    var asHostName: String { replacing("_", with: "-") }
 }

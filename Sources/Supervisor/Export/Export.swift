@@ -78,16 +78,17 @@ enum Export {
                 "these nodes cannot be exported: without the supervisor, nothing would carry their messages"
             )
         }
-        if plan.hooks.givesIDs {
+        if plan.givesIDs {
             throw Failure(
                 .configuration,
                 "hooks.init cannot be exported: without the supervisor, nothing would tell a node the ids of the others",
                 advice: "Make the keys beforehand, and write the ids into a cluster.yaml without that hook"
             )
         }
-        let template: NodeTemplate
+        try requireHostNames(ofRolesIn: plan)
+        var templates = NodeTemplates()
         do {
-            template = try TemplateFolder.load(plan.template, layout).template
+            for name in plan.templates { templates[name] = try TemplateFolder.load(name, layout).template }
         } catch {
             throw Failure(error)
         }
@@ -96,19 +97,35 @@ enum Export {
         case .kubernetes:
             let images = try NodeImages(plan, invocation)
             let (namespace, main) = (try namespace(invocation), try main(invocation))
-            let manifest = try KubernetesManifest(plan, template, images, namespace: namespace, main: main)
+            if main != nil, !plan.roles.isEmpty {
+                throw .usage("--main has no meaning with roles, which name the StatefulSets", of: invocation.verb)
+            }
+            let manifest = try KubernetesManifest(plan, templates, images, namespace: namespace, main: main)
             try invocation.console.write(manifest.text.utf8)
             notes = manifest.notes
         case .compose:
-            let manifest = try ComposeManifest(plan, template, try NodeImages(plan, invocation))
+            let manifest = try ComposeManifest(plan, templates, try NodeImages(plan, invocation))
             try invocation.console.write(manifest.text.utf8)
             notes = manifest.notes
         case .systemd:
-            let units = try SystemdUnits(plan, template, hosts: try hosts(plan, invocation))
+            let units = try SystemdUnits(plan, templates, hosts: try hosts(plan, invocation))
             try write(units.files, invocation)
             notes = units.notes
         }
         for note in notes { invocation.console.note(note) }
+    }
+
+    private static func requireHostNames(ofRolesIn plan: ClusterPlan) throws(Failure) {
+        var taken = Set([plan.name] + (1...plan.nodes).map(plan.exportedName))
+        for role in plan.roleNames where !isHostName(role.asHostName) || !taken.insert(role.asHostName).inserted {
+            throw Failure(
+                .configuration,
+                "the role \(role) cannot be exported: \(role.asHostName) is "
+                    + (isHostName(role.asHostName)
+                        ? "also the name of the cluster, a node or another role" : "no host name"),
+                advice: "Rename the role in cluster.yaml"
+            )
+        }
     }
 
     private static func namespace(_ invocation: Invocation) throws(Failure) -> String? {

@@ -3,6 +3,7 @@ import ClusterConfig
 import CommandKit
 import Hashing
 import JSON
+import Supervision
 
 /// The objects that run a cluster on Kubernetes 1.28 or later.
 struct KubernetesManifest {
@@ -23,14 +24,17 @@ struct KubernetesManifest {
     /// Private-use characters that stand for text that Kubernetes fills in.
     private enum Variable {
         static let name = "\u{E000}", host = "\u{E001}", address = "\u{E002}", namespace = "\u{E003}"
+        static let index = "\u{E004}"
 
-        static func isIn(_ text: String) -> Bool { [name, host, address, namespace].contains(where: text.contains) }
+        static func isIn(_ text: String) -> Bool {
+            [name, host, address, namespace, index].contains(where: text.contains)
+        }
     }
 
     /// - Parameter main: the number of the node whose StatefulSet is called `node`; nil for the default.
     init(
         _ plan: ClusterPlan,
-        _ template: NodeTemplate,
+        _ templates: NodeTemplates,
         _ images: NodeImages,
         namespace: String?,
         main: Int?
@@ -43,11 +47,11 @@ struct KubernetesManifest {
             )
         }
         var place = Self.place(of: plan)
-        let pods = try PodNames(plan, template, at: place, main: main)
+        let pods = try PodNames(plan, templates, at: place, main: main)
         if plan.hosts == .shared {
             place.host = { [names = pods.all, service = plan.name] in "\(names[$0 - 1]).\(service)" }
         }
-        deployment = try Deployment(pods.plan, template, at: place)
+        deployment = try Deployment(pods.plan, templates, at: place)
         sets = NodeSet.all(of: deployment.nodes, main: pods.main)
         self.images = images
         self.namespace = namespace
@@ -63,23 +67,33 @@ struct KubernetesManifest {
         let service = plan.name
         // Separate hosts keep their names, each through a Service of its own.
         let ownHost = plan.hosts == .separate ? Variable.name : Variable.host
+        let isHealthSupported = plan.allRoles.allSatisfy {
+            [nil, LifecyclePolicy().health].contains($0.lifecycle.health)
+        }
         var place = Place(
             name: "Kubernetes",
             supportedKeys: Set(
-                ["worker.tty", "health.ready", "mesh.start"] + (plan.lifecycle.health == nil ? ["health"] : [])
+                ["worker.tty", "health.ready", "mesh.start"] + (isHealthSupported ? ["health"] : [])
             ),
             folder: NodeImages.folder,
-            host: { NodeName.name(of: $0) },
-            shared: (Variable.name, ownHost),
+            host: { plan.exportedName(of: $0) },
+            shared: (Variable.name, ownHost, Variable.index),
             changesAddresses: true,
             bind: "\(Variable.address),127.0.0.1",
             secrets: "/run/secrets/\(service)"
         )
         // A pod's resolver completes a name from any of these lengths.
         let domains = [""] + ["", ".svc", ".svc.cluster.local"].map { ".\(Variable.namespace)\($0)" }
-        place.clientHosts = ["\(service)-client", service, Variable.host].flatMap { host in domains.map { host + $0 } }
-            .filter { $0 != ownHost }
+        place.clientHosts = (clientServices(of: plan) + [service, Variable.host]).flatMap { host in
+            domains.map { host + $0 }
+        }
+        .filter { $0 != ownHost }
         return place
+    }
+
+    /// Returns the name of the Service for clients, or those of the roles' Services.
+    private static func clientServices(of plan: ClusterPlan) -> [String] {
+        plan.allRoles.map { $0.name?.asHostName ?? "\(plan.name)-client" }
     }
 
     private static func notes(on nodes: [ExportedNode]) -> [String] {
@@ -94,14 +108,16 @@ struct KubernetesManifest {
     private static func notesOnPorts(of deployment: Deployment) -> [String] {
         guard deployment.hasProgramsOnSeparateHosts else { return [] }
         let plan = deployment.plan
-        var notes = ["UDP: pods reach a node by its name, but the Service \(plan.name)-client carries only TCP"]
-        if plan.readiness == nil, plan.lifecycle.health != nil {
+        var notes = [
+            "UDP: pods reach a node by its name, but the Service \(plan.roles.isEmpty ? "\(plan.name)-client" : "of a role") carries only TCP"
+        ]
+        if plan.allRoles.contains(where: { $0.readiness == nil && $0.lifecycle.health != nil }) {
             notes.append(
                 "the probes connect to PORT over TCP, and restart a program that takes only UDP there; "
                     + "give such a program health.ready"
             )
         }
-        if plan.worker.port == nil {
+        if plan.allRoles.contains(where: { $0.worker.port == nil }) {
             let pods =
                 plan.overrides.values.contains { $0.port != nil } ? "pods without a port in overrides" : "every pod"
             notes.append(
@@ -118,7 +134,7 @@ struct KubernetesManifest {
 
     var text: String {
         let names = deployment.plan.hosts == .separate ? deployment.nodes.map(service) : []
-        let objects = [settings, services] + names + [budget, network] + sets.map(statefulSet)
+        let objects = [settings, nameService] + clientServices + names + [budget, network] + sets.map(statefulSet)
         return objects.joined(separator: "---\n").withoutBlankLines
     }
 
@@ -165,40 +181,56 @@ struct KubernetesManifest {
     /// Pods read the ConfigMap only when they start. With this hash in their template, a change restarts them.
     private var settingsHash: String { SHA256.hash(Array(commonLines.joined(separator: "\n").utf8)).description }
 
-    private var services: String {
-        let ports = deployment.nodes.flatMap(\.ports).reduce(into: [ExportedPort]()) { ports, port in
-            if !ports.contains(where: { $0.name == port.name }) { ports.append(port) }
-        }
-        // Clients get all ports: those of Redis use the first, those of etcd a named one.
-        let lines = ports.map { port in
-            let differs = deployment.nodes.flatMap(\.ports).contains {
-                $0.name == port.name && $0.number != port.number
+    /// Returns the `ports` of a Service. Clients get all: those of Redis use the first, those of etcd a named one.
+    private func ports(of nodes: [ExportedNode]) -> [String] {
+        let all = nodes.flatMap(\.ports)
+        var seen: Set<String?> = []
+        return ["ports:"]
+            + all.filter { seen.insert($0.name).inserted }.map { port in
+                let differs = all.contains { $0.name == port.name && $0.number != port.number }
+                let target = differs ? ", targetPort: \(port.kubernetesName)" : ""
+                return "  - {name: \(port.kubernetesName), port: \(port.number)\(target)}"
             }
-            let target = differs ? ", targetPort: \(port.kubernetesName)" : ""
-            return "- {name: \(port.kubernetesName), port: \(port.number)\(target)}"
-        }.indented(4)
-        return """
-            # Gives each pod a name in the DNS, such as \(sets[0].name)-\(sets[0].nodes[0].number).\(name). Nodes need the names before they are ready.
-            apiVersion: v1
-            kind: Service
-            \(metadata(name))
-            spec:
-              clusterIP: None
-              publishNotReadyAddresses: true
-              selector: {app.kubernetes.io/instance: \(name.yamlScalar)}
-              ports:
-                \(lines)
-            ---
-            # For clients: leads to any node that is ready.
-            apiVersion: v1
-            kind: Service
-            \(metadata("\(name)-client"))
-            spec:
-              selector: {app.kubernetes.io/instance: \(name.yamlScalar), \(name)-public: "true"}
-              ports:
-                \(lines)
+    }
 
-            """
+    /// The headless Service. With roles it lists no ports, because two roles may give one port different names.
+    private var nameService: String {
+        """
+        # Gives each pod a name in the DNS, such as \(sets[0].pods[0]).\(name). Nodes need the names before they are ready.
+        apiVersion: v1
+        kind: Service
+        \(metadata(name))
+        spec:
+          clusterIP: None
+          publishNotReadyAddresses: true
+          selector: {app.kubernetes.io/instance: \(name.yamlScalar)}
+          \(deployment.plan.roles.isEmpty ? ports(of: deployment.nodes).indented(2) : "")
+
+        """
+    }
+
+    private var clientServices: [String] {
+        zip(deployment.plan.allRoles, Self.clientServices(of: deployment.plan)).compactMap { role, service in
+            let nodes = deployment.nodes.filter { $0.role?.name == role.name }
+            guard let node = nodes.first, role.name == nil || nodes.contains(where: { !$0.ports.isEmpty }) else {
+                return nil
+            }
+            return """
+                # For clients: leads to any \(role.name ?? "node") that is ready.
+                apiVersion: v1
+                kind: Service
+                \(metadata(service))
+                spec:
+                  selector: {app.kubernetes.io/instance: \(name.yamlScalar)\(roleLabel(of: node)), \(name)-public: "true"}
+                  \(ports(of: nodes).indented(2))
+
+                """
+        }
+    }
+
+    /// Returns the label of a node's role with a comma before it; empty without a role.
+    private func roleLabel(of node: ExportedNode) -> String {
+        node.role.map { ", \(name)-role: \($0.name.asHostName.yamlScalar)" } ?? ""
     }
 
     private func service(of node: ExportedNode) -> String {
@@ -210,7 +242,7 @@ struct KubernetesManifest {
         spec:
           clusterIP: None
           publishNotReadyAddresses: true
-          selector: {app.kubernetes.io/instance: \(name.yamlScalar), apps.kubernetes.io/pod-index: "\(node.number)"}
+          selector: {app.kubernetes.io/instance: \(name.yamlScalar)\(roleLabel(of: node)), apps.kubernetes.io/pod-index: "\(node.ordinal)"}
 
         """
     }
@@ -264,7 +296,7 @@ struct KubernetesManifest {
         let node = set.nodes[0]
         let plan = deployment.plan
         let labels =
-            "{app.kubernetes.io/instance: \(name.yamlScalar), app.kubernetes.io/component: \(set.name)"
+            "{app.kubernetes.io/instance: \(name.yamlScalar), app.kubernetes.io/component: \(set.name.yamlScalar)\(roleLabel(of: node))"
             + (node.isPublic ? ", \(name)-public: \"true\"}" : "}")
         return """
             # \(set.description)
@@ -274,10 +306,10 @@ struct KubernetesManifest {
             spec:
               serviceName: \(name.yamlScalar)
               replicas: \(set.nodes.count)
-              ordinals: {start: \(node.number)}
+              ordinals: {start: \(node.ordinal)}
               podManagementPolicy: \(plan.mesh.start == .inTurn ? "OrderedReady" : "Parallel")
               selector:
-                matchLabels: {app.kubernetes.io/instance: \(name.yamlScalar), app.kubernetes.io/component: \(set.name)}
+                matchLabels: {app.kubernetes.io/instance: \(name.yamlScalar), app.kubernetes.io/component: \(set.name.yamlScalar)}
               template:
                 metadata:
                   labels: \(labels)
@@ -285,7 +317,7 @@ struct KubernetesManifest {
                 spec:
                   automountServiceAccountToken: false
                   enableServiceLinks: false
-                  terminationGracePeriodSeconds: \(plan.lifecycle.stop.timeout.roundedUpToSeconds)
+                  terminationGracePeriodSeconds: \(node.lifecycle.stop.timeout.roundedUpToSeconds)
                   securityContext:
                     runAsNonRoot: true
                     runAsUser: 65532
@@ -303,7 +335,7 @@ struct KubernetesManifest {
                       image: \(images.image(of: node).yamlQuoted)
                       \(node.isBuiltIn ? "" : "command: \(texts(node.command, in: set))")
                       \(node.isBuiltIn ? "" : "workingDir: /data")
-                      \(plan.worker.usesTerminal ? "tty: true" : "")
+                      \(node.usesTerminal ? "tty: true" : "")
                       envFrom:
                         - configMapRef: {name: \(name.yamlScalar)}
                       env:
@@ -353,7 +385,7 @@ struct KubernetesManifest {
             return ["readinessProbe:", "  exec: {command: \(command)}", "  timeoutSeconds: 5"]
         }
         // With `health.check: none` a program need not listen at all.
-        if deployment.plan.lifecycle.health == nil { return [] }
+        if node.lifecycle.health == nil { return [] }
         guard node.isPublic else {
             // A private node listens on no port. Only the built-in one can be probed, with a command.
             return node.isBuiltIn
@@ -372,16 +404,28 @@ struct KubernetesManifest {
     /// In a probe, Kubernetes replaces a variable that comes from a field of the pod by nothing.
     private func fillingInName(_ command: [String], in set: NodeSet) -> [String] {
         guard command.contains(where: Variable.isIn) else { return command }
+        let values = values(in: set, index: "$POD_INDEX")
         let words = command.map { word in
-            word.split(separator: Variable.name, omittingEmptySubsequences: false)
-                .map { part in
-                    part.split(separator: Variable.host, omittingEmptySubsequences: false)
-                        .map { $0.isEmpty && !word.isEmpty ? "" : ReadableText.forShell(String($0)) }
-                        .joined(separator: "\"\(set.name)-$POD_INDEX.\(name)\"")
+            var (filled, literal) = ("", "")
+            for character in word.unicodeScalars.map(String.init) {
+                guard let value = values[character] else {
+                    literal += character
+                    continue
                 }
-                .joined(separator: "\"node-$POD_INDEX\"")
+                filled += (literal.isEmpty ? "" : ReadableText.forShell(literal)) + "\"\(value)\""
+                literal = ""
+            }
+            return filled + (literal.isEmpty && !word.isEmpty ? "" : ReadableText.forShell(literal))
         }
         return ["sh", "-c", "exec " + words.joined(separator: " ")]
+    }
+
+    /// Returns the values of the variables that follow from a pod's index.
+    private func values(in set: NodeSet, index: String) -> [String: String] {
+        [
+            Variable.name: "\(set.nodes[0].role?.name.asHostName ?? "node")-\(index)",
+            Variable.host: "\(set.name)-\(index).\(name)", Variable.index: index,
+        ]
     }
 
     private func texts(_ texts: [String], in set: NodeSet) -> String {
@@ -390,9 +434,7 @@ struct KubernetesManifest {
 
     /// Returns a text in quotes, in which Kubernetes replaces only our variables.
     private func text(_ text: String, in set: NodeSet) -> String {
-        text.doublingDollars
-            .replacing(Variable.name, with: "node-$(POD_INDEX)")
-            .replacing(Variable.host, with: "\(set.name)-$(POD_INDEX).\(name)")
+        values(in: set, index: "$(POD_INDEX)").reduce(text.doublingDollars) { $0.replacing($1.key, with: $1.value) }
             .replacing(Variable.address, with: "$(POD_IP)")
             .replacing(Variable.namespace, with: "$(POD_NAMESPACE)")
             .yamlQuoted

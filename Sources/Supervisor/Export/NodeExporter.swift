@@ -11,17 +11,17 @@ struct NodeExporter {
     private static let secretWords = ["SECRET", "TOKEN", "PASSW", "API_KEY", "PRIVATE_KEY", "CREDENTIAL"]
 
     let plan: ClusterPlan
-    let template: NodeTemplate
+    let templates: NodeTemplates
     let place: Place
     /// All nodes, as texts about other nodes see them.
     private let nodes: [NodeSettings]
     private(set) var notes: [String] = []
 
-    init(_ plan: ClusterPlan, _ template: NodeTemplate, _ place: Place) {
+    init(_ plan: ClusterPlan, _ templates: NodeTemplates, _ place: Place) {
         var plan = plan
         if place.host != nil { notes = plan.adaptToSecret() }
         self.plan = plan
-        self.template = template
+        self.templates = templates
         self.place = place
         nodes = (1...plan.nodes).map { plan.marked($0, isOwn: false) }
     }
@@ -42,12 +42,12 @@ struct NodeExporter {
             }
         }
         variables.merge(clientVariables(of: settings, command, variables)) { own, _ in own }
-        var readiness = settings.program.isBuiltIn ? nil : plan.readiness
+        var readiness = settings.program.isBuiltIn ? nil : settings.readiness
         if let command = readiness { readiness = try self.command(command, of: number, isInside: true) }
         let ports = zip([nil] + settings.namedPorts.map(\.name), 0...).dropFirst(settings.isPublic ? 0 : 1)
         return ExportedNode(
             number: number,
-            name: settings.name,
+            name: plan.exportedName(of: number),
             isBuiltIn: settings.program.isBuiltIn,
             isPublic: settings.isPublic,
             command: command,
@@ -62,7 +62,11 @@ struct NodeExporter {
                     local: index == 0 && plan.hosts == .shared
                         ? settings.port : plan.basePort + number + index * NamedPort.distance
                 )
-            }
+            },
+            role: settings.role,
+            prerequisites: settings.prerequisites,
+            lifecycle: settings.lifecycle,
+            usesTerminal: settings.worker.usesTerminal
         )
     }
 
@@ -74,19 +78,24 @@ struct NodeExporter {
         let placed = filled.map { replacingPorts(in: $0, of: number, keepsOwnHost: isInside).text }
         guard !isInside, let shared = place.shared, let host = place.host else { return placed }
         return placed.map {
-            $0.replacing(shared.name, with: NodeName.name(of: number)).replacing(shared.host, with: host(number))
+            $0.replacing(shared.name, with: plan.exportedName(of: number)).replacing(shared.host, with: host(number))
+                .replacing(shared.index, with: String(plan.role(of: number)?.index ?? number))
         }
     }
 
     private func ownSettings(_ number: Int) -> NodeSettings {
         var own = plan.marked(number, isOwn: true)
-        if let shared = place.shared { own.name = shared.name }
+        guard let shared = place.shared else { return own }
+        own.name = shared.name
+        guard own.role != nil else { return own }
+        own.worker.command = own.worker.command.map { $0.replacing("{{index}}", with: shared.index) }
+        own.worker.environment = own.environment.mapValues { $0.replacing("{{index}}", with: shared.index) }
         return own
     }
 
     /// Returns the variables in the `.env` of the template.
     private mutating func dotEnv(_ own: NodeSettings) throws(TemplateError) -> [String: String] {
-        let files = try template.render(own.values(among: nodes))
+        let files = try templates[own.template]?.render(own.values(among: nodes)) ?? []
         let settings = DotEnv(files.first { $0.path == ".env" }?.contents ?? [])
         for remark in settings.remarks {
             note(".env:\(remark.line): check the line against the output: \(remark.reason)")
@@ -125,7 +134,8 @@ struct NodeExporter {
     /// Returns the variables that cluster.yaml cannot set, and the paths of the secrets.
     private func settingsOfMesh(_ node: NodeSettings, _ own: [String: String]) -> [String: String] {
         var variables = [
-            "NODE_ID": place.shared?.name ?? node.name, "PORT": String(place.port(0, of: node.number, plan)),
+            "NODE_ID": place.shared?.name ?? plan.exportedName(of: node.number),
+            "PORT": String(place.port(0, of: node.number, plan)),
             "PUBLIC": String(node.isPublic), "WEBSOCKET": String(node.usesWebSocket),
             "TOPOLOGY": plan.mesh.topology.rawValue, "DEGREE": String(plan.mesh.degree),
             "DURABILITY": plan.mesh.durability.rawValue,
@@ -273,6 +283,9 @@ extension ClusterPlan {
         let settings = (1...nodes).map(node)
         let overHTTP = settings.filter { $0.program.isBuiltIn && !$0.usesWebSocket }
         for node in overHTTP { overrides[node.number]?.usesWebSocket = true }
+        for index in roles.indices where roles[index].worker.command == NodeProgram().command {
+            roles[index].network.usesWebSocket = true
+        }
         var notes: [String] = []
         if !overHTTP.isEmpty {
             let names = ReadableText.few(overHTTP.map(\.name))
@@ -325,7 +338,9 @@ private struct NodePort {
         let distance = isMark ? value - Self.mark - (isOwn ? Self.ownMark : 0) : value - plan.basePort
         index = max(0, distance - 1) / NamedPort.distance
         number = distance - index * NamedPort.distance
-        guard isMark || (1...plan.nodes).contains(number) && index <= plan.worker.ports.count else { return nil }
+        guard isMark || (1...plan.nodes).contains(number) && index <= plan.worker(of: number).ports.count else {
+            return nil
+        }
     }
 }
 
@@ -353,7 +368,8 @@ extension ClusterPlan {
     fileprivate func marked(_ number: Int, isOwn: Bool) -> NodeSettings {
         var settings = node(number)
         settings.host = HostMark(number: isOwn ? nil : number).text
-        if worker.port == nil {
+        settings.name = exportedName(of: number)
+        if settings.worker.port == nil {
             let mark = NodePort.marked(number, isOwn: isOwn)
             if settings.usualPort == nil { settings.port = mark } else { settings.usualPort = mark }
         }

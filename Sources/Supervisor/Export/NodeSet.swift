@@ -2,12 +2,12 @@
 ///
 /// Kubernetes names a volume after its pod, and a pod after its set. The name of a set therefore must not depend on how
 /// many nodes there are: the sets get their letters in the order of their nodes, and only the first three nodes decide
-/// which set has none.
+/// which set has none. Each role has sets of its own, and its first one has no letter.
 struct NodeSet: Sendable {
     /// How many nodes decide which set is called `node`.
     static let decidingCount = 3
 
-    /// `node`, `node-b` and so on. The pod of node-4 is called `node-4` or `node-b-4`.
+    /// `node`, `node-b` and so on, with a role's name in place of `node`. The pod of node-4 is called `node-4` or `node-b-4`.
     let name: String
     /// Consecutive nodes; never empty.
     let nodes: [ExportedNode]
@@ -20,7 +20,7 @@ struct NodeSet: Sendable {
     }
 
     /// The name of each node's pod.
-    var pods: [String] { nodes.map { "\(name)-\($0.number)" } }
+    var pods: [String] { nodes.map { "\(name)-\($0.ordinal)" } }
 
     /// Returns as few sets as possible.
     ///
@@ -29,6 +29,10 @@ struct NodeSet: Sendable {
         let runs = runs(of: nodes)
         let mainIndex = runs.firstIndex { $0.contains { $0.number == main } } ?? runs.count
         return runs.enumerated().map { index, nodes in
+            if let role = nodes[0].role?.name {
+                let earlier = runs[..<index].count { $0[0].role?.name == role }
+                return NodeSet(name: role.asHostName + (earlier == 0 ? "" : "-\(letters(earlier))"), nodes: nodes)
+            }
             // The sets before the main one begin with b, too.
             let letter = index < mainIndex ? index + 1 : index
             return NodeSet(name: index == mainIndex ? "node" : "node-\(letters(letter))", nodes: nodes)
@@ -63,7 +67,7 @@ struct NodeSet: Sendable {
 
 extension ExportedNode {
     fileprivate func hasSameSettings(as other: ExportedNode) -> Bool {
-        (isBuiltIn, isPublic, command, readiness, variables)
-            == (other.isBuiltIn, other.isPublic, other.command, other.readiness, other.variables)
+        (role?.name, isBuiltIn, isPublic, command, readiness, variables)
+            == (other.role?.name, other.isBuiltIn, other.isPublic, other.command, other.readiness, other.variables)
     }
 }

@@ -5,7 +5,13 @@ import Supervision
 extension NodeExporter {
     /// Returns a sentence for everything in cluster.yaml and the template that the export leaves to the user.
     func omissions() throws(TemplateError) -> [String] {
-        try programs() + privilegedPorts() + files() + hooks() + keys() + network()
+        try names() + programs() + privilegedPorts() + files() + hooks() + keys() + network()
+    }
+
+    private func names() -> [String] {
+        if plan.roles.isEmpty { return [] }
+        let last = "\(NodeName.name(of: plan.nodes)) is \(plan.exportedName(of: plan.nodes))"
+        return ["the nodes are named after their roles, so that each keeps its data when another role grows: \(last)"]
     }
 
     private func programs() -> [String] {
@@ -29,8 +35,8 @@ extension NodeExporter {
 
     /// Names the ports that the wire lets a node have on a separate host, and that the kernel keeps for root.
     private func privilegedPorts() -> [String] {
-        let fixed = [plan.worker.port] + plan.overrides.values.map(\.port)
-        let ports = (fixed.compactMap(\.self) + plan.worker.portNumbers.values).filter { $0 < 1024 }
+        let fixed = plan.allRoles.map(\.worker.port) + plan.overrides.values.map(\.port)
+        let ports = (fixed.compactMap(\.self) + plan.allRoles.flatMap(\.worker.portNumbers.values)).filter { $0 < 1024 }
         guard let lowest = ports.min() else { return [] }
         return [
             "port \(lowest): the nodes do not run as root; choose ports from 1024 on, "
@@ -42,7 +48,7 @@ extension NodeExporter {
         var known = [".env"]
         // The built-in node prefers KNOWN_PEERS, and makes its pool itself.
         if !plan.runsOwnPrograms { known += ["known-peers.json", "transactions.json"] }
-        let files = template.outputPaths.filter { !known.contains($0) }
+        let files = Set(templates.values.flatMap(\.outputPaths)).subtracting(known).sorted()
         if files.isEmpty { return [] }
         return ["template: the nodes start without its files \(ReadableText.few(files))"]
     }
@@ -51,21 +57,32 @@ extension NodeExporter {
         var notes =
             plan.hooks.build.map { _ in ["hooks.build: run its command yourself before you copy the program"] } ?? []
         for name in HookPlan.Name.allCases {
-            guard let command = plan.hooks.commands[name] else { continue }
-            let time =
-                switch name {
-                case .initialise: "before a node first starts"
-                case .ready: "when all nodes are ready"
-                case .adding: "before you add a node"
-                case .added: "after you have added a node"
-                case .removed: "before you remove a node"
-                }
-            // Only the node of this hook is known now.
-            let filled = name == .ready ? try self.command(command, of: 1, isInside: false) : []
-            let text = filled.isEmpty ? "" : ", in node-1: \(filled.map(ReadableText.forShell).joined(separator: " "))"
-            notes.append("hooks.\(name.rawValue): run its command yourself \(time)\(text)")
+            if let command = plan.hooks.commands[name] { notes.append(try note(on: name, command, of: nil)) }
+            for role in plan.roles where role.hooks.commands[name] != plan.hooks.commands[name] {
+                if let command = role.hooks.commands[name] { notes.append(try note(on: name, command, of: role.name)) }
+            }
         }
         return notes
+    }
+
+    private func note(on hook: HookPlan.Name, _ command: [String], of role: String?) throws(TemplateError) -> String {
+        let time =
+            switch hook {
+            case .initialise: "before a node first starts"
+            case .setup: "before the nodes first start, and give them its files"
+            case .readyOfRole: "when the nodes of that role are ready"
+            case .ready: "when all nodes are ready"
+            case .adding: "before you add a node"
+            case .added: "after you have added a node"
+            case .removed: "before you remove a node"
+            }
+        let note = "\(role.map { "roles.\($0)." } ?? "")hooks.\(hook.key): run its command yourself \(time)"
+        // Only the node of the hook `ready` is known now.
+        guard [.ready, .readyOfRole].contains(hook),
+            let first = (1...plan.nodes).first(where: { role == nil || plan.role(of: $0)?.name == role })
+        else { return note }
+        let filled = try self.command(command, of: first, isInside: false).map(ReadableText.forShell)
+        return "\(note), in \(plan.exportedName(of: first)): \(filled.joined(separator: " "))"
     }
 
     /// Names the settings that only the wire carries out.
@@ -92,10 +109,17 @@ extension NodeExporter {
 
     /// Names the keys that were changed and have no counterpart.
     private func keys() -> [String] {
-        let (defaults, lifecycle) = (ClusterPlan(), plan.lifecycle)
+        var seen = place.supportedKeys
+        let omitted = plan.allRoles.flatMap(changedKeys).filter { seen.insert($0).inserted }
+        return omitted.isEmpty
+            ? [] : ["\(ReadableText.list(omitted)): not exported, because \(place.name) has no such setting"]
+    }
+
+    private func changedKeys(of role: RolePlan) -> [String] {
+        let (defaults, lifecycle) = (ClusterPlan(), role.lifecycle)
         let changes = [
-            ("worker.tty", plan.worker.usesTerminal), ("worker.stdin", plan.worker.takesInput),
-            ("worker.reports", plan.worker.reports),
+            ("worker.tty", role.worker.usesTerminal), ("worker.stdin", role.worker.takesInput),
+            ("worker.reports", role.worker.reports), ("after", !role.after.isEmpty),
             ("wire", plan.wire != defaults.wire), ("power_cuts", plan.allowsPowerCuts),
             ("ui", plan.pagePort != nil && plan.pagePort != plan.basePort || plan.pageAccess != defaults.pageAccess),
             ("logs", plan.logs != defaults.logs),
@@ -103,12 +127,10 @@ extension NodeExporter {
             ("restart.backoff", lifecycle.backoff != defaults.lifecycle.backoff),
             ("restart.limit", lifecycle.limit != defaults.lifecycle.limit),
             ("stop.signal", lifecycle.stop.signal != defaults.lifecycle.stop.signal),
-            ("health", lifecycle.health != defaults.lifecycle.health), ("health.ready", plan.readiness != nil),
+            ("health", lifecycle.health != defaults.lifecycle.health), ("health.ready", role.readiness != nil),
             ("mesh.links", plan.mesh.links != defaults.mesh.links),
             ("mesh.start", plan.mesh.start != defaults.mesh.start),
         ]
-        let omitted = changes.filter { $0.1 && !place.supportedKeys.contains($0.0) }.map(\.0)
-        return omitted.isEmpty
-            ? [] : ["\(ReadableText.list(omitted)): not exported, because \(place.name) has no such setting"]
+        return changes.filter(\.1).map(\.0)
     }
 }

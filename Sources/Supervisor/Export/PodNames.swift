@@ -14,15 +14,16 @@ struct PodNames {
     let notes: [String]
 
     /// - Parameter chosenMain: the value of `--main`.
-    init(_ written: ClusterPlan, _ template: NodeTemplate, at place: Place, main chosenMain: Int?) throws(Failure) {
+    init(_ written: ClusterPlan, _ templates: NodeTemplates, at place: Place, main chosenMain: Int?) throws(Failure) {
         func nodes(of plan: ClusterPlan) throws(Failure) -> [ExportedNode] {
-            try Deployment(plan, template, at: place).nodes
+            try Deployment(plan, templates, at: place).nodes
         }
         var first = written
         first.nodes = NodeSet.decidingCount
         plan = written.sharingSubstitutePeers
+        let choosesMain = chosenMain == nil && plan.roles.isEmpty
         main =
-            if let chosenMain { chosenMain } else {
+            if !choosesMain { chosenMain ?? 1 } else {
                 NodeSet.startOfLargest(among: try nodes(of: first.sharingSubstitutePeers))
             }
         let exported = try nodes(of: plan)
@@ -34,11 +35,11 @@ struct PodNames {
         let earlier = NodeSet.all(of: earlierNodes, main: earlierMain).flatMap(\.pods)
         let canKeep = NodeSet.all(of: exported, main: earlierMain).flatMap(\.pods) == earlier
         let upgrade = Self.note(from: earlier, to: all, keptBy: canKeep ? earlierMain : nil)
-        notes = [Self.note(on: sets), chosenMain == nil && plan.hosts == .shared ? upgrade : nil].compactMap(\.self)
+        notes = [Self.note(on: sets), choosesMain && plan.hosts == .shared ? upgrade : nil].compactMap(\.self)
     }
 
     private static func note(on sets: [NodeSet]) -> String? {
-        guard sets.count > 1 else { return nil }
+        guard sets.count > Set(sets.map(\.nodes[0].role?.name)).count else { return nil }
         return "the nodes' settings differ, so they are in the StatefulSets \(ReadableText.few(sets.map(\.name))). "
             + "A node that has moved to another set since your last export starts with an empty volume; "
             + "compare with `kubectl get statefulsets`, and delete the sets that are no longer exported"

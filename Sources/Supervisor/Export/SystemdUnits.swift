@@ -15,7 +15,7 @@ struct SystemdUnits {
     private static let credentialsFolder = "/run/credentials/%n"
 
     /// - Parameter hosts: a host for each node, or nil.
-    init(_ plan: ClusterPlan, _ template: NodeTemplate, hosts: [String]?) throws(Failure) {
+    init(_ plan: ClusterPlan, _ templates: NodeTemplates, hosts: [String]?) throws(Failure) {
         if plan.hosts == .separate, Set(hosts ?? []).count < plan.nodes {
             let reason = hosts == nil ? "systemd would run them all on this machine" : "--hosts repeats a host"
             throw Failure(
@@ -27,11 +27,11 @@ struct SystemdUnits {
         var place = Place(
             name: "systemd",
             supportedKeys: ["restart.policy", "restart.limit", "stop.signal"],
-            folder: "/var/lib/\(plan.name)/node-N",
+            folder: "/var/lib/\(plan.name)/\(plan.roles.isEmpty ? "node" : "ROLE")-N",
             secrets: Self.credentials
         )
         if let hosts { place.host = { hosts[$0 - 1] } }
-        deployment = try Deployment(plan, template, at: place)
+        deployment = try Deployment(plan, templates, at: place)
         self.hosts = hosts
     }
 
@@ -105,7 +105,7 @@ struct SystemdUnits {
     }
 
     private func text(of node: ExportedNode) -> String {
-        let lifecycle = deployment.plan.lifecycle
+        let lifecycle = node.lifecycle
         let variables = node.sortedVariables.filter { Self.isVariableName($0.name) }
         let unit = """
             [Unit]
@@ -123,11 +123,11 @@ struct SystemdUnits {
             \(credentials(of: node).map { "LoadCredential=\($0):/etc/\(name)/\($0)" }.joined(separator: "\n"))
             StateDirectory=\(name)/\(node.name)
             WorkingDirectory=\(folder(of: node))
-            Restart=\(restart)
+            Restart=\(restart(lifecycle))
             RestartSec=\(span(lifecycle.backoff.initial))
             \(node.isBuiltIn ? "# Wrong settings and damaged files do not mend themselves.\nRestartPreventExitStatus=2 10 11 12" : "")
             KillSignal=\(lifecycle.stop.signal)
-            TimeoutStopSec=\(span(stopTimeout))
+            TimeoutStopSec=\(span(stopTimeout(lifecycle)))
             DynamicUser=yes
             UMask=0077
             NoNewPrivileges=yes
@@ -154,16 +154,16 @@ struct SystemdUnits {
         return unit + "\n\n" + service.withoutBlankLines
     }
 
-    /// The stop timeout, at least 1 ms: to systemd, zero means no timeout at all.
-    private var stopTimeout: Duration { max(deployment.plan.lifecycle.stop.timeout, .milliseconds(1)) }
+    /// Returns the stop timeout, at least 1 ms: to systemd, zero means no timeout at all.
+    private func stopTimeout(_ lifecycle: LifecyclePolicy) -> Duration { max(lifecycle.stop.timeout, .milliseconds(1)) }
 
     /// Returns a time span of a unit file, whose smallest unit is the microsecond.
     private func span(_ duration: Duration) -> String {
         DurationFormat.text(.microseconds(duration.attoseconds / Duration.microseconds(1).attoseconds))
     }
 
-    private var restart: String {
-        switch deployment.plan.lifecycle.restart {
+    private func restart(_ lifecycle: LifecyclePolicy) -> String {
+        switch lifecycle.restart {
         case .always: "always"
         case .onFailure: "on-failure"
         case .never: "no"

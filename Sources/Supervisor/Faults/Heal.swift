@@ -18,7 +18,7 @@ enum Heal {
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let operands = invocation.arguments.operands
         if operands.count == 1 { throw .usage("heal takes two nodes, or none", of: invocation.verb) }
-        let ends = try operands.isEmpty ? nil : LinkEnds(operands, of: invocation.verb)
+        let ends = try operands.isEmpty ? nil : LinkEnds(invocation.expandingRoles(in: operands), of: invocation.verb)
         let change = try FaultChange(invocation)
         let (before, faults) = try change.make(between: ends) { faults, status throws(FaultError) in
             guard let ends else { return faults.heal() }

@@ -68,7 +68,7 @@ enum Link {
     }
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
-        let ends = try LinkEnds(invocation.arguments.operands, of: invocation.verb)
+        let ends = try LinkEnds(invocation.expandingRoles(in: invocation.arguments.operands), of: invocation.verb)
         let order = try LinkOrder(invocation.arguments, of: invocation.verb)
         if order == .show { return try show(ends, invocation) }
         let change = try FaultChange(invocation)

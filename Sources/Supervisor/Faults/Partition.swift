@@ -10,8 +10,8 @@ extension Verb {
         operandCount: 1...1_000,
         options: [Partition.silent],
         details: """
-            A group is a list of nodes such as 1,2,5 or 1-5. Links between groups are cut until `heal`. A single group is cut off
-            from all other nodes. A node that is in none of several groups stays linked with all of them and forwards
+            A group is a list of nodes or roles, such as 1,2,5 or 1-5. Links between groups are cut until `heal`. A single group is
+            cut off from all other nodes. A node that is in none of several groups stays linked with all of them and forwards
             transactions from one to another. A new partition replaces the old one.
 
             Groups may also be separated by / or a quoted |, as in '1,2 | 3'.
@@ -29,7 +29,7 @@ enum Partition {
     static let silent = CommandOption("silent", "let connections between groups hang instead of refusing them")
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
-        let groups = try groups(invocation.arguments.operands, of: invocation.verb)
+        let groups = try groups(invocation.expandingRoles(in: invocation.arguments.operands), of: invocation.verb)
         let change = try FaultChange(invocation)
         let (before, faults) = try change.make { faults, status throws(FaultError) in
             // The other nodes form the second group, unless there are none.

@@ -28,7 +28,7 @@ enum Attach {
     private static let earlierLines = 10
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
-        let name = try NodeSelection.name(invocation.arguments.operands[0], of: invocation.verb)
+        let name = try invocation.node(named: invocation.arguments.operands[0])
         let client = try ControlClient(invocation)
         _ = try input(of: name, client)
         let logs = try reporting(LogFollower(client.layout, nodes: [name]))

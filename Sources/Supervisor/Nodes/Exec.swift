@@ -33,7 +33,7 @@ enum Exec {
         if invocation.deadline != nil {
             throw .usage("--timeout cannot end the command; write: supervisor exec NODE timeout 10 COMMAND", of: verb)
         }
-        let name = try NodeSelection.name(operands[0], of: verb)
+        let name = try invocation.node(named: operands[0])
         let client = try ControlClient(invocation)
         var node = try client.surroundings(of: name)
         let own = CurrentProcess.environment()

@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ClusterFiles
 import Copies
 import JSON
@@ -25,13 +26,13 @@ struct CoverageFiles {
 
     private let mesh: TemporaryMesh
     private let original: Layout
-    private let template: String
+    /// The user's plan, which names the folders from which the nodes get their files.
+    private let plan: ClusterPlan
 
-    /// - Parameter template: the folder from which the user's nodes get their files.
-    init(of mesh: TemporaryMesh, for original: Layout, template: String) {
+    init(of mesh: TemporaryMesh, for original: Layout, by plan: ClusterPlan) {
         self.mesh = mesh
         self.original = original
-        self.template = template
+        self.plan = plan
     }
 
     /// Copies the files of the known tools. Call this when the nodes have stopped.
@@ -67,7 +68,10 @@ struct CoverageFiles {
     private var renamings: [(old: String, new: String)] {
         // Without a list of the nodes, their sources keep the name of a node's folder.
         let nodes = (try? FailedRun.nodes(of: mesh.layout)) ?? []
-        return nodes.map { (mesh.layout.nodePath($0) + "/", template + "/") } + [(mesh.enclosure.mirror, "")]
+        return nodes.map { name in
+            let template = plan.node(NodeName.number(ofName: name) ?? 1).template
+            return (mesh.layout.nodePath(name) + "/", original.path(of: template) + "/")
+        } + [(mesh.enclosure.mirror, "")]
     }
 
     private func renameSources(in files: [String]) -> Bool {

@@ -125,7 +125,7 @@ struct Run {
         try Up.refuseNodeFolder(layout)
         let original = try invocation.builtPlan(in: layout)
         var plan = original
-        plan.nodes = count ?? plan.nodes
+        try plan.setNodes(count, from: "`run`")
         invocation.noteUnused(by: plan, in: layout)
         let failedRun = try FailedRun(beside: layout, invocation)
         let test = try invocation.arguments.number(Self.fixture, in: 1...Int(Int32.max), of: invocation.verb)
@@ -138,7 +138,7 @@ struct Run {
             onFreePorts: invocation.arguments.has(TemporaryMesh.freePorts)
         )
         network = TestNetwork(of: mesh, beside: layout, original, invocation.arguments)
-        let coverage = CoverageFiles(of: mesh, for: layout, template: layout.path(of: plan.template))
+        let coverage = CoverageFiles(of: mesh, for: layout, by: plan)
         review = RunReview(of: mesh, coverage, failedRun, invocation)
     }
 
@@ -199,7 +199,7 @@ struct Run {
             "SUPERVISOR_SOCKET": SocketPlace(mesh.layout).pathForClients,
             TemporaryRoot.clusterVariable: mesh.layout.directory,
         ]
-        for name in mesh.plan.worker.ports {
+        for name in Set(mesh.plan.allRoles.flatMap(\.worker.ports)) {
             variables["\(Self.nodesVariable)_\(name.uppercased())"] = addresses { $0.ports[name] }
         }
         return variables

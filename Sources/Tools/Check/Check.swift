@@ -87,6 +87,13 @@ enum Check {
             )
         }
         invocation.noteUnused(by: plan, in: layout)
+        guard plan.roles.isEmpty else {
+            throw Failure(
+                .configuration,
+                "`check` tests three nodes of one program, and cluster.yaml has roles",
+                advice: "Give it a file without roles, with --file, or test the whole cluster with: supervisor hunt"
+            )
+        }
         if plan.hasNetwork {
             invocation.console.note(
                 "`check` leaves out regions, uplinks, jitter and NAT; `supervisor hunt` tests with them"

@@ -12,7 +12,11 @@ package final class PortClaim {
     ///
     /// - Parameter spare: for how many further nodes there have to be ports.
     package convenience init(for plan: ClusterPlan, spare: Int = 0) throws(Failure) {
-        let ports = (1...plan.nodes + spare).map(plan.node).flatMap { [$0.port] + $0.namedPorts.map(\.port) }
+        let ports = (1...plan.nodes + spare).flatMap { number in
+            // An added node may have any role.
+            plan.allRoles.map { plan.node(number, as: $0.name.map { NodeRole($0, index: 1) }) }
+                .flatMap { [$0.port] + $0.namedPorts.map(\.port) }
+        }
         try self.init(offsets: [0] + ports.map { $0 - plan.basePort })
     }
 

@@ -11,7 +11,8 @@ extension TemporaryMesh {
 
     /// What has to be said before anything runs: where the program can still change what is the user's.
     package var warnings: [String] {
-        guard let obstacle, plan.runsOwnPrograms || !plan.worker.environment.isEmpty else { return warningsOfFiles }
+        guard let obstacle, plan.runsOwnPrograms || plan.allRoles.contains(where: { !$0.worker.environment.isEmpty })
+        else { return warningsOfFiles }
         return warningsOfFiles + [
             "the copy has no loopback of its own: \(obstacle)\n"
                 + "It runs on other ports, but an address that is hard-coded in the program still leads to your own cluster"

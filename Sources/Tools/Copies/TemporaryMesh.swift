@@ -71,7 +71,7 @@ package struct TemporaryMesh {
         own.worker = plan.worker
         own.lists = plan.lists
         own.hooks = plan.hooks
-        own.hooks.commands = plan.hooks.commands.filter { $0.key == .initialise }
+        own.hooks.commands = plan.hooks.commands.filter { $0.key == .initialise || $0.key == .setup }
         for (number, override) in plan.overrides where override.port != nil && override.command == nil {
             own.overrides[number, default: NodeOverride()].port = override.port
         }
@@ -178,6 +178,9 @@ package struct TemporaryMesh {
         // Name the template node-1 if it is the user's own node, because that name decides whether symbolic links stay
         // links.
         own.template = "\(root.path)/\(plan.original == nil ? "template" : "node-1")"
+        for (index, role) in plan.roles.enumerated() where index < own.roles.count {
+            own.roles[index].template = "\(root.path)/template-\(plan.templates.firstIndex(of: role.template) ?? 0)"
+        }
         own.pagePort = nil
         if moves { own.basePort = ports.basePort }
         self.plan = purpose == .run ? own : Self.restartingAtOnce(own)
@@ -191,7 +194,11 @@ package struct TemporaryMesh {
             try reporting(moves ? loopback.keep(Set(listening)) : loopback.reserve(listening))
             try copyFiles(of: layout, like: snapshot)
             try reporting(File.create(self.layout.configFile, with: Array(self.plan.yaml.utf8)))
-            try copyTemplate(of: plan, in: layout)
+            var copied: Set<String> = []
+            for (source, target) in zip(plan.allRoles, self.plan.allRoles) where !copied.contains(target.template) {
+                copied.insert(target.template)
+                try copyTemplate(source.template, to: target.template, of: plan, in: layout)
+            }
         } catch {
             try delete()
             throw error
@@ -256,9 +263,11 @@ package struct TemporaryMesh {
     /// Returns the plan with nodes that are restarted at once when they crash.
     private static func restartingAtOnce(_ plan: ClusterPlan) -> ClusterPlan {
         var own = plan
-        own.lifecycle.restart = .always
-        own.lifecycle.backoff = Backoff(initial: .milliseconds(20), factor: 1, max: .milliseconds(100))
-        own.lifecycle.limit = IntensityLimit(count: 1_000, within: .seconds(1))
+        own.changeLifecycles {
+            $0.restart = .always
+            $0.backoff = Backoff(initial: .milliseconds(20), factor: 1, max: .milliseconds(100))
+            $0.limit = IntensityLimit(count: 1_000, within: .seconds(1))
+        }
         return own
     }
 
@@ -276,24 +285,26 @@ package struct TemporaryMesh {
         }
     }
 
-    /// Creates the template from that of the user. Its known peers are nodes of the temporary mesh.
-    private mutating func copyTemplate(of plan: ClusterPlan, in user: Layout) throws(Failure) {
-        try reporting(Directory.create(self.plan.template))
-        let source = user.path(of: plan.template)
+    /// Creates a template from one of the user. Its known peers are nodes of the temporary mesh.
+    private mutating func copyTemplate(_ name: String, to target: String, of plan: ClusterPlan, in user: Layout)
+        throws(Failure)
+    {
+        try reporting(Directory.create(target))
+        let source = user.path(of: name)
         var knownPeers: [UInt8]?
         // `check` starts the first node alone, for which a template would name no peers.
         let rendersPeers = purpose != .check
         let isMissing = try reporting(FileInfo.ifExists(at: source, followingLinks: true)) == nil
-        if isMissing, plan.template == ClusterPlan.noTemplate { return }
-        if isMissing, plan.template == ClusterPlan().template {
+        if isMissing, name == ClusterPlan.noTemplate { return }
+        if isMissing, name == ClusterPlan().template {
             for file in DefaultTemplate.files where rendersPeers || file.outputPath != Self.knownPeersFile {
-                try reporting(File.create("\(self.plan.template)/\(file.path)", with: file.contents))
+                try reporting(File.create("\(target)/\(file.path)", with: file.contents))
             }
             if !rendersPeers { knownPeers = ownKnownPeers }
         } else {
             let names = try reporting(Directory.list(source))
             do {
-                try TemplateFolder.copy(of: plan, user, to: self.plan.template) { path in
+                try TemplateFolder.copy(name, user, to: target) { path in
                     (rendersPeers ? path == Self.knownPeersFile : path.hasPrefix(Self.knownPeersFile))
                         || NodeTemplate.isLog(path)
                         || [NodeTemplate.idFile, NodeTemplate.filesRecord].contains(path)
@@ -305,7 +316,7 @@ package struct TemporaryMesh {
                 switch purpose {
                 case .check: try copyWholePool(from: source)
                 case .hunt, .maelstrom, .run:
-                    try reporting(File.replace("\(self.plan.template)/transactions.json", with: Array("[]".utf8)))
+                    try reporting(File.replace("\(target)/transactions.json", with: Array("[]".utf8)))
                 }
             }
             if names.contains(Self.knownPeersFile) {
@@ -318,7 +329,7 @@ package struct TemporaryMesh {
             }
         }
         guard let knownPeers else { return }
-        try reporting(File.create("\(self.plan.template)/\(Self.knownPeersFile)", with: knownPeers))
+        try reporting(File.create("\(target)/\(Self.knownPeersFile)", with: knownPeers))
     }
 
     /// Copies transactions.json at a moment when it is whole: a node-1 that is running may be rewriting it in place.

@@ -44,7 +44,7 @@ enum Messages {
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let arguments = invocation.arguments
-        let filter = try MessageFilter(arguments, of: invocation.verb)
+        let filter = try MessageFilter(arguments, of: invocation.verb, expanding: invocation.expandingRoles)
         let count = try arguments.numberOrAll(Self.count, of: invocation.verb)
         let layout = try invocation.layout()
         if !filter.nodes.isEmpty {
@@ -142,10 +142,13 @@ struct MessageFilter {
     private let link: NodePair?
     private let expression: RegularExpression?
 
-    init(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) {
-        ends = arguments.operands.isEmpty ? nil : try NodeSelection(arguments.operands, of: verb).typedNames
+    /// - Parameter expand: replaces roles by their nodes.
+    init(_ arguments: ParsedArguments, of verb: Verb, expanding expand: ([String]) throws(Failure) -> [String] = { $0 })
+        throws(Failure)
+    {
+        ends = arguments.operands.isEmpty ? nil : try NodeSelection(expand(arguments.operands), of: verb).typedNames
         type = arguments[Messages.type]?.lowercased()
-        link = try arguments[Messages.link].map { text throws(Failure) in try Self.link(text, of: verb) }
+        link = try arguments[Messages.link].map { text throws(Failure) in try Self.link(expand([text])[0], of: verb) }
         expression = try arguments.expression(Messages.grep, of: verb)
     }
 

@@ -191,6 +191,8 @@ extension ClusterRecord {
                 isPublic: !node.isPrivateByRequest,
                 directory: layout.nodePath(node.name)
             )
+            status.role = node.role?.name
+            status.index = node.role?.index
             status.host = hosts?.host(of: node.number) ?? status.host
             status.pid = pid.map { Int($0) }
             status.restarts = node.restarts

@@ -45,6 +45,7 @@ package final class LiveCluster {
         if case .ipv4(let address, _) = status.nodes.first.flatMap({ SocketAddress(literal: $0.host, port: 0) }) {
             plan.cluster.hostBlock = HostBlock(base: address)
         }
+        plan.cluster.cast = status.roles
         let enclosure = try reporting(TemporaryRoot(around: layout)).map { root throws(Failure) in
             try reporting(Enclosure(describedIn: root.path))
         }
@@ -68,7 +69,7 @@ package final class LiveCluster {
 
     /// Throws if cluster.yaml has been edited so that a request would go to somebody else's port.
     private static func requireSameAddresses(in plan: ClusterPlan, as status: ClusterStatus) throws(Failure) {
-        for node in status.nodes {
+        for node in status.nodes where plan.role(named: node.role) != nil {
             let planned = plan.node(node.number)
             let hasPorts = planned.port == node.port && planned.namedPorts.allSatisfy { node.ports[$0.name] == $0.port }
             if hasPorts, planned.host == node.host { continue }
@@ -80,6 +81,9 @@ package final class LiveCluster {
             )
         }
     }
+
+    /// Returns the ready nodes that take reads.
+    package func readers(in status: ClusterStatus) -> [Int] { client.readers(among: status.readyNumbers) }
 
     package var now: Duration { MonotonicClock.now() - origin }
 
@@ -132,13 +136,21 @@ package final class LiveCluster {
 extension ClusterStatus {
     package var readyNumbers: [Int] { nodes.filter { $0.state == .ready }.map(\.number) }
 
+    package var roles: [Int: NodeRole] {
+        nodes.reduce(into: [:]) { roles, node in
+            roles[node.number] = node.role.map { NodeRole($0, index: node.index ?? 1) }
+        }
+    }
+
     /// Returns the nodes that may get writes.
     ///
-    /// - Parameter names: those that the user has chosen; nil for all.
-    package func writers(_ names: [String]?) throws(Failure) -> [Int] {
+    /// - Parameter names: those that the user has chosen; nil for all that take the plan's writes.
+    package func writers(_ names: [String]?, by plan: HuntPlan) throws(Failure) -> [Int] {
         let missing = (names ?? []).filter { name in !nodes.contains { $0.name == name } }
         guard missing.isEmpty else { throw .noNodes(missing) }
-        let chosen = nodes.filter { names?.contains($0.name) ?? true }
+        let chosen = nodes.filter {
+            names?.contains($0.name) ?? plan.traits.rolesOfWrites?.contains($0.role ?? "") ?? true
+        }
         let ready = chosen.filter { $0.state == .ready }
         guard ready.isEmpty else { return ready.map(\.number) }
         let problem =

@@ -101,7 +101,11 @@ enum Send {
     }
 
     static func namedNode(_ invocation: Invocation) throws(Failure) -> String? {
-        try invocation.arguments[node].map { text throws(Failure) in try NodeSelection.name(text, of: invocation.verb) }
+        try invocation.arguments[node].map { text throws(Failure) in
+            guard let nodes = try invocation.roles(in: [text])[text] else { return try invocation.node(named: text) }
+            let ready = try ControlClient(invocation).status().nodes.first { $0.role == text && $0.state == .ready }
+            return ready?.name ?? nodes[0]
+        }
     }
 
     private static func submit(_ invocation: Invocation) throws(Failure) {

@@ -24,7 +24,7 @@ struct SendValue {
         self.invocation = invocation
         self.status = status
         let named = try Send.namedNode(invocation).map { [$0] }
-        writers = try status.writers(named)
+        writers = try status.writers(named, by: cluster.plan)
         // The command's own deadline ends the reads.
         poller = ValuePoller(cluster, timeout: .seconds(APICall.maxSeconds))
         if !cluster.plan.keep.needs.writes.storesValues, !invocation.arguments.operands.isEmpty {
@@ -127,7 +127,7 @@ struct SendValue {
     private func follow(_ value: ValueLedger.Value, _ wave: Wave, until end: Instant, onlyWhileWatched: Bool)
         throws(Failure)
     {
-        poller.follow(value, at: status.readyNumbers)
+        poller.follow(value, at: cluster.readers(in: status))
         var wave = wave
         var reported = 0
         while !poller.ledger.open.isEmpty {
@@ -180,7 +180,7 @@ struct SendValue {
             let lacked = time.lowerBound > .zero ? ReadableText.span(time.lowerBound) : "-"
             table.append([NodeName.name(of: node), lacked, ReadableText.span(time.upperBound)].map { Table.Cell($0) })
         }
-        let nodes = ReadableText.count(status.readyNumbers.count, "ready node")
+        let nodes = ReadableText.count(cluster.readers(in: status).count, "ready node")
         let summary =
             "written to \(origin), and read from \(value.arrivals.count) of \(nodes); reads do not show who passed it on"
         let caveat = "if a read asks other nodes, as in a DHT, a node shows the value without holding it"

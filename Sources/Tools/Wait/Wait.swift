@@ -171,7 +171,7 @@ struct WaitCondition: Equatable, Sendable {
         needsConverged = arguments.has(Wait.converged)
         state = try arguments.choice(Wait.state, of: verb) ?? .ready
         if let node = arguments[Wait.node] {
-            nodes = try NodeSelection([node], of: verb)
+            nodes = try NodeSelection(invocation.expandingRoles(in: [node]), of: verb)
         } else {
             nodes = arguments.has(Wait.state) ? .all : nil
         }

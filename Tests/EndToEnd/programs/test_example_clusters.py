@@ -29,7 +29,7 @@ BETWEEN_NAMED_PORTS = 1000
 EXAMPLES = {
     "etcd": "etcd", "nats": "nats-server", "redis-cluster": "redis-server", "serf": "serf",
     "node-js": "node", "python": "python3", "go": "go", "backup": "python3", "swim": "python3", "glomers": "python3",
-    "ipfs": "ipfs", "bittorrent": "/usr/bin/python3", "dht": "dhtnode", "punch": "python3",
+    "ipfs": "ipfs", "bittorrent": "/usr/bin/python3", "dht": "dhtnode", "punch": "python3", "tracker": "python3",
 }  # fmt: skip
 #: Datagrams with the old tags of each member of `swim` arrive after those with the new ones.
 LATE_DATAGRAMS = """nodes 3
@@ -409,6 +409,19 @@ def test_backup(take: Callable[[str], Shelf]) -> None:
     assert "stored" in shelf.try_it()
     eventually(lambda: "hello" in shelf.shell("curl http://127.0.0.1:5003/values"), "node-3 has a copy")
     shelf.cluster.do("down")
+
+
+def test_tracker(take: Callable[[str], Shelf]) -> None:
+    shelf = take("tracker")
+    cluster = shelf.cluster
+    cluster.do("up")
+    shelf.try_it()
+    assert cluster.do("logs", "tracker").count("new peer") == 4
+    cluster.do("partition", "tracker")
+    shelf.shell("curl -sf -d hello localhost:4002")
+    eventually(lambda: "hello" in shelf.shell("curl -s localhost:4003"), "the peers do without their tracker")
+    cluster.do("down")
+    assert cluster.leftovers() == []
 
 
 def test_swim(take: Callable[[str], Shelf]) -> None:

@@ -16,8 +16,8 @@ extension ClusterPlan {
         [
             ("hosts", .string(hosts.rawValue)), ("wire", .string(wire.rawValue)),
             ("power_cuts", .bool(allowsPowerCuts)), ("maelstrom", maelstrom?.json),
-            ("worker.reports", .bool(worker.reports)),
-            ("whether there is a hook `init`", .bool(hooks.givesIDs)),
+            ("worker.reports", .bool(reports)), ("whether there are `roles`", .bool(roles.isEmpty)),
+            ("whether there is a hook `init`", .bool(givesIDs)),
             ("whether node-1 is the template", .bool(original != nil)),
             ("whether any node runs a program of your own", .bool(runsOwnPrograms)),
             ("whether any node has a NAT", .bool(hasNAT)),

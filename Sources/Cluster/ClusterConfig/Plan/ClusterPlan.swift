@@ -2,7 +2,7 @@ import Supervision
 
 // This target turns the text of cluster.yaml and of the template into values. It opens no file; ClusterFiles does.
 //
-//     Plan/       ClusterPlan holds every setting, and derives the NodeSettings of each node
+//     Plan/       ClusterPlan holds every setting, with a RolePlan for each role, and derives the NodeSettings of each node
 //     Reading/    parses and validates cluster.yaml
 //     Template/   fills in the placeholders of a node's files and commands, and reads `.env`
 //     Writing/    writes a plan as YAML or JSON
@@ -11,7 +11,7 @@ import Supervision
 package struct ClusterPlan: Equatable, Sendable {
     /// 1 to 63 of `a`…`z`, `0`…`9` and `-`, with no `-` at either end.
     package var name = "mesh"
-    /// How many nodes `up` starts, 1 to 1000.
+    /// How many nodes `up` starts in all roles together, 1 to 1000.
     package var nodes = 3
     /// Node N listens on this port plus N.
     package var basePort = 4000
@@ -21,6 +21,10 @@ package struct ClusterPlan: Equatable, Sendable {
     /// The folder that is copied into each node's folder; absolute, or relative to the cluster's directory.
     package var template = "templates/node"
     package var worker = WorkerPlan()
+    /// The entries of `roles`, in the order of the file.
+    package var roles: [RolePlan] = []
+    /// The roles of nodes that were added or renumbered. This is no key: a command learns them from the running cluster.
+    package var cast: [Int: NodeRole] = [:]
     /// Nil unless the nodes speak Maelstrom's protocol.
     package var maelstrom: MaelstromPlan?
     /// Lists of the cluster's nodes, by the name that a placeholder such as `{{list.members}}` contains.
@@ -46,23 +50,24 @@ package struct ClusterPlan: Equatable, Sendable {
 
     package init() {}
 
-    /// The commands that run in nodes in addition to their own program, each with its key in cluster.yaml.
+    /// The commands that run besides the nodes' programs, each with its key in cluster.yaml.
     package var commands: [(key: String, command: [String])] {
-        let check = readiness.map { [("health.ready", $0)] } ?? []
-        return check
-            + HookPlan.Name.allCases.compactMap { name in
-                hooks.commands[name].map { ("hooks.\(name.rawValue)", $0) }
-            }
+        allRoles.flatMap(\.commands) + hooks.commands(named: roles.isEmpty ? [.setup] : [.setup, .ready])
     }
+
+    /// Whether any role has the hook `init`. The nodes of the others then have their names as ids.
+    package var givesIDs: Bool { hooks.givesIDs || roles.contains(where: \.hooks.givesIDs) }
+    package var hasHooks: Bool { !hooks.commands.isEmpty || roles.contains { !$0.hooks.commands.isEmpty } }
 
     /// The value of ``template`` for nodes that need no files. Their folders contain only a `.env`.
     package static let noTemplate = "none"
 
     /// The number of the node that serves as the template, or nil. With `template: node-1` the user's own folder runs as
     /// node-1, and the other nodes are its clones.
-    package var original: Int? {
-        let parts = template.split(separator: "/").filter { $0 != "." }
-        return parts == ["node-1"] && !template.hasPrefix("/") ? 1 : nil
+    package var original: Int? { Self.isOriginal(template) ? 1 : nil }
+
+    package static func isOriginal(_ template: String) -> Bool {
+        template.split(separator: "/").filter { $0 != "." } == ["node-1"] && !template.hasPrefix("/")
     }
 }
 
@@ -82,7 +87,7 @@ package struct PageAccess: Equatable, Sendable {
     package var isLocal: Bool { listen == .loopback && origins.isEmpty }
 }
 
-/// What every node runs, unless its ``NodeOverride`` says otherwise.
+/// What a node runs, unless its ``NodeOverride`` says otherwise.
 package struct WorkerPlan: Equatable, Sendable {
     /// The program and its arguments; never empty.
     package var command = NodeProgram.builtIn
@@ -110,6 +115,10 @@ package struct HookPlan: Equatable, Sendable {
     package enum Name: String, CaseIterable, Sendable {
         /// Once in each new node, before any of them starts. It prints the node's id.
         case initialise = "init"
+        /// Once, in the directory of a new cluster, when its nodes have their ids and before any of them starts.
+        case setup
+        /// Once, in the first node of a role, when the role's first nodes are ready.
+        case readyOfRole
         /// Once, in the first node, when all nodes of a new cluster are ready.
         case ready
         /// In an added node, before it starts.
@@ -118,6 +127,12 @@ package struct HookPlan: Equatable, Sendable {
         case added
         /// In a node that is about to be stopped and removed.
         case removed
+
+        static let ofCluster = allCases.filter { $0 != .readyOfRole }
+        static let ofRole = allCases.filter { $0 != .setup && $0 != .ready }
+
+        /// The key under `hooks`.
+        package var key: String { self == .readyOfRole ? Self.ready.rawValue : rawValue }
     }
 
     package var commands: [Name: [String]] = [:]
@@ -130,6 +145,10 @@ package struct HookPlan: Equatable, Sendable {
     package init() {}
 
     package var givesIDs: Bool { commands[.initialise] != nil }
+
+    func commands(named names: [Name]) -> [(key: String, command: [String])] {
+        names.compactMap { name in commands[name].map { ("hooks.\(name.key)", $0) } }
+    }
 }
 
 /// Whether the nodes share the machine's addresses, or each has one of its own.
@@ -209,15 +228,15 @@ package struct MeshPolicy: Equatable, Sendable {
     package init() {}
 }
 
-/// The settings of a single node that differ from the others'.
+/// The settings of a single node that differ from the others'. A setting that is nil is left to the node's role.
 package struct NodeOverride: Equatable, Sendable {
     /// Whether the node accepts connections; a private node only dials others.
-    package var isPublic = true
+    package var isPublic: Bool? = true
     package var nat: NATKind?
     package var region: Region?
     package var uplinkBytesPerSecond: Int?
     /// Whether the node speaks WebSocket; one that does not speaks plain HTTP and must be public.
-    package var usesWebSocket = true
+    package var usesWebSocket: Bool? = true
     /// The port that replaces the node's default port. It does not affect the named ports.
     package var port: Int?
     /// The program and its arguments, if it is not that of ``WorkerPlan``; never empty.
@@ -227,5 +246,16 @@ package struct NodeOverride: Equatable, Sendable {
 
     package init() {}
 
-    package var canBeDialled: Bool { isPublic && nat == nil }
+    package var canBeDialled: Bool { isPublic != false && nat == nil }
+
+    /// Returns these settings, with those of a role's network for the ones that are nil.
+    func completed(by role: NodeOverride) -> NodeOverride {
+        var complete = self
+        complete.isPublic = isPublic ?? role.isPublic
+        complete.usesWebSocket = usesWebSocket ?? role.usesWebSocket
+        complete.nat = nat ?? role.nat
+        complete.region = region ?? role.region
+        complete.uplinkBytesPerSecond = uplinkBytesPerSecond ?? role.uplinkBytesPerSecond
+        return complete
+    }
 }

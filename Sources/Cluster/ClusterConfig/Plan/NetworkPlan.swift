@@ -12,7 +12,7 @@ package struct NetworkPlan: Equatable, Sendable {
 
     func place(of number: Int, _ override: NodeOverride) -> NetworkPlace {
         var place = NetworkPlace()
-        place.isPublic = override.isPublic
+        place.isPublic = override.isPublic != false
         place.nat = override.nat
         place.natTimeout = natTimeout
         place.region = override.region ?? (regions.isEmpty ? nil : regions[(number - 1) % regions.count])
@@ -23,11 +23,10 @@ package struct NetworkPlan: Equatable, Sendable {
 }
 
 extension ClusterPlan {
-    package var hasNAT: Bool { overrides.values.contains { $0.nat != nil } }
+    package var hasNAT: Bool { (overrides.values + roles.map(\.network)).contains { $0.nat != nil } }
 
     /// Whether any node, existing or not, has a NAT, a region, an uplink or jitter.
     package var hasNetwork: Bool {
-        network.place(of: 1, NodeOverride()).delaysMessages
-            || overrides.contains { $1.nat != nil || network.place(of: $0, $1).delaysMessages }
+        hasNAT || (overrides.values + allRoles.map(\.network)).contains { network.place(of: 1, $0).delaysMessages }
     }
 }

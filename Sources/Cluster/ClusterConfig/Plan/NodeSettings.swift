@@ -110,6 +110,10 @@ package struct NodeSettings: Equatable, Sendable {
     package var number: Int
     /// `node-3`, also the name of the node's folder.
     package var name: String
+    /// Nil in a cluster without `roles`.
+    package var role: NodeRole?
+    /// The roles whose nodes start before this one, and stop after it.
+    package var prerequisites: Set<String>
     /// `localhost`, or the node's own address with separate hosts.
     package var host = NodeSettings.sharedHost
     package var port: Int
@@ -117,7 +121,7 @@ package struct NodeSettings: Equatable, Sendable {
     package var address: String
     package var place: NetworkPlace
     package var usesWebSocket: Bool
-    /// The section `worker`, with the node's override applied.
+    /// The section `worker`, with the node's role and its override applied.
     package var worker: WorkerPlan
     var commandKey: String
     /// The port that the node would have without its override; nil unless that sets ``port``.
@@ -146,6 +150,10 @@ package struct NodeSettings: Equatable, Sendable {
     package var isPublic: Bool { place.isPublic }
     package var awaitsID: Bool { id == .awaited }
 
+    package func comesAfter(_ other: NodeSettings) -> Bool {
+        other.role.map { prerequisites.contains($0.name) } ?? false
+    }
+
     /// The additional ports. A port without a configured number has a fixed offset from the node's default port.
     package var namedPorts: [NamedPort] {
         worker.ports.enumerated().map {
@@ -159,48 +167,65 @@ package struct NodeSettings: Equatable, Sendable {
 
 extension ClusterPlan {
     /// The node numbers of this cluster: 1 to 1000, as long as there are ports.
-    package var nodeNumbers: ClosedRange<Int> { NodeName.numbers(basePort: basePort, named: worker.derivedPortCount) }
+    package var nodeNumbers: ClosedRange<Int> { NodeName.numbers(basePort: basePort, named: derivedPortCount) }
+
+    /// The most named ports of a node that follow from `base_port`.
+    var derivedPortCount: Int { allRoles.map(\.worker.derivedPortCount).max() ?? 0 }
 
     /// The addresses of the nodes; nil if they share those of the machine.
     package var separateHosts: HostBlock? { hosts == .separate ? hostBlock : nil }
 
     /// - Parameter number: one of ``nodeNumbers``.
-    package func node(_ number: Int) -> NodeSettings { node(number, isPrivate: false) }
+    package func node(_ number: Int) -> NodeSettings { node(number, as: role(of: number)) }
 
     /// - Parameters:
+    ///   - role: the node's role. If cluster.yaml does not have it, the node gets the keys outside of `roles`.
     ///   - isPrivate: whether the node was added with `--private`.
     ///   - earlier: the port that the node still has, whatever cluster.yaml says.
-    package func node(_ number: Int, isPrivate: Bool, port earlier: Int? = nil) -> NodeSettings {
-        let override = overrides[number] ?? NodeOverride()
+    package func node(_ number: Int, as role: NodeRole?, isPrivate: Bool = false, port earlier: Int? = nil)
+        -> NodeSettings
+    {
+        let kind = roles.first { $0.name == role?.name } ?? unnamedRole
+        let override = overrides[number]?.completed(by: kind.network) ?? kind.network
         let host = separateHosts?.host(of: number) ?? NodeSettings.sharedHost
-        let usualPort = worker.port ?? basePort + number
+        let usualPort = kind.worker.port ?? basePort + number
         let port = earlier ?? override.port ?? usualPort
+        let usesWebSocket = override.usesWebSocket != false
         var place = network.place(of: number, override)
         if isPrivate { place.isPublic = false }
-        var own = worker
-        own.command = override.command ?? worker.command
+        var own = kind.worker
+        own.command = override.command ?? own.command
         own.environment.merge(override.environment) { _, overriding in overriding }
+        let name = NodeName.name(of: number)
+        let section = kind.name.flatMap { kind.worker.command == worker.command ? nil : "roles.\($0)" } ?? "worker"
         return NodeSettings(
             number: number,
-            name: NodeName.name(of: number),
+            name: name,
+            role: role,
+            prerequisites: kind.prerequisites,
             host: host,
             port: port,
-            address: "\(override.usesWebSocket ? "ws" : "http")://\(host):\(port)",
+            address: "\(usesWebSocket ? "ws" : "http")://\(host):\(port)",
             place: place,
-            usesWebSocket: override.usesWebSocket,
+            usesWebSocket: usesWebSocket,
             worker: own,
-            commandKey: override.command == nil ? "worker.command" : "overrides.\(NodeName.name(of: number)).command",
+            commandKey: override.command == nil ? "\(section).command" : "overrides.\(name).command",
             usualPort: override.port == nil ? nil : usualPort,
-            id: hooks.givesIDs ? .awaited : .unused,
+            id: givesIDs ? .awaited : .unused,
             isPrivateByRequest: isPrivate,
-            template: template,
+            template: kind.template,
             lists: lists,
-            lifecycle: lifecycle,
-            readiness: readiness,
-            hooks: hooks,
+            lifecycle: kind.lifecycle,
+            readiness: kind.readiness,
+            hooks: kind.hooks,
             mesh: mesh,
             maelstrom: maelstrom
         )
+    }
+
+    /// Whether cluster.yaml has the node's role. A node outlives its role until the user removes it.
+    package func describes(_ node: NodeSettings) -> Bool {
+        roles.isEmpty ? node.role == nil : roles.contains { $0.name == node.role?.name }
     }
 
     /// Returns the number of the node whose override sets this port; nil if there is none.
@@ -221,13 +246,15 @@ extension ClusterPlan {
 
     /// Whether any node, existing or not, is configured to run a program of the user's own.
     package var runsOwnPrograms: Bool {
-        worker.command != NodeProgram.builtIn
+        allRoles.contains { $0.worker.command != NodeProgram.builtIn }
             || overrides.values.contains { $0.command ?? NodeProgram.builtIn != NodeProgram.builtIn }
     }
 
-    /// The links that the mesh should have; those of built-in nodes follow from the topology.
+    /// The links that the mesh should have. Those of built-in nodes follow from the topology, and nodes of several roles
+    /// rarely all link with each other.
     package var expectedLinks: MeshPolicy.Links {
-        !carrier.hasConnections ? .none : runsOwnPrograms ? mesh.links : .full
+        guard carrier.hasConnections else { return .none }
+        return !runsOwnPrograms ? .full : mesh.links == .auto && roles.count > 1 ? .connected : mesh.links
     }
 
     /// Whether connections between nodes are to pass through the wire: a program of the user's own applies no faults.
@@ -239,7 +266,10 @@ extension ClusterPlan {
 
     /// Whether the daemon finds the links and messages of all nodes itself. A node's report and an observation of the
     /// same link could disagree, so one observed node is enough for that.
-    package var observesLinks: Bool { (runsOwnPrograms || observesConnections) && !worker.reports }
+    package var observesLinks: Bool { (runsOwnPrograms || observesConnections) && !reports }
+
+    /// Whether all programs report their links and messages themselves.
+    package var reports: Bool { allRoles.allSatisfy(\.worker.reports) }
 
     /// Whether a wire process runs. A carrier may need one even with `wire: off`, and no interception.
     package var needsWireProcess: Bool { observesConnections || carrier.needsWireProcess }
@@ -256,7 +286,10 @@ extension ClusterPlan {
 
     /// Returns the numbers of the nodes that a node knows when it starts.
     package func knownNumbers(of number: Int, existing: some Sequence<Int>) -> [Int] {
-        mesh.knownNumbers(of: number, reachable: Set(existing).filter { overrides[$0]?.canBeDialled ?? true })
+        let reachable = Set(existing).filter {
+            roles.isEmpty ? overrides[$0]?.canBeDialled ?? true : node($0).place.canBeDialled
+        }
+        return mesh.knownNumbers(of: number, reachable: reachable)
     }
 }
 

@@ -56,6 +56,7 @@ extension ClusterPlan {
         schema.read(samples: [
             "{ui: on, maelstrom: echo, lists: {a: {}}, overrides: {node-1: {env: {A: a}}}}",
             "{ui: {}, maelstrom: {}, network: {regions: []}, worker: {env: {A: a}, ports: {a: 1}}}",
+            "{roles: {a: {after: a}}}", "{roles: {a: {env: {A: a}, ports: {a: 1}}}}",
         ]) { _ = ClusterPlan($0, defaults: ClusterPlan(), $1) }
         var defaults = ClusterPlan()
         defaults.maelstrom = MaelstromPlan(.echo)
@@ -64,13 +65,29 @@ extension ClusterPlan {
         return schema.document(title: "cluster.yaml", defaults: defaults.json)
     }
 
-    /// Reads a substitute for `worker.command` from another file, with the same variables and placeholders.
-    package func workerCommand(_ key: String, in section: ConfigSection, variables: [String: String]) -> [String]? {
+    /// Reads a substitute for a node's command from another file, with the same variables and placeholders.
+    ///
+    /// - Parameter role: the role whose command it replaces; nil for `worker.command`.
+    package func workerCommand(
+        _ key: String,
+        in section: ConfigSection,
+        of role: RolePlan?,
+        variables: [String: String]
+    )
+        -> [String]?
+    {
         guard let written = section.node(key) else { return nil }
-        let filled = Variables.replace(inCommand: written, of: worker, by: variables, section.problems)
+        let role = role ?? allRoles.first { $0.worker.command == worker.command } ?? largestRole
+        let filled = Variables.replace(inCommand: written, of: role.worker, by: variables, section.problems)
         var placeholders = PlaceholderCheck(self, section.problems)
-        placeholders.check(filled)
+        placeholders.check(filled, of: sample(of: role))
         return section.replacing(key, by: filled).command(key)
+    }
+
+    /// Returns the first node of a role, or the one that `add` would make if it has none.
+    package func sample(of role: RolePlan) -> NodeSettings {
+        let before = roles.prefix { $0.name != role.name }.reduce(0) { $0 + $1.nodes }
+        return node((role.nodes == 0 ? nodes : before) + 1, as: role.name.map { NodeRole($0, index: 1) })
     }
 
     private static let keys: ConfigKeys = [
@@ -80,6 +97,7 @@ extension ClusterPlan {
         ("hosts", "With separate, each node has an address of its own, so all may use the same ports."),
         ("template", "The folder that each node's folder is copied from, or node-1, or none."),
         ("worker", "What every node runs."),
+        ("roles", "Several kinds of node, by their names. Each takes the keys of worker, and more."),
         ("lists", "Lists of the nodes, for placeholders such as {{list.members}}."),
         ("wire", "Whether traffic passes through the wire, which shows messages and applies faults."),
         ("ui", "The page that shows the mesh in a browser."),
@@ -103,32 +121,40 @@ extension ClusterPlan {
         basePort = file.value("base_port", as: .integer(ConfigLimits.basePort), default: basePort)
         hosts = file.value("hosts", as: .oneOf, default: hosts)
         template = file.value("template", as: .folder, default: template)
-        worker = WorkerPlan(in: file, defaults: worker)
-        lists = NodeList.all(in: file)
+        worker = WorkerPlan(in: file.section("worker", keys: WorkerPlan.keys), defaults: worker)
         wire = file.value("wire", as: .oneOf, default: wire)
         allowsPowerCuts = file.value("power_cuts", as: .boolean, default: allowsPowerCuts)
         if allowsPowerCuts, wire == .off {
             let message = "power_cuts needs the wire, which sees what the nodes synchronise; delete `wire: off`"
             problems.report(message, at: file.position(of: "wire"))
         }
-        (pagePort, pageAccess) = file.page(basePort: basePort, named: worker.derivedPortCount)
         let health = file.section("health", keys: HealthPolicy.keys)
-        lifecycle = LifecyclePolicy(in: file, health: health)
+        lifecycle = LifecyclePolicy(in: file, health: health, defaults: LifecyclePolicy())
         readiness = health.command("ready", example: "[etcdctl, endpoint, health]")
         hooks = HookPlan(in: file)
+        roles = RolePlan.all(in: file, defaults: unnamedRole)
+        countNodes(ofRolesIn: file)
+        lists = NodeList.all(in: file, roles: roleNames)
+        (pagePort, pageAccess) = file.page(basePort: basePort, named: derivedPortCount)
         logs = LogPolicy(in: file)
         mesh = MeshPolicy(in: file, basePort: basePort)
         network = NetworkPlan(in: file)
-        overrides = NodeOverride.all(in: file, basePort: basePort)
+        overrides = NodeOverride.all(in: file, basePort: basePort, hasRoles: !roles.isEmpty)
         maelstrom = MaelstromPlan(in: file)
         checkMaelstrom(file)
         checkPorts(file)
-        checkHosts(file)
+        if hosts == .separate, wire == .off {
+            let message = "hosts: separate needs the wire, which translates the addresses; delete `wire: off`"
+            file.problems.report(message, at: file.position(of: "wire"))
+        }
+        for role in allRoles {
+            checkHosts(of: role, file)
+            checkInitHook(of: role, file)
+        }
         checkNetwork(file)
         checkOwnPorts(file)
         checkKnownPeers(file)
         checkNodeID(file)
-        checkInitHook(file)
         checkBuildHook(file)
         var placeholders = PlaceholderCheck(self, file.problems)
         placeholders.check(file)
@@ -136,13 +162,15 @@ extension ClusterPlan {
     }
 
     private func checkPorts(_ file: ConfigSection) {
-        let names = worker.derivedPortCount
+        let names = derivedPortCount
         let last = basePort + names * NamedPort.distance + nodes
-        if names > 0, last > ConfigLimits.port {
+        if names > 0, last > ConfigLimits.port,
+            let role = allRoles.first(where: { $0.worker.derivedPortCount == names })
+        {
             file.problems.report(
-                "named ports are \(NamedPort.distance) apart, so '\(worker.ports[names - 1])' of node-\(nodes) would be "
+                "named ports are \(NamedPort.distance) apart, so '\(role.worker.ports[names - 1])' of node-\(nodes) would be "
                     + "\(last), and the highest port is \(ConfigLimits.port); set a lower base_port",
-                at: file.node("worker")?["ports"]?.position ?? file.position
+                at: file.origin(of: "ports", in: "worker", for: role).position
             )
             return
         }
@@ -154,30 +182,27 @@ extension ClusterPlan {
         )
     }
 
-    /// Reports what needs separate hosts and lacks them, and what they need and lack.
-    private func checkHosts(_ file: ConfigSection) {
-        let position = { (key: String) in file.node("worker")?[key]?.position ?? file.position }
+    /// Reports the ports of a role that need separate hosts and lack them, or that clash on such a host.
+    private func checkHosts(of role: RolePlan, _ file: ConfigSection) {
+        let worker = role.worker
         guard hosts == .separate else {
             for key in [worker.port.map { _ in "port" }, worker.portNumbers.isEmpty ? nil : "ports"].compactMap(\.self)
             {
-                let message =
-                    "worker.\(key) gives all nodes the same port, so each needs an address; add: hosts: separate"
-                file.problems.report(message, at: position(key))
+                let (path, position) = file.origin(of: key, in: "worker", for: role)
+                let message = "\(path) gives all nodes the same port, so each needs an address; add: hosts: separate"
+                file.problems.report(message, at: position)
             }
             return
         }
-        if wire == .off {
-            let message = "hosts: separate needs the wire, which translates the addresses; delete `wire: off`"
-            file.problems.report(message, at: file.position(of: "wire"))
-        }
-        var usual = node(1)
+        var usual = sample(of: role)
         usual.port = usual.usualPort ?? usual.port
         let ports = usual.listeningPorts
+        let (path, position) = file.origin(of: "ports", in: "worker", for: role)
         if Set(ports).count < ports.count {
-            file.problems.report("worker.ports repeats a port; expected another for each name", at: position("ports"))
+            file.problems.report("\(path) repeats a port; expected another for each name", at: position)
         } else if worker.port != nil, let highest = ports.max(), highest > ConfigLimits.port {
-            let message = "a port in worker.ports would be \(highest); give each its number, as in {client: 2379}"
-            file.problems.report(message, at: position("ports"))
+            let message = "a port in \(path) would be \(highest); give each its number, as in {client: 2379}"
+            file.problems.report(message, at: position)
         }
     }
 
@@ -191,7 +216,8 @@ extension ClusterPlan {
     /// Reports a `NODE_ID` that no node would get: the daemon knows the built-in ones by it.
     private func checkNodeID(_ file: ConfigSection) {
         guard !runsOwnPrograms else { return }
-        let sections = [file.node("worker")] + (file.node("overrides")?.entries ?? []).map(\.value)
+        let sections =
+            [file.node("worker")] + ["roles", "overrides"].flatMap { file.node($0)?.entries ?? [] }.map(\.value)
         for value in sections.compactMap({ $0?["env"]?["NODE_ID"] }) {
             file.problems.report(
                 "NODE_ID cannot be set for the built-in node: it is always its name",
@@ -200,10 +226,10 @@ extension ClusterPlan {
         }
     }
 
-    private func checkInitHook(_ file: ConfigSection) {
-        guard let command = hooks.commands[.initialise] else { return }
-        let position = file.node("hooks")?["init"]?.position ?? file.position
-        if command.contains(where: { node(1).values(among: []).usesIDs($0) }) {
+    private func checkInitHook(of role: RolePlan, _ file: ConfigSection) {
+        guard let command = role.hooks.commands[.initialise] else { return }
+        let position = file.origin(of: "init", in: "hooks", for: role).position
+        if command.contains(where: { sample(of: role).values(among: []).usesIDs($0) }) {
             let message = "hooks.init prints the ids, so it cannot use {{id}}, or a list or variable that contains it; "
             file.problems.report(message + "use them in worker.command, a template or a later hook", at: position)
         }
@@ -240,10 +266,19 @@ extension ClusterPlan {
 
 extension YAMLNode {
     /// Returns the value under a key of a mapping.
-    subscript(key: String) -> YAMLNode? { entries?.first { $0.key == key }?.value }
+    package subscript(key: String) -> YAMLNode? { entries?.first { $0.key == key }?.value }
 }
 
 extension ConfigSection {
+    /// Returns where the value stands that a role has for a key of a section: in the role, or else in that section.
+    func origin(of key: String, in section: String, for role: RolePlan) -> (path: String, position: YAMLPosition) {
+        let (own, path) = (role.name.flatMap { node("roles")?[$0] }, section == "worker" ? key : "\(section).\(key)")
+        if let name = role.name, let value = (section == "worker" ? own : own?[section])?[key] {
+            return ("roles.\(name).\(path)", value.position)
+        }
+        return ("\(section).\(key)", node(section)?[key]?.position ?? position)
+    }
+
     private static let pageKeys: ConfigKeys = [
         ("port", "The port of the page; base_port unless you set it."),
         ("listen", "With all, a browser outside a container reaches the page."),
@@ -286,28 +321,6 @@ extension ConfigSection {
             )
         }
         return port
-    }
-}
-
-extension HookPlan {
-    private static let keys: ConfigKeys = [
-        ("build", "Runs in the cluster's directory before nodes are started, such as [make]."),
-        ("build_timeout", "How long the build may take."),
-        ("init", "Runs once in each new node before it starts, and prints its id."),
-        ("ready", "Runs once in the first node, when all nodes of a new cluster are ready."),
-        ("adding", "Runs in an added node before it starts."),
-        ("added", "Runs in an added node when it is ready."),
-        ("removed", "Runs in a node that is about to be stopped and removed."),
-        ("timeout", "How long each other hook may take."),
-    ]
-
-    fileprivate init(in file: ConfigSection) {
-        self.init()
-        let section = file.section("hooks", keys: Self.keys)
-        for name in Name.allCases { commands[name] = section.command(name.rawValue, example: "[redis-cli, ping]") }
-        timeout = section.value("timeout", as: .duration(ConfigLimits.period), default: timeout)
-        build = section.command("build", example: "[make]")
-        buildTimeout = section.value("build_timeout", as: .duration(ConfigLimits.period), default: buildTimeout)
     }
 }
 
@@ -373,7 +386,7 @@ extension ConfigValueKind<String> {
 
     /// A folder other than the cluster's directory and those above it, whose copy in a node's folder would contain
     /// itself.
-    fileprivate static var folder: Self {
+    static var folder: Self {
         string("the path of a folder, such as templates/node") { text in
             let hasName = text.split(separator: "/").contains { $0 != "." && $0 != ".." }
             return hasName && !text.unicodeScalars.contains { $0.value < 0x20 || $0.value == 0x7F }

@@ -74,7 +74,10 @@ package final class ConfigProblems {
     }
 
     package func report(_ message: String, at position: YAMLPosition) {
-        found.append((position, message))
+        // Each role that inherits a value finds its error again.
+        if !found.suffix(Self.limit).contains(where: { $0 == (position, message) }) {
+            found.append((position, message))
+        }
     }
 
     package func warn(_ message: String, at position: YAMLPosition) {

@@ -8,14 +8,14 @@ extension LifecyclePolicy {
     ]
 
     /// Reads the sections `restart`, `stop` and `health`.
-    init(in file: ConfigSection, health healthSection: ConfigSection) {
-        self.init()
+    init(in file: ConfigSection, health healthSection: ConfigSection, defaults: LifecyclePolicy) {
+        self = defaults
         let section = file.section("restart", keys: Self.restartKeys)
         restart = section.value("policy", as: .oneOf, default: restart)
-        backoff = Backoff(in: section)
-        limit = IntensityLimit(in: section)
-        stop = StopPolicy(in: file)
-        health = HealthPolicy.read(in: healthSection)
+        backoff = Backoff(in: section, defaults: backoff)
+        limit = IntensityLimit(in: section, defaults: limit ?? IntensityLimit())
+        stop = StopPolicy(in: file, defaults: stop)
+        health = HealthPolicy.read(in: healthSection, defaults: health)
     }
 }
 
@@ -29,10 +29,9 @@ extension Backoff {
         ("reset_after", "The pauses begin anew once a node has been ready for this long."),
     ]
 
-    fileprivate init(in restart: ConfigSection) {
+    fileprivate init(in restart: ConfigSection, defaults usual: Backoff) {
         let section = restart.section("backoff", keys: Self.keys)
         let (wait, period) = (ConfigLimits.wait, ConfigLimits.period)
-        let usual = Backoff()
         let max = section.value("max", as: .duration(period), default: usual.max)
         let first = section.value("first", as: .duration(wait), default: usual.first)
         let initial = section.value("initial", as: .duration(period), default: usual.initial)
@@ -61,9 +60,8 @@ extension IntensityLimit {
         ("within", "The time in which restarts are counted."),
     ]
 
-    fileprivate init(in restart: ConfigSection) {
+    fileprivate init(in restart: ConfigSection, defaults usual: IntensityLimit) {
         let section = restart.section("limit", keys: Self.keys)
-        let usual = IntensityLimit()
         self.init(
             count: section.value("count", as: .integer(ConfigLimits.restarts), default: usual.count),
             within: section.value("within", as: .duration(ConfigLimits.period), default: usual.within)
@@ -77,9 +75,8 @@ extension StopPolicy {
         ("timeout", "The time until KILL follows."),
     ]
 
-    fileprivate init(in file: ConfigSection) {
+    fileprivate init(in file: ConfigSection, defaults usual: StopPolicy) {
         let section = file.section("stop", keys: Self.keys)
-        let usual = StopPolicy()
         self.init(
             signal: section.value("signal", as: .stopSignal, default: usual.signal),
             timeout: section.value("timeout", as: .duration(ConfigLimits.wait), default: usual.timeout)
@@ -104,9 +101,9 @@ extension HealthPolicy {
     }
 
     /// Returns nil for `check: none`.
-    fileprivate static func read(in section: ConfigSection) -> HealthPolicy? {
-        let usual = HealthPolicy()
-        let check = section.value("check", as: .oneOf, default: Check.auto)
+    fileprivate static func read(in section: ConfigSection, defaults: HealthPolicy?) -> HealthPolicy? {
+        let (usual, builtIn) = (defaults ?? HealthPolicy(), HealthPolicy())
+        let check = section.value("check", as: .oneOf, default: defaults == nil ? Check.none : .auto)
         let period = ConfigValueKind<Duration>.duration(ConfigLimits.period)
         var health = HealthPolicy(
             interval: section.value("interval", as: period, default: usual.interval),
@@ -115,12 +112,14 @@ extension HealthPolicy {
         )
         // `init` and `config` write out every key, so in such a section a default value is not the user's choice.
         let isComplete = ["check", "interval", "timeout", "startup"].allSatisfy { section.node($0) != nil }
-        health.isTimeoutStrict = isComplete ? health.timeout != usual.timeout : section.node("timeout") != nil
-        health.isStartupStrict = isComplete ? health.startup != usual.startup : section.node("startup") != nil
+        health.isTimeoutStrict =
+            isComplete ? health.timeout != builtIn.timeout : section.node("timeout") != nil || usual.isTimeoutStrict
+        health.isStartupStrict =
+            isComplete ? health.startup != builtIn.startup : section.node("startup") != nil || usual.isStartupStrict
         if health.timeout < health.interval {
             let (shorter, longer) = (DurationFormat.text(health.timeout), DurationFormat.text(health.interval))
             section.problems.report(
-                "health.timeout (\(shorter)) is shorter than health.interval (\(longer))",
+                "\(section.path).timeout (\(shorter)) is shorter than \(section.path).interval (\(longer))",
                 at: section.position(of: section.node("timeout") == nil ? "interval" : "timeout")
             )
         }

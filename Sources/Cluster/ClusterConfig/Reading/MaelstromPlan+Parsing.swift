@@ -54,13 +54,14 @@ extension ClusterPlan {
     func checkMaelstrom(_ file: ConfigSection) {
         guard maelstrom != nil else { return }
         let report = { file.problems.report($0, at: file.position(of: "maelstrom")) }
-        if ([worker.command] + overrides.values.compactMap(\.command)).contains(NodeProgram.builtIn) {
+        if (allRoles.map(\.worker.command) + overrides.values.compactMap(\.command)).contains(NodeProgram.builtIn) {
             report("the built-in node does not speak Maelstrom's protocol; name your program in worker.command")
         }
         let conflicts = [
-            ("worker.tty", worker.usesTerminal), ("worker.stdin", worker.takesInput),
-            ("worker.reports", worker.reports),
-            ("health.ready", readiness != nil), ("hosts", hosts == .separate),
+            ("worker.tty", allRoles.contains(where: \.worker.usesTerminal)),
+            ("worker.stdin", allRoles.contains(where: \.worker.takesInput)),
+            ("worker.reports", allRoles.contains(where: \.worker.reports)),
+            ("health.ready", allRoles.contains { $0.readiness != nil }), ("hosts", hosts == .separate),
         ]
         for (key, isSet) in conflicts where isSet {
             report(

@@ -48,10 +48,11 @@ extension ClusterPlan {
             let message = "regions, uplinks, jitter and NAT need the wire; delete `wire: off`"
             file.problems.report(message, at: file.position(of: "wire"))
         }
-        let unplaced = network.regions.isEmpty ? (1...nodes).first { overrides[$0]?.region == nil } : nil
-        for entry in file.node("overrides")?.entries ?? [] {
+        let unplaced = network.regions.isEmpty ? (1...nodes).first { node($0).place.region == nil } : nil
+        let entries = ["roles", "overrides"].flatMap { key in (file.node(key)?.entries ?? []).map { (key, $0) } }
+        for (section, entry) in entries {
             if hosts == .shared, let nat = entry.value["nat"] {
-                let message = "overrides.\(entry.key).nat needs an address for each node; add: hosts: separate"
+                let message = "\(section).\(entry.key).nat needs an address for each node; add: hosts: separate"
                 file.problems.report(message, at: nat.position)
             }
             if let unplaced, let region = entry.value["region"] {

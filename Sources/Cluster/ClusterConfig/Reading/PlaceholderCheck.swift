@@ -13,15 +13,29 @@ struct PlaceholderCheck {
     }
 
     mutating func check(_ file: ConfigSection) {
-        for list in file.node("lists")?.entries ?? [] { check(list.value["each"], in: .list) }
-        check(file.node("worker")?["env"], in: .variable)
-        check(file.node("worker")?["command"])
-        check(file.node("health")?["ready"], isStrict: true)
-        for hook in file.node("hooks")?.entries ?? [] where hook.key != "build" { check(hook.value, isStrict: true) }
+        for role in plan.allRoles { check(role, in: file) }
+        check(file.node("hooks")?["ready"], of: plan.node(1), isStrict: true)
+        check(file.node("hooks")?["setup"], in: .cluster, of: plan.node(1), isStrict: true)
         for entry in file.node("overrides")?.entries ?? [] {
-            guard let number = NodeName.number(ofName: entry.key) else { continue }
-            check(entry.value["env"], in: .variable, of: number)
-            check(entry.value["command"], of: number)
+            guard let node = NodeName.number(ofName: entry.key).map(plan.node) else { continue }
+            check(entry.value["env"], in: .variable, of: node)
+            check(entry.value["command"], of: node)
+        }
+    }
+
+    /// Checks the texts that a role has or inherits.
+    private mutating func check(_ role: RolePlan, in file: ConfigSection) {
+        let (node, own) = (plan.sample(of: role), role.name.flatMap { file.node("roles")?[$0] })
+        for list in file.node("lists")?.entries ?? [] where plan.lists[list.key]?.includes(node) == true {
+            check(list.value["each"], in: .list, of: node)
+        }
+        let inherited = file.node("worker")?["env"]?.entries?.filter { own?["env"]?[$0.key] == nil } ?? []
+        for value in inherited.map(\.value) + [own?["env"]] { check(value, in: .variable, of: node) }
+        check(own?["command"] ?? file.node("worker")?["command"], of: node)
+        check(own?["health"]?["ready"] ?? file.node("health")?["ready"], of: node, isStrict: true)
+        for name in HookPlan.Name.ofRole {
+            let inherited = name == .readyOfRole ? nil : file.node("hooks")?[name.key]
+            check(own?["hooks"]?[name.key] ?? inherited, of: node, isStrict: true)
         }
     }
 
@@ -32,17 +46,17 @@ struct PlaceholderCheck {
     mutating func check(
         _ yaml: YAMLNode?,
         in place: TemplateValues.Place = .anywhere,
-        of number: Int = 1,
+        of node: NodeSettings,
         isStrict: Bool = false
     ) {
         guard let yaml else { return }
         switch yaml.content {
-        case .sequence(let items): for item in items { check(item, in: place, of: number, isStrict: isStrict) }
+        case .sequence(let items): for item in items { check(item, in: place, of: node, isStrict: isStrict) }
         case .mapping(let entries):
-            for entry in entries { check(entry.value, in: place, of: number, isStrict: isStrict) }
+            for entry in entries { check(entry.value, in: place, of: node, isStrict: isStrict) }
         case .scalar(let scalar) where scalar.text.contains("{{"):
             do throws(TemplateError) {
-                let values = plan.node(number).values(among: nodes)
+                let values = node.values(among: nodes)
                 guard let doubt = try values.check(scalar.text, in: place) else { return }
                 if isStrict { throw doubt }
                 problems.warn("passed on as written: \(doubt.message)", at: yaml.position)

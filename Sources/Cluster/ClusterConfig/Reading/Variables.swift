@@ -17,7 +17,7 @@ import YAML
 /// Commands and `env` are texts for the nodes' programs, which have their own use for `${…}`; see ``Reader``.
 struct Variables {
     private static let maxDepth = 8
-    private static let programKeys = ["command", "env", "ready", "build"] + HookPlan.Name.allCases.map(\.rawValue)
+    private static let programKeys = ["command", "env", "build"] + HookPlan.Name.allCases.map(\.key)
 
     /// The final consumer of a value, which decides how its variables are replaced.
     private enum Reader {
@@ -36,10 +36,26 @@ struct Variables {
 
     /// Returns the contents of the file with their variables replaced. Keys stay as they are.
     static func replace(in root: YAMLNode, by values: [String: String], _ problems: ConfigProblems) -> YAMLNode {
-        let named = root["worker"]?["ports"]
-        let ports = named?.items?.compactMap(\.text) ?? named?.entries?.map(\.key) ?? []
-        let ofNode = placeholders(ownID: root["worker"]?["env"]?["NODE_ID"]?.text, ports: ports)
-        return Variables(values: values, ofNode: ofNode, problems: problems, reader: .supervisor).replaced(in: root)
+        let workers = [root["worker"]] + (root["roles"]?.entries ?? []).map(\.value)
+        let ports = workers.flatMap {
+            $0?["ports"]?.items?.compactMap(\.text) ?? $0?["ports"]?.entries?.map(\.key) ?? []
+        }
+        func variables(of worker: YAMLNode?) -> Variables {
+            let ownID = (worker?["env"]?["NODE_ID"] ?? root["worker"]?["env"]?["NODE_ID"])?.text
+            return Variables(
+                values: values,
+                ofNode: placeholders(ownID: ownID, ports: ports),
+                problems: problems,
+                reader: .supervisor
+            )
+        }
+        guard case .mapping = root.content else { return variables(of: nil).replaced(in: root) }
+        return root.mapValues { key, value in
+            guard key == "roles", case .mapping = value.content else {
+                return variables(of: nil).replaced(in: value, under: key)
+            }
+            return value.mapValues { _, role in variables(of: role).replaced(in: role) }
+        }
     }
 
     /// Returns a command from another file with its variables replaced as in `worker.command`.
@@ -72,13 +88,12 @@ struct Variables {
             let script = reader == .program ? ShellScript.index(in: items.map { $0.text ?? "" }) : nil
             let filled = items.enumerated().map { read(by: $0 == script ? .shell : reader).replaced(in: $1) }
             return YAMLNode(.sequence(filled), at: node.position)
-        case .mapping(let entries):
-            let filled = entries.map { entry in
-                let value = read(by: Self.programKeys.contains(entry.key) ? .program : reader).replaced(in: entry.value)
-                return YAMLEntry(key: entry.key, keyPosition: entry.keyPosition, value: value)
-            }
-            return YAMLNode(.mapping(filled), at: node.position)
+        case .mapping: return node.mapValues { replaced(in: $1, under: $0) }
         }
+    }
+
+    private func replaced(in node: YAMLNode, under key: String) -> YAMLNode {
+        read(by: Self.programKeys.contains(key) ? .program : reader).replaced(in: node)
     }
 
     /// The result is a number or a boolean if it looks like one, quoted or not: inside brackets a variable has to be
@@ -188,6 +203,14 @@ struct Variables {
 }
 
 extension YAMLNode {
+    /// Returns a mapping with other values.
+    fileprivate func mapValues(_ transform: (String, YAMLNode) -> YAMLNode) -> YAMLNode {
+        let new = (entries ?? []).map {
+            YAMLEntry(key: $0.key, keyPosition: $0.keyPosition, value: transform($0.key, $0.value))
+        }
+        return YAMLNode(.mapping(new), at: position)
+    }
+
     fileprivate var text: String? {
         if case .scalar(let scalar) = content { scalar.text } else { nil }
     }

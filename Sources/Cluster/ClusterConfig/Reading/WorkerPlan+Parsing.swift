@@ -4,7 +4,7 @@ import YAML
 // The keys that say what a node runs: `worker`, the `lists` in its command, and `overrides`.
 
 extension WorkerPlan {
-    private static let keys: ConfigKeys = [
+    static let keys: ConfigKeys = [
         ("command", "The program and its arguments, which may contain placeholders such as {{port}}."),
         ("env", "Environment variables of every node."),
         ("port", "The port of every node, with separate hosts."),
@@ -14,11 +14,13 @@ extension WorkerPlan {
         ("reports", "Programs report their links and messages themselves."),
     ]
 
-    init(in file: ConfigSection, defaults: WorkerPlan) {
+    /// - Parameter section: `worker`, or a role.
+    init(in section: ConfigSection, defaults: WorkerPlan) {
         self = defaults
-        let section = file.section("worker", keys: Self.keys)
+        let path = section.path(of: "ports")
         command = section.command() ?? command
-        environment = section.environment(default: environment)
+        environment.merge(section.environment()) { _, own in own }
+        if section.node("ports") != nil { portNumbers = [:] }
         let number = ConfigValueKind.integer(1...ConfigLimits.port)
         port = section.value("port", as: number) ?? port
         if case .mapping(let entries) = section.node("ports")?.content {
@@ -29,13 +31,13 @@ extension WorkerPlan {
             for entry in entries {
                 portNumbers[entry.key] = number.read(
                     entry.value,
-                    path: "worker.ports.\(entry.key.abridged)",
-                    file.problems
+                    path: "\(path).\(entry.key.abridged)",
+                    section.problems
                 )
                 if PlaceholderName.isValid(entry.key) { continue }
                 let message =
-                    "'\(entry.key.abridged)' in worker.ports is not a name; expected \(PlaceholderName.expectation)"
-                file.problems.report(message, at: entry.keyPosition)
+                    "'\(entry.key.abridged)' in \(path) is not a name; expected \(PlaceholderName.expectation)"
+                section.problems.report(message, at: entry.keyPosition)
             }
         } else {
             ports = section.list("ports", of: .portName, example: "[client, admin]", default: ports)
@@ -44,10 +46,10 @@ extension WorkerPlan {
         takesInput = section.value("stdin", as: .boolean, default: takesInput)
         reports = section.value("reports", as: .boolean, default: reports)
         if Set(ports).count < ports.count {
-            section.problems.report("worker.ports has a name twice", at: section.position(of: "ports"))
+            section.problems.report("\(path) has a name twice", at: section.position(of: "ports"))
         }
         if ports.count > ConfigLimits.namedPorts {
-            let message = "worker.ports has \(ports.count) names; expected at most \(ConfigLimits.namedPorts)"
+            let message = "\(path) has \(ports.count) names; expected at most \(ConfigLimits.namedPorts)"
             section.problems.report(message, at: section.position(of: "ports"))
         }
     }
@@ -56,11 +58,12 @@ extension WorkerPlan {
 extension NodeList {
     private static let keys: ConfigKeys = [
         ("of", "Which nodes the list contains."),
+        ("role", "The role to which the list is limited."),
         ("each", "The text for one node, such as {{address}}."),
         ("join", "What stands between two texts. Without it, the list is a JSON array."),
     ]
 
-    static func all(in file: ConfigSection) -> [String: NodeList] {
+    static func all(in file: ConfigSection, roles: [String]) -> [String: NodeList] {
         guard
             let entries = file.mapping(
                 "lists",
@@ -74,16 +77,17 @@ extension NodeList {
                 let message = "'\(entry.key.abridged)' in lists is not a name; expected \(PlaceholderName.expectation)"
                 file.problems.report(message, at: entry.keyPosition)
             }
-            lists[entry.key] = NodeList(entry, file.problems)
+            lists[entry.key] = NodeList(entry, roles: roles, file.problems)
         }
         return lists
     }
 
-    private init(_ entry: YAMLEntry, _ problems: ConfigProblems) {
+    private init(_ entry: YAMLEntry, roles: [String], _ problems: ConfigProblems) {
         self.init()
         let path = "lists.\(entry.key.abridged)"
         let section = ConfigSection(entry.value, path: path, keys: Self.keys, problems: problems)
         members = section.value("of", as: .oneOf, default: members)
+        role = section.value("role", as: .role(among: roles))
         each = section.value("each", as: .verbatim, default: each)
         separator = section.value("join", as: .text)
         if section.requiredKey(among: ["each"]) == nil, entry.value.entries != nil {
@@ -97,13 +101,13 @@ extension NodeList {
 
 extension NodeOverride {
     /// Returns the overrides by node number.
-    static func all(in file: ConfigSection, basePort: Int) -> [Int: NodeOverride] {
+    static func all(in file: ConfigSection, basePort: Int, hasRoles: Bool) -> [Int: NodeOverride] {
         guard let entries = file.mapping("overrides", keys: "node-[1-9][0-9]*", example: "node-4: {public: false}")
         else { return [:] }
         let numbers = NodeName.numbers(basePort: basePort)
         var overrides: [Int: NodeOverride] = [:]
         for entry in entries {
-            let override = NodeOverride(entry, file.problems)
+            let override = NodeOverride(entry, hasRoles: hasRoles, file.problems)
             if let number = NodeName.number(ofName: entry.key), numbers.contains(number) {
                 overrides[number] = override
             } else {
@@ -114,33 +118,46 @@ extension NodeOverride {
         return overrides
     }
 
-    private static let keys: ConfigKeys = [
+    static let networkKeys: ConfigKeys = [
         ("public", "With false, the node accepts no connections and only dials."),
         ("websocket", "With false, the node speaks only HTTP."),
-        ("command", "The program and its arguments, instead of worker.command."),
-        ("env", "Environment variables that override worker.env."),
-        ("port", "The node's port. Its named ports do not move."),
         ("nat", "The kind of NAT that the node is behind. It needs separate hosts."),
         ("region", "The node's region, instead of its turn in network.regions."),
         ("uplink", "The node's rate for sending, instead of network.uplink."),
     ]
+    private static let programKeys: ConfigKeys = [
+        ("command", "The program and its arguments, instead of worker.command."),
+        ("env", "Environment variables that override worker.env."),
+        ("port", "The node's port. Its named ports do not move."),
+    ]
 
-    private init(_ entry: YAMLEntry, _ problems: ConfigProblems) {
-        self.init()
-        let path = "overrides.\(entry.key.abridged)"
-        let section = ConfigSection(entry.value, path: path, keys: Self.keys, problems: problems)
-        isPublic = section.value("public", as: .boolean, default: isPublic)
-        usesWebSocket = section.value("websocket", as: .boolean, default: usesWebSocket)
+    private init(_ entry: YAMLEntry, hasRoles: Bool, _ problems: ConfigProblems) {
+        let keys = Self.networkKeys[..<2] + Self.programKeys + Self.networkKeys[2...]
+        let section = ConfigSection(
+            entry.value,
+            path: "overrides.\(entry.key.abridged)",
+            keys: Array(keys),
+            problems: problems
+        )
+        self.init(networkIn: section, default: hasRoles ? nil : true)
         port = section.value("port", as: .integer(1...ConfigLimits.port))
+        command = section.command()
+        environment = section.environment()
+    }
+
+    /// - Parameter fallback: the value of `public` and `websocket` if the section omits them.
+    init(networkIn section: ConfigSection, default fallback: Bool?) {
+        self.init()
+        let (path, problems) = (section.path, section.problems)
+        isPublic = section.value("public", as: .boolean) ?? fallback
+        usesWebSocket = section.value("websocket", as: .boolean) ?? fallback
         nat = section.value("nat", as: .oneOf)
         region = section.value("region", as: .oneOf)
         uplinkBytesPerSecond = section.value("uplink", as: .uplink)
-        command = section.command()
-        environment = section.environment(default: environment)
-        if nat != nil, !usesWebSocket {
+        if nat != nil, usesWebSocket == false {
             let message = "\(path) is behind a NAT and without WebSocket, so no node could reach it; delete one of them"
             problems.report(message, at: section.position(of: "websocket"))
-        } else if !isPublic, !usesWebSocket {
+        } else if isPublic == false, usesWebSocket == false {
             problems.report(
                 "\(path) is private and without WebSocket, so no node could reach it; set only one of them to false",
                 at: section.position(of: "websocket")
@@ -162,9 +179,9 @@ extension ConfigSection {
     }
 
     /// Returns the environment variables under the key `env`.
-    fileprivate func environment(default fallback: [String: String]) -> [String: String] {
+    fileprivate func environment() -> [String: String] {
         guard let entries = mapping("env", keys: Self.variablePattern, example: "{LOG_LEVEL: info}") else {
-            return fallback
+            return [:]
         }
         let path = path(of: "env")
         var environment: [String: String] = [:]

@@ -14,12 +14,16 @@ package struct NodeList: Equatable, Sendable {
     }
 
     package var members = Members.all
+    /// The role to which the list is limited; nil for all.
+    package var role: String?
     /// The text for one node, with placeholders for its name, number and ports.
     package var each = ""
     /// The text between two parts; nil for a JSON array of strings.
     package var separator: String?
 
     package init() {}
+
+    func includes(_ node: NodeSettings) -> Bool { role == nil || role == node.role?.name }
 
     func joined(_ parts: [String]) -> String {
         if let separator { return parts.joined(separator: separator) }

@@ -3,7 +3,8 @@
 /// With the same roster, a template renders differently only if somebody has edited it or cluster.yaml. That tells an edit
 /// from an `add` or a `remove`.
 package struct NodeRoster: Equatable, Sendable {
-    /// Entries separated by tabs: `1-3` for a run of nodes, `4p` for a private one, `5=ID` for one with an id.
+    /// Entries separated by tabs: `1-3` for a run of nodes, `4p` for a private one, `5=ID` for one with an id, and
+    /// `2-4@peer:1` for nodes of a role whose numbers are their indices plus 1.
     package let text: String
 
     package init(text: String) {
@@ -16,6 +17,7 @@ package struct NodeRoster: Equatable, Sendable {
         for index in nodes.indices {
             let number = nodes[index].number
             var suffix = nodes[index].isPrivateByRequest ? "p" : ""
+            if let role = nodes[index].role { suffix += "@\(role.name):\(number - role.index)" }
             if case .known(let id) = nodes[index].id { suffix += "=\(id)" }
             if let last = entries.last, last.numbers.upperBound == number - 1, last.suffix == suffix {
                 entries[entries.count - 1].numbers = last.numbers.lowerBound...number
@@ -33,12 +35,15 @@ package struct NodeRoster: Equatable, Sendable {
     package func nodes(in plan: ClusterPlan) -> [NodeSettings] {
         text.split(separator: "\t").flatMap { entry -> [NodeSettings] in
             let parts = entry.split(separator: "=", maxSplits: 1)
-            let isPrivate = parts.first?.last == "p"
-            let ends = (parts.first ?? "").dropLast(isPrivate ? 1 : 0).split(separator: "-")
+            let head = (parts.first ?? "").split { $0 == "@" || $0 == ":" }
+            let isPrivate = head.first?.last == "p"
+            let ends = (head.first ?? "").dropLast(isPrivate ? 1 : 0).split(separator: "-")
                 .compactMap { NodeName.number(in: String($0)) }
             guard let first = ends.min(), let last = ends.max() else { return [] }
+            let offset = head.count == 3 ? Int(head[2]).flatMap { $0.magnitude < ConfigLimits.nodes ? $0 : nil } : nil
             return (first...last).map { number in
-                var node = plan.node(number, isPrivate: isPrivate)
+                let role = offset.map { NodeRole(String(head[1]), index: number - $0) }
+                var node = plan.node(number, as: role, isPrivate: isPrivate)
                 if parts.count == 2 { node.id = .known(String(parts[1])) }
                 return node
             }

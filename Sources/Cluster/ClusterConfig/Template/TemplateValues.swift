@@ -3,6 +3,7 @@
 /// | placeholder | becomes |
 /// |---|---|
 /// | `{{name}}`, `{{number}}`, `{{host}}`, `{{port}}`, `{{address}}` | the node's own |
+/// | `{{role}}`, `{{index}}` | its role, and its number within that |
 /// | `{{id}}` | what the hook `init` has printed in it |
 /// | `{{port.client}}` | its port of that name |
 /// | `{{known_peers}}` | a JSON array of the addresses that it knows when it starts |
@@ -19,7 +20,9 @@ package struct TemplateValues: Equatable, Sendable {
         case list
         /// The value of an environment variable.
         case variable
-        /// A template, a command or a hook.
+        /// The hook `setup`, which runs for no node in particular.
+        case cluster
+        /// A template, a command or another hook.
         case anywhere
     }
 
@@ -42,7 +45,7 @@ package struct TemplateValues: Equatable, Sendable {
     }
 
     /// Throws what ``fill(_:in:)`` would. Returns a complaint if all braces that stay hold plain words, such as
-    /// `{{role}}`, which were probably meant as placeholders.
+    /// `{{kind}}`, which were probably meant as placeholders.
     func check(_ text: String, in place: Place) throws(TemplateError) -> TemplateError? {
         let values = at(place)
         var foreign: [String] = []
@@ -81,22 +84,23 @@ package struct TemplateValues: Equatable, Sendable {
         let word = Self.trimmed(inside.prefix { $0 != "+" && $0 != "-" })
         if word == "host" { return false }
         // Earlier releases have passed words like `hosts` on, so they are no mistyped `host`.
-        return !EnvironmentName.isValid(word) || NearestName.find(word, in: names.filter { $0 != "host" }) == nil
+        let known = at(place == .cluster ? .anywhere : place).names.filter { $0 != "host" }
+        return !EnvironmentName.isValid(word) || NearestName.find(word, in: known) == nil
     }
 
     /// Returns a command with its placeholders replaced.
     ///
     /// An argument that consists of a list without `join` becomes one argument for each node.
-    package func fill(_ command: [String]) throws(TemplateError) -> [String] {
+    package func fill(_ command: [String], in place: Place = .anywhere) throws(TemplateError) -> [String] {
         var filled: [String] = []
         let scripts = PrintedID.scripts(in: command)
-        var values = self
+        var values = at(place)
         for (index, text) in command.enumerated() {
             values.isInScript = scripts.contains(index)
             if let list = wholeList(text) {
                 filled += try values.parts(of: list)
             } else {
-                filled.append(try values.fill(text, in: .anywhere))
+                filled.append(try values.fill(text, in: place))
             }
         }
         return filled
@@ -112,10 +116,17 @@ package struct TemplateValues: Equatable, Sendable {
 
     /// Returns the value of a placeholder.
     func text(for placeholder: String) throws(TemplateError) -> String {
+        if place == .cluster, !placeholder.hasPrefix("list.") {
+            throw TemplateError(
+                "hooks.setup runs once for all nodes, so it cannot use {{\(placeholder.abridged)}}; "
+                    + "put that into a list, and write {{list.NAME}}"
+            )
+        }
         if let number = try number(placeholder) { return String(number) }
         switch placeholder {
         case "name": return node.name
         case "host": return node.host
+        case "role": if let role = node.role { return role.name }
         case "id":
             guard let id = node.id.placeholderValue else { break }
             if isInScript, let objection = PrintedID.objection(toScriptWith: id) { throw TemplateError(objection) }
@@ -152,10 +163,13 @@ package struct TemplateValues: Equatable, Sendable {
     private func number(named name: String) throws(TemplateError) -> Int? {
         if name == "port" { return node.port }
         if name == "number" { return node.number }
+        if name == "index" { return node.role?.index }
         guard name.hasPrefix("port.") else { return nil }
         if let named = node.namedPorts.first(where: { "port.\($0.name)" == name }) { return named.port }
         let advice = NearestName.advice(name, in: node.namedPorts.map { "port.\($0.name)" })
-        throw TemplateError("{{\(name.abridged)}} is not a port in worker.ports" + advice)
+        let owner = node.role.map { "of the role \($0.name)" } ?? "in worker.ports"
+        let remedy = node.role != nil && place == .list ? "; limit the list to another with `role`" : advice
+        throw TemplateError("{{\(name.abridged)}} is not a port \(owner)" + remedy)
     }
 
     private static func trimmed(_ text: Substring) -> String {
@@ -176,16 +190,23 @@ package struct TemplateValues: Equatable, Sendable {
 
     /// Returns the text of each node in a list.
     private func parts(of list: NodeList) throws(TemplateError) -> [String] {
+        let own = place == .cluster ? nil : node.number
         let members =
             switch list.members {
             case .all: nodes
-            case .others: nodes.filter { $0.number != node.number }
-            case .known: knownNodes.filter { $0.number != node.number }
-            case .earlier: nodes.filter { $0.number < node.number }
+            case .others: nodes.filter { $0.number != own }
+            case .known: knownNodes.filter { $0.number != own }
+            case .earlier: nodes.filter { $0.number < own ?? .max }
             }
+        // A list may be older or newer than a role, whose nodes then lack a port that it names.
+        let ports =
+            node.role == nil
+            ? [] : TemplateRenderer.placeholders(in: list.each, values: self).filter { $0.hasPrefix("port.") }
+        let names = ports.map { String($0.dropFirst("port.".count).prefix { !" +-".contains($0) }) }
         var parts: [String] = []
         // A node may restart while an added one still runs its hook `init`, and must not get a part with an empty id.
-        for member in members where !(member.awaitsID && usesIDs(list.each, in: .list)) {
+        for member in members where list.includes(member) && !(member.awaitsID && usesIDs(list.each, in: .list)) {
+            guard names.allSatisfy(member.worker.ports.contains) else { continue }
             let values = TemplateValues(node: member, nodes: [], known: [], isInScript: isInScript)
             parts.append(try values.fill(list.each, in: .list))
         }
@@ -204,9 +225,12 @@ package struct TemplateValues: Equatable, Sendable {
 
     /// The placeholders that can be used in a place.
     private var names: [String] {
-        let own = ["port", "port.X", "name", "number", "host", "address"] + (node.id == .unused ? [] : ["id"])
+        let own =
+            ["port", "port.X", "name", "number", "host", "address"] + (node.id == .unused ? [] : ["id"])
+            + (node.role == nil ? [] : ["role", "index"])
         return switch place {
         case .list: own
+        case .cluster: ["list.X"]
         case .variable: own + ["known_peers", "list.X"]
         case .anywhere: own + ["known_peers", "list.X", "env.X"]
         }
@@ -218,6 +242,7 @@ package struct TemplateValues: Equatable, Sendable {
                 "unknown placeholder {{id}}; add hooks.init, a command that prints the node's id, or write {{name}}"
             )
         }
+        if name == "index" { return TemplateError("unknown placeholder {{index}}; add `roles`, or write {{number}}") }
         let isKnownElsewhere = name == "known_peers" || name.hasPrefix("list.") || name.hasPrefix("env.")
         guard isKnownElsewhere else {
             return TemplateError(

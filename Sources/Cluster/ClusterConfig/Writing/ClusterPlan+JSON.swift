@@ -7,27 +7,31 @@ import Supervision
 /// The parser reads the text back as the same plan.
 extension ClusterPlan {
     /// The plan as the text of a cluster.yaml.
-    package var yaml: String { YAMLText.text(of: json(health: lifecycle.health?.jsonKeepingStrictness)) }
+    package var yaml: String { YAMLText.text(of: json(keepingStrictness: true)) }
 
     /// The plan with the keys and notations of cluster.yaml.
-    package var json: JSONValue { json(health: lifecycle.health?.json) }
+    package var json: JSONValue { json(keepingStrictness: false) }
 
-    private func json(health: JSONObject?) -> JSONValue {
+    private func json(keepingStrictness: Bool) -> JSONValue {
+        let shared = unnamedRole.sections(over: HealthPolicy(), keepingStrictness)
         var members: JSONObject = [
             "name": .string(name), "nodes": .number(JSONNumber(nodes)), "base_port": .number(JSONNumber(basePort)),
             "hosts": .string(hosts.rawValue), "template": .string(template), "worker": .object(worker.members),
             "lists": .members(lists.sorted(on: \.key).map { ($0, $1.json) }),
             "wire": .string(wire.rawValue), "power_cuts": .bool(allowsPowerCuts),
             "ui": page,
-            "restart": lifecycle.restartJSON,
-            "stop": ["signal": .string(lifecycle.stop.signal.name), "timeout": .duration(lifecycle.stop.timeout)],
-            "health": healthSection(health), "hooks": hooks.json,
+            "restart": shared["restart"] ?? .null, "stop": shared["stop"] ?? .null, "health": shared["health"] ?? .null,
+            "hooks": hooks.json,
             "logs": [
                 "max_size": .string(ByteSizeFormat.text(logs.maxSizeBytes)), "keep": .number(JSONNumber(logs.keep)),
             ],
             "mesh": mesh.json,
-            "overrides": .members(overrides.sorted(on: \.key).map { (NodeName.name(of: $0), $1.json) }),
+            "overrides": .members(overrides.sorted(on: \.key).map { (NodeName.name(of: $0), .object($1.members)) }),
         ]
+        if !roles.isEmpty {
+            members["nodes"] = nil
+            members["roles"] = .members(roles.map { ($0.name ?? "", $0.json(over: unnamedRole, keepingStrictness)) })
+        }
         if network != NetworkPlan() { members["network"] = network.json }
         members["maelstrom"] = maelstrom?.json
         return .object(members)
@@ -42,11 +46,45 @@ extension ClusterPlan {
             "origins": .strings(pageAccess.origins),
         ]
     }
+}
 
-    private func healthSection(_ policy: JSONObject?) -> JSONValue {
-        var members: JSONObject = policy ?? ["check": "none"]
-        members["ready"] = readiness.map(JSONValue.strings)
+extension RolePlan {
+    /// Returns the keys in which the role differs from the one that it inherits from.
+    fileprivate func json(over base: RolePlan, _ keepsStrictness: Bool) -> JSONValue {
+        var members: JSONObject = ["nodes": .number(JSONNumber(nodes))]
+        if !after.isEmpty { members["after"] = .strings(after) }
+        if template != base.template { members["template"] = .string(template) }
+        var own = worker
+        own.environment = worker.environment.filter { base.worker.environment[$0.key] != $0.value }
+        var inherited = base.worker
+        inherited.environment = [:]
+        members.add(own.members, unlessIn: inherited.members)
+        let health = base.lifecycle.health
+        members.add(sections(over: health, keepsStrictness), unlessIn: base.sections(over: health, keepsStrictness))
+        var ownHooks = JSONObject()
+        ownHooks.add(hooks.members(HookPlan.Name.ofRole), unlessIn: base.hooks.members(HookPlan.Name.ofRole))
+        if !ownHooks.members.isEmpty { members["hooks"] = .object(ownHooks) }
+        members.add(network.members, unlessIn: NodeOverride().members)
         return .object(members)
+    }
+
+    /// Returns the sections `restart`, `stop` and `health`.
+    ///
+    /// - Parameter inherited: the policy from which the parser takes the keys that `health` omits.
+    fileprivate func sections(over inherited: HealthPolicy?, _ keepsStrictness: Bool) -> JSONObject {
+        var health = lifecycle.health.map { keepsStrictness ? $0.json(over: inherited) : $0.json } ?? ["check": "none"]
+        health["ready"] = readiness.map(JSONValue.strings)
+        return [
+            "restart": lifecycle.restartJSON,
+            "stop": ["signal": .string(lifecycle.stop.signal.name), "timeout": .duration(lifecycle.stop.timeout)],
+            "health": .object(health),
+        ]
+    }
+}
+
+extension JSONObject {
+    fileprivate mutating func add(_ other: JSONObject, unlessIn known: JSONObject) {
+        for member in other.members where known[member.key] != member.value { self[member.key] = member.value }
     }
 }
 
@@ -66,16 +104,22 @@ extension WorkerPlan {
 extension NodeList {
     fileprivate var json: JSONValue {
         var document: JSONObject = ["of": .string(members.rawValue), "each": .string(each)]
+        document["role"] = role.map(JSONValue.string)
         document["join"] = separator.map(JSONValue.string)
         return .object(document)
     }
 }
 
 extension HookPlan {
-    fileprivate var json: JSONValue {
+    fileprivate func members(_ names: [Name]) -> JSONObject {
         var members: JSONObject = [:]
-        for name in Name.allCases { members[name.rawValue] = commands[name].map(JSONValue.strings) }
+        for name in names { members[name.key] = commands[name].map(JSONValue.strings) }
         members["timeout"] = .duration(timeout)
+        return members
+    }
+
+    fileprivate var json: JSONValue {
+        var members = members(Name.ofCluster)
         members["build"] = build.map(JSONValue.strings)
         members["build_timeout"] = build.map { _ in .duration(buildTimeout) }
         return .object(members)
@@ -108,12 +152,13 @@ extension HealthPolicy {
     }
 
     /// The parser takes a default deadline as strict only in an incomplete section, so this omits keys where needed.
-    fileprivate var jsonKeepingStrictness: JSONObject {
+    fileprivate func json(over inherited: HealthPolicy?) -> JSONObject {
         let usual = HealthPolicy()
         guard isTimeoutStrict && timeout == usual.timeout || isStartupStrict && startup == usual.startup else {
             return json
         }
-        var members: JSONObject = ["interval": .duration(interval)]
+        var members: JSONObject = inherited == nil ? ["check": "auto"] : [:]
+        if inherited != nil || interval != usual.interval { members["interval"] = .duration(interval) }
         if isTimeoutStrict { members["timeout"] = .duration(timeout) }
         if isStartupStrict { members["startup"] = .duration(startup) }
         return members
@@ -132,15 +177,17 @@ extension MeshPolicy {
 }
 
 extension NodeOverride {
-    fileprivate var json: JSONValue {
-        var members: JSONObject = ["public": .bool(isPublic), "websocket": .bool(usesWebSocket)]
+    fileprivate var members: JSONObject {
+        var members = JSONObject()
+        members["public"] = isPublic.map(JSONValue.bool)
+        members["websocket"] = usesWebSocket.map(JSONValue.bool)
         members["port"] = port.map { .number(JSONNumber($0)) }
         members["nat"] = nat.map { .string($0.rawValue) }
         members["region"] = region.map { .string($0.rawValue) }
         members["uplink"] = uplinkBytesPerSecond.map { .string(RateFormat.text($0)) }
         members["command"] = command.map(JSONValue.strings)
         members["env"] = .variables(environment)
-        return .object(members)
+        return members
     }
 }
 

@@ -18,7 +18,7 @@ extension ClusterPlan {
         }
         let file = layout.file ?? "cluster.yaml"
         let plan = try parse(bytes, file, variables, ClusterPlan())
-        guard let node = OriginalNode(layout) else { return plan }
+        guard plan.roles.isEmpty, let node = OriginalNode(layout) else { return plan }
         // A file that only sets something else, such as `ui`, does not turn the user's node off.
         let namesNoOther =
             plan.template == ClusterPlan().template && (try? FileInfo(at: layout.path(of: plan.template))) == nil

@@ -27,18 +27,29 @@ package enum FolderIdentity: Equatable, Sendable {
     }
 
     /// Notes in a folder of ours that its node was removed, and the folder kept.
-    package func markAsKept(_ folder: String) throws(SystemCallError) {
+    package func markAsKept(_ folder: String, role: NodeRole? = nil) throws(SystemCallError) {
         guard case .id(let id) = self else { return }
-        try File.replace("\(folder)/\(Self.fileName)", with: Array("\(id)\n\(Self.keptNote(for: folder))\n".utf8))
+        let lines = [id, Self.keptNote(for: folder)] + (role.map { ["role \($0.name) \($0.index)"] } ?? [])
+        try File.replace("\(folder)/\(Self.fileName)", with: Array((lines.joined(separator: "\n") + "\n").utf8))
     }
 
-    /// Whether a folder has the note of ``markAsKept(_:)``. A copy under another name does not count.
-    package static func isKept(_ folder: String) -> Bool {
+    /// Whether a folder has the note of ``markAsKept(_:role:)``. A copy under another name does not count.
+    package static func isKept(_ folder: String) -> Bool { notes(in: folder).first == keptNote(for: folder) }
+
+    /// Returns the role of the node whose folder was kept; nil if it had none.
+    package static func keptRole(in folder: String) -> NodeRole? {
+        guard let words = notes(in: folder).last?.split(separator: " "), words.count == 3, words[0] == "role" else {
+            return nil
+        }
+        return NodeName.number(in: String(words[2])).map { NodeRole(String(words[1]), index: $0) }
+    }
+
+    /// Returns the lines below the id; none if they cannot be read.
+    private static func notes(in folder: String) -> [String] {
         guard (try? FileInfo(at: folder))?.kind == .folder,
             let bytes = try? File.read("\(folder)/\(fileName)", limitInBytes: limitInBytes)
-        else { return false }
-        return bytes.split(separator: UInt8(ascii: "\n")).dropFirst().first?.elementsEqual(keptNote(for: folder).utf8)
-            == true
+        else { return [] }
+        return bytes.split(separator: UInt8(ascii: "\n")).dropFirst().map { String(decoding: $0, as: UTF8.self) }
     }
 
     private static func keptNote(for folder: String) -> String {

@@ -22,6 +22,7 @@ extension ClusterRecord {
             "nodes": .array(nodes.map { $0.json(among: configurations, inputs) }), "faults": faults.json,
             "page": page?.json ?? .null,
             "hosts": .optional(hosts?.base, JSONValue.integer), "configurations": .strings(configurations),
+            "set_up": .bool(isSetUp),
             "inputs": .array(inputs.map { .variables($0.mapValues(\.text)) }),
         ]
     }
@@ -41,7 +42,8 @@ extension NodeRecord {
             "intent": .string(intent.word), "reason": intent.reason?.json ?? .null,
             "last_spawn": .integer(lastSpawn.rawValue), "restarts": .integer(restarts),
             "last_exit": lastExit?.json ?? .null, "keeps_folder": .bool(keepsFolder),
-            "membership": .string(membership.rawValue),
+            "membership": .string(membership.rawValue), "role": .optional(role?.name, JSONValue.string),
+            "index": .optional(role?.index, JSONValue.integer),
             "configuration": .optional(configuration.flatMap(configurations.firstIndex), JSONValue.integer),
             "inputs": .optional(sharedInputs.flatMap(shared.firstIndex), JSONValue.integer),
             "dot_env": .optional(inputs?[NodeTemplate.settingsFile]?.text, JSONValue.string),
@@ -120,6 +122,7 @@ extension ClusterRecord {
         directory = schema == 1 ? "" : try reader.string("directory")
         bootID = try reader.string("boot_id")
         name = try reader.string("name")
+        isSetUp = try reader.optional("set_up", reader.bool) ?? false
         nodes = []
         let configurations = try reader.optional("configurations", reader.strings) ?? []
         let inputs = try (reader.optional("inputs", reader.objects) ?? []).map { files throws(DocumentError) in
@@ -150,6 +153,10 @@ extension NodeRecord {
         number = try reader.integer("number", in: 1...1_000)
         name = try reader.string("name")
         guard name == "node-\(number)" else { throw reader.bad("name", "node-\(number)") }
+        if let name = try reader.optional("role", reader.string) {
+            guard RoleName.isValid(name) else { throw reader.bad("role", "the name of a role") }
+            role = NodeRole(name, index: try reader.integer("index", in: 1...1_000))
+        }
         port = try reader.integer("port", in: 1...65_535)
         isPrivateByRequest = try reader.bool("private")
         folder = try FolderIdentity(ofNode: reader)

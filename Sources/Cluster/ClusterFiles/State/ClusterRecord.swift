@@ -24,6 +24,8 @@ package struct ClusterRecord: Equatable, Sendable {
     package var page: PageRecord?
     /// The addresses of the nodes; nil if they share those of the machine.
     package var hosts: HostBlock?
+    /// Whether the hook `setup` has succeeded.
+    package var isSetUp = false
 
     package init(
         directory: String,
@@ -91,6 +93,8 @@ package enum Membership: String, Sendable {
     case new
     /// The hook `adding` has run, so the node may start.
     case prepared
+    /// The hook `ready` of its role has run, but the cluster's first nodes are not all ready yet.
+    case founder
     case member
 }
 
@@ -111,6 +115,7 @@ package struct NodeRecord: Equatable, Sendable {
 
     package var number: Int
     package var name: String
+    package var role: NodeRole?
     package var port: Int
     /// Whether the node was added with `--private`, whatever the configuration says.
     package var isPrivateByRequest: Bool

@@ -1,7 +1,7 @@
 import ClusterConfig
 import Posix
 
-/// The results of the hook `init` in a node: its id, and a copy of the files that the hook has made.
+/// The results of the hooks `init` and `setup` in a node: its id, and a copy of the files that the hooks have made.
 ///
 /// The record lies in the node's folder, so it is kept, moved and deleted together with the keys.
 package struct InitRecord {
@@ -36,8 +36,15 @@ package struct InitRecord {
         return nil
     }
 
-    /// Records a successful hook: first the files that are not as the template has made them, then the id.
+    /// Records a successful hook `init`: first its files, then the id.
     package func save(id: String, template: [NodeFile]) throws(SystemCallError) {
+        try saveFiles(besides: template)
+        try File.replace(path(of: .printed), with: Array("\(id)\n".utf8), isDurable: false)
+    }
+
+    /// Copies the node's files that are not as the template has made them.
+    package func saveFiles(besides template: [NodeFile]) throws(SystemCallError) {
+        if try !exists() { try Self.empty.create(in: folder) }
         let originals = Dictionary(template.map { ($0.path, $0) }) { first, _ in first }
         let own = [NodeTemplate.idFile, NodeTemplate.filesRecord, NodeTemplate.initRecord]
         try Tree.deleteAny(copies)
@@ -50,7 +57,6 @@ package struct InitRecord {
             else { return false }
             return try File.read("\(folder)/\(file)", limitInBytes: original.contents.count + 1) == original.contents
         }
-        try File.replace(path(of: .printed), with: Array("\(id)\n".utf8), isDurable: false)
     }
 
     /// Changes the stage. Does nothing if the node has no id yet.
@@ -63,8 +69,9 @@ package struct InitRecord {
         try FileInfo.ifExists(at: "\(copies)/\(file)") != nil
     }
 
-    /// Puts the hook's files back into the node's folder.
+    /// Puts the hooks' files back into the node's folder.
     package func restoreFiles() throws(SystemCallError) {
+        guard try FileInfo.ifExists(at: copies) != nil else { return }
         try Self.copy(from: copies, to: folder) { _ in false }
     }
 

@@ -93,18 +93,18 @@ package struct TemplateFolder: Sendable {
 
     /// Copies a template into an existing folder, with its placeholders.
     package static func copy(
-        of plan: ClusterPlan,
+        _ name: String,
         _ layout: Layout,
         to folder: String,
         except isLeftOut: (String) -> Bool
     ) throws(APIError) {
-        var walk = TemplateWalk(plan.template, in: layout)
+        var walk = TemplateWalk(name, in: layout)
         try walk.list()
         try walk.readAll()
         let files = walk.files.map {
             NodeFile(path: $0.path, contents: $0.contents, mode: walk.modes[$0.outputPath] ?? NodeFile.ordinaryMode)
         }
-        try withAPIError(.internalError, "cannot copy \(plan.template)") {
+        try withAPIError(.internalError, "cannot copy \(name)") {
             for file in walk.structure + files where !isLeftOut(file.path) { try file.create(in: folder) }
         }
     }

@@ -9,28 +9,37 @@ extension Faults {
         try self.init(try FieldReader(parsing: bytes))
     }
 
-    package init(_ fields: FieldReader) throws(DocumentError) {
+    /// - Parameter nodes: returns the nodes for which a name stands.
+    package init(_ fields: FieldReader, nodes: (String) -> [String] = { [$0] }) throws(DocumentError) {
         self.init()
         // A client may send an answer back as its next request, so `met` is allowed, and ignored.
         try fields.expect(["partition", "partition_silent", "down", "down_silent", "links", "seed", "revision", "met"])
         revision = try fields.optionalInteger("revision", in: 0...Int.max)
         seed = UInt64(try fields.optionalInteger("seed", in: 0...Int.max) ?? 0)
-        let groups = try fields.optional("partition", fields.lists) ?? []
+        let groups = (try fields.optional("partition", fields.lists) ?? []).map { $0.flatMap(nodes) }
         let isSilent = try fields.optional("partition_silent", fields.bool) ?? false
         try Self.checking("partition") { () throws(FaultError) in try divide(into: groups, silently: isSilent) }
-        for link in try fields.optional("links", fields.objects) ?? [] { try readLink(link) }
+        for link in try fields.optional("links", fields.objects) ?? [] { try readLink(link, nodes) }
         for (name, isSilent) in [("down", false), ("down_silent", true)] {
             for pair in try fields.optional(name, fields.lists) ?? [] {
                 guard pair.count == 2 else { throw fields.bad(name, "pairs of nodes") }
                 try Self.checking(name) { () throws(FaultError) in
-                    try takeDown(pair[0], pair[1], silently: isSilent)
+                    for (one, other) in Self.pairs(pair[0], pair[1], nodes) {
+                        try takeDown(one, other, silently: isSilent)
+                    }
                 }
             }
         }
         guard impaired.count <= Self.maxLinks else { throw fields.bad("links", "\(Self.maxLinks) links at most") }
     }
 
-    private mutating func readLink(_ link: FieldReader) throws(DocumentError) {
+    /// Returns the pairs of different nodes for which two names stand. If there are none, returns the names themselves.
+    private static func pairs(_ one: String, _ other: String, _ nodes: (String) -> [String]) -> [(String, String)] {
+        let pairs = nodes(one).flatMap { first in nodes(other).filter { $0 != first }.map { (first, $0) } }
+        return pairs.isEmpty ? [(one, other)] : pairs
+    }
+
+    private mutating func readLink(_ link: FieldReader, _ nodes: (String) -> [String]) throws(DocumentError) {
         try link.expect([
             "from", "to", "delay_seconds", "loss", "retransmits", "duplicate", "reorder", "bytes_per_second", "drop",
         ])
@@ -38,7 +47,7 @@ extension Faults {
         let receiver = try link.string("to")
         let impairment = try LinkImpairment(link)
         try Self.checking("links") { () throws(FaultError) in
-            try impair(from: sender, to: receiver, impairment)
+            for (from, to) in Self.pairs(sender, receiver, nodes) { try impair(from: from, to: to, impairment) }
         }
     }
 

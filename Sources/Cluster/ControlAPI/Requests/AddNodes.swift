@@ -17,11 +17,14 @@ package struct AddNodes: Equatable, Sendable {
     private static let words: [String: Amount] = ["configured": .configured, "present": .present]
 
     package var amount: Amount
+    /// The role of the nodes that ``Amount/more(_:)`` adds; nil unless the cluster has several.
+    package var role: String?
     package var isPublic: Bool
     /// The variables of the user's shell; nil for those that the cluster has.
     package var environment: [String: String]?
 
-    package init(_ amount: Amount, isPublic: Bool = true, environment: [String: String]? = nil) {
+    package init(_ amount: Amount, role: String? = nil, isPublic: Bool = true, environment: [String: String]? = nil) {
+        self.role = role
         self.environment = environment
         self.amount = amount
         self.isPublic = isPublic
@@ -32,10 +35,10 @@ package struct AddNodes: Equatable, Sendable {
     }
 
     package init(_ fields: FieldReader) throws(DocumentError) {
-        try fields.expect(["count", "up_to", "public", "environment"])
+        try fields.expect(["count", "up_to", "role", "public", "environment"])
         if fields.has("up_to") {
-            guard !fields.has("count") else {
-                throw .senseless(path: "up_to", problem: "cannot be combined with count")
+            if let other = ["count", "role"].first(where: fields.has) {
+                throw .senseless(path: "up_to", problem: "cannot be combined with \(other)")
             }
             if let named = fields.json("up_to")?.string.flatMap({ Self.words[$0] }) {
                 amount = named
@@ -45,6 +48,7 @@ package struct AddNodes: Equatable, Sendable {
         } else {
             amount = .more(try fields.optionalInteger("count", in: 1...Self.maxCount) ?? 1)
         }
+        role = try fields.optional("role", fields.string)
         isPublic = try fields.optional("public", fields.bool) ?? true
         environment = try ShellVariables(fields).environment
     }
@@ -57,6 +61,7 @@ package struct AddNodes: Equatable, Sendable {
             case .configured: ["up_to": "configured"]
             case .present: ["up_to": "present"]
             }
+        members["role"] = role.map(JSONValue.string)
         members["public"] = .bool(isPublic)
         members["environment"] = environment.map(JSONValue.variables)
         return .object(members)

@@ -25,6 +25,7 @@ package struct Comparison: Equatable, Sendable {
     /// Each list has keys of cluster.yaml, such as `env.LOG_LEVEL`, names of programs, and paths of files.
     package struct Node: Equatable, Sendable {
         package var name: String
+        package var role: String?
         /// What has changed since the node was started.
         package var outOfDate: [String]
         /// What its latest requested start has brought up to date.
@@ -32,11 +33,24 @@ package struct Comparison: Equatable, Sendable {
         /// The files of the template that it does not get, because its copies were changed.
         package var kept: [String]
 
-        package init(name: String, outOfDate: [String], changed: [String], kept: [String]) {
+        package init(name: String, role: String? = nil, outOfDate: [String], changed: [String], kept: [String]) {
             self.name = name
+            self.role = role
             self.outOfDate = outOfDate
             self.changed = changed
             self.kept = kept
+        }
+    }
+
+    package struct Role: Equatable, Sendable {
+        package let name: String
+        package let nodes: Int
+        package let template: String
+
+        package init(name: String, nodes: Int, template: String) {
+            self.name = name
+            self.nodes = nodes
+            self.template = template
         }
     }
 
@@ -49,6 +63,8 @@ package struct Comparison: Equatable, Sendable {
     /// The value of `nodes` in the file.
     package var configuredNodes: Int
     package var template: String
+    /// The roles in the file, in its order.
+    package var roles: [Role] = []
     package var build: [String]?
     package var buildSeconds: Double
     package var nodes: [Node] = []
@@ -73,9 +89,13 @@ package struct Comparison: Equatable, Sendable {
         build = try fields.optional("build", fields.strings)
         buildSeconds = try fields.double("build_seconds")
         paths = try fields.strings("paths")
+        roles = try (fields.optional("roles", fields.objects) ?? []).map { role throws(DocumentError) in
+            Role(name: try role.string("name"), nodes: try role.integer("nodes"), template: try role.string("template"))
+        }
         nodes = try fields.objects("nodes").map { node throws(DocumentError) in
             Node(
                 name: try node.string("name"),
+                role: try node.optional("role", node.string),
                 outOfDate: try node.strings("out_of_date"),
                 changed: try node.strings("changed"),
                 kept: try node.strings("kept")
@@ -85,16 +105,24 @@ package struct Comparison: Equatable, Sendable {
 
     package var json: JSONValue {
         let nodes = nodes.map { node -> JSONValue in
-            [
+            var members: JSONObject = [
                 "name": .string(node.name), "out_of_date": .strings(node.outOfDate), "changed": .strings(node.changed),
                 "kept": .strings(node.kept),
             ]
+            members["role"] = node.role.map(JSONValue.string)
+            return .object(members)
         }
-        return [
+        var members: JSONObject = [
             "file": .string(file), "problem": .optional(problem, JSONValue.string), "settings": .strings(settings),
             "configured_nodes": .integer(configuredNodes), "template": .string(template),
             "build": .optional(build, JSONValue.strings), "build_seconds": .seconds(buildSeconds),
             "nodes": .array(nodes), "paths": .strings(paths),
         ]
+        if !roles.isEmpty {
+            members["roles"] = .array(
+                roles.map { ["name": .string($0.name), "nodes": .integer($0.nodes), "template": .string($0.template)] }
+            )
+        }
+        return .object(members)
     }
 }

@@ -125,6 +125,8 @@ package struct MeshStatus: Equatable, Sendable {
     package var isSparse: Bool
     /// The hook that is running now.
     package var hook: String?
+    /// The number of nodes that cannot start until the user mends a node or a hook of an earlier role.
+    package var blocked = 0
 
     package init(
         isFormed: Bool,
@@ -161,6 +163,7 @@ package struct MeshStatus: Equatable, Sendable {
         faults = fields.has("faults") ? try Faults(try fields.object("faults")) : Faults()
         isSparse = try fields.optional("sparse", fields.bool) ?? false
         hook = try fields.optional("hook", fields.string)
+        blocked = try fields.optionalInteger("blocked") ?? 0
     }
 
     package var json: JSONValue {
@@ -170,6 +173,7 @@ package struct MeshStatus: Equatable, Sendable {
         ]
         document["degree"] = degree.map(JSONValue.integer)
         if isSparse { document["sparse"] = true }
+        if blocked > 0 { document["blocked"] = .integer(blocked) }
         document["hook"] = hook.map(JSONValue.string)
         return .object(document)
     }

@@ -6,6 +6,9 @@ package struct NodeStatus: Equatable, Sendable {
     /// `node-3`.
     package var name: String
     package var number: Int
+    /// The node's role, and its number within that; nil in a cluster without roles.
+    package var role: String?
+    package var index: Int?
     /// What the hook `init` has printed for the node; nil without one.
     package var id: String?
     /// The name that the node has in Maelstrom's protocol, such as `n2`; nil if it does not speak that.
@@ -38,6 +41,8 @@ package struct NodeStatus: Equatable, Sendable {
     package var lastExit: LastExit?
     /// Why the node has failed, is not ready yet or cannot be reached; nil if all is well, or if the reason is unknown.
     package var reason: String?
+    /// The nodes of earlier roles for which this one waits before it starts.
+    package var waitsFor: [String] = []
     /// Whether the start is overdue for no known cause, so that ``reason`` names nothing to fix.
     package var isSlowToStart = false
     /// The files that the latest requested start has taken over from the template, because they had changed there.
@@ -72,6 +77,9 @@ package struct NodeStatus: Equatable, Sendable {
     init(_ fields: FieldReader) throws(DocumentError) {
         name = try fields.string("name")
         number = try fields.integer("number")
+        role = try fields.optional("role", fields.string)
+        index = try fields.optionalInteger("index")
+        waitsFor = try fields.optional("waits_for", fields.strings) ?? []
         id = try fields.optional("id", fields.string)
         protocolID = try fields.optional("maelstrom_id", fields.string)
         guard let state = NodeState(rawValue: try fields.string("state")) else {
@@ -134,6 +142,9 @@ package struct NodeStatus: Equatable, Sendable {
         members["bytes_sent"] = JSONValue.optional(total?.sent, JSONValue.integer)
         members["bytes_received"] = JSONValue.optional(total?.received, JSONValue.integer)
         members["traffic"] = JSONValue.optional(traffic, \.json)
+        members["role"] = role.map(JSONValue.string)
+        members["index"] = index.map(JSONValue.integer)
+        if !waitsFor.isEmpty { members["waits_for"] = .strings(waitsFor) }
         if isSlowToStart { members["slow_start"] = .bool(true) }
         members["nat"] = nat.map { .string($0.rawValue) }
         members["gateway"] = gateway.map(JSONValue.string)

@@ -83,8 +83,8 @@ struct ControlRequest {
         return answers.contains(true)
     }
 
-    func faults() throws(APIError) -> Faults {
-        try document { try Faults(FieldReader(parsing: body, isStrict: isStrict)) }
+    func faults(nodes: (String) -> [String]) throws(APIError) -> Faults {
+        try document { try Faults(FieldReader(parsing: body, isStrict: isStrict), nodes: nodes) }
     }
 
     func wave() throws(APIError) -> Wave {

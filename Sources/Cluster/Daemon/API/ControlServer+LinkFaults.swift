@@ -1,3 +1,4 @@
+import ClusterConfig
 import ControlAPI
 import HTTP1
 import JSON
@@ -7,7 +8,9 @@ import WireModel
 /// Requests about the faults of links, answered when every worker or the wire has applied them.
 extension ControlServer {
     func answerSetFaults(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        let wanted = try request.faults()
+        let wanted = try request.faults { name in
+            RoleName.isValid(name) ? (try? findNodes(name))?.map(\.name) ?? [name] : [name]
+        }
         if let revision = wanted.revision, revision != cluster.faults.current.revision {
             throw APIError(.conflict, "the faults have changed since they were read; read them again and retry")
         }

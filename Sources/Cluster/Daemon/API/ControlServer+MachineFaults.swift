@@ -36,7 +36,7 @@ extension ControlServer {
             list == "all"
             ? parts.nodes.all.map(\.name)
             : list.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
-        let named = try names.map(findNode)
+        let named = try names.map(findNodes).joined()
         let text = request.head.query("torn") ?? "0"
         guard let share = Double(text), (0..<1).contains(share) else {
             throw APIError(.badRequest, "torn is \"\(text)\"; expected a share from 0 to below 1")

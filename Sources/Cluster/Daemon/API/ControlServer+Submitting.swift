@@ -33,7 +33,8 @@ extension ControlServer {
     /// Returns the named node, or a ready one: preferably one that tells what it has stored.
     private func recipient(_ name: String?) throws(APIError) -> Node {
         if let name {
-            let node = try findNode(name)
+            let named = try findNodes(name)
+            let node = named.first { $0.state == .ready } ?? named[0]
             guard node.driver.intake != .never else {
                 throw APIError(
                     .conflict,

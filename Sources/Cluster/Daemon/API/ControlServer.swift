@@ -157,26 +157,26 @@ final class ControlServer: ConnectionDelegate {
         let problem = compares ? cluster.comparer.compareAll().problem : nil
         switch operation {
         case .status: try answerStatus(request, noting: problem, reply)
-        case .node: status.of(try findNode(name)) { reply(.success($0.json)) }
+        case .node, .environment, .start, .stop, .restart, .kill, .pause, .resume, .rebind, .clock, .disk, .wipe:
+            try forEach(named: name, reply) { node, reply throws(APIError) in
+                try perform(operation, on: node, request, reply)
+            }
         case .compare: try compare(request, reply)
         case .nodes: status.ofCluster { reply(.success(["nodes": .array($0.nodes.map(\.json))])) }
-        case .environment: reply(.success(try findNode(name).spawner.surroundings().json))
         case .addNodes: try addNodes(request, reply)
-        case .removeNode: try remove(try findNode(name), request, reply)
-        case .start, .stop, .restart, .kill, .pause, .resume: try change(try findNode(name), operation, request, reply)
-        case .rebind: try rebind(try findNode(name), reply)
-        case .clock: try setClock(of: try findNode(name), request, reply)
-        case .disk: try setDisk(of: try findNode(name), request, reply)
+        case .removeNode:
+            guard let node = parts.nodes[name] else { throw needOfNode(inPlaceOf: name, try findNodes(name)) }
+            try remove(node, request, reply)
         case .cutPower: try cutPower(request, reply)
         case .writeBack: try writeBack(request, reply)
         case .join, .leave: try advanceHooks(of: try findNode(name), joining: operation == .join, reply)
-        case .wipe: try wipe(try findNode(name), reply)
         case .setCommand: try setCommand(try request.otherCommand(), reply)
         case .reset: try reset(request, reply)
         case .events, .messages:
             let rate = client == nil ? PageListener.messagesPerSecond : .max
             try eventStreams.begin(request, of: try logs(for: operation, request), on: connection, rate: rate)
-        case .logs: try logStreams.begin(request, of: request.head.query("node").map(findNode)?.name, on: connection)
+        case .logs:
+            try logStreams.begin(request, of: request.head.query("node").map(findNodes)?.map(\.name), on: connection)
         case .submit: submit(request.body, to: request.head.query("node")) { reply($0.map(\.json)) }
         case .submitBatch: try submitBatch(request, reply)
         case .reportWave: reply(.success(["watched": .bool(parts.events.record(try request.wave()))]))
@@ -196,6 +196,20 @@ final class ControlServer: ConnectionDelegate {
         case .link:
             if let client { cluster.platform.accept(link: connection, from: client) }
             connection.upgrade()
+        }
+    }
+
+    private func perform(_ operation: Route.Operation, on node: Node, _ request: ControlRequest, _ reply: Reply)
+        throws(APIError)
+    {
+        switch operation {
+        case .node: status.of(node) { reply(.success($0.json)) }
+        case .environment: reply(.success(try node.spawner.surroundings().json))
+        case .rebind: try rebind(node, reply)
+        case .clock: try setClock(of: node, request, reply)
+        case .disk: try setDisk(of: node, request, reply)
+        case .wipe: try wipe(node, reply)
+        default: try change(node, operation, request, reply)
         }
     }
 
@@ -230,11 +244,6 @@ final class ControlServer: ConnectionDelegate {
         }
         guard let timeout = try request.seconds("sync") else { return answer(0) }
         parts.syncs.request(within: timeout, done: answer)
-    }
-
-    func findNode(_ name: String) throws(APIError) -> Node {
-        guard let node = parts.nodes[name] else { throw APIError.noNode(name) }
-        return node
     }
 }
 

@@ -18,12 +18,12 @@ final class LogStream: EventSource {
 
     init(
         _ layout: Layout,
-        of node: String?,
+        of nodes: [String]?,
         follows: Bool,
         on connection: Connection,
         loop: EventLoop
     ) throws(SystemCallError) {
-        logs = try LogFollower(layout, nodes: node.map { [$0] })
+        logs = try LogFollower(layout, nodes: nodes.map(Set.init))
         self.follows = follows
         self.loop = loop
         self.connection = connection
@@ -132,7 +132,7 @@ final class LogStreams {
     var count: Int { streams.count }
 
     /// Sends the last lines of the logs; then, with `follow`, new ones until the client disconnects.
-    func begin(_ request: ControlRequest, of node: String?, on connection: Connection) throws(APIError) {
+    func begin(_ request: ControlRequest, of nodes: [String]?, on connection: Connection) throws(APIError) {
         let follows = try request.flag("follow")
         let count = try request.count("lines") ?? 100
         guard streams.count < Self.maxStreams else {
@@ -142,7 +142,7 @@ final class LogStreams {
             )
         }
         let stream = try withAPIError(.internalError, "cannot read the logs") {
-            try LogStream(layout, of: node, follows: follows, on: connection, loop: loop)
+            try LogStream(layout, of: nodes, follows: follows, on: connection, loop: loop)
         }
         streams[connection.id] = stream
         connection.beginStream(Reply.fieldsOfStream(type: "application/x-ndjson"))

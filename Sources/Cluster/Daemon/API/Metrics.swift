@@ -91,7 +91,8 @@ private struct MetricsPage {
     ) {
         head(name, type, help)
         for node in status.nodes {
-            if let value = value(node) { text += "\(name){node=\"\(node.name)\"} \(Self.text(value))\n" }
+            let role = node.role.map { ",role=\"\($0)\"" } ?? ""
+            if let value = value(node) { text += "\(name){node=\"\(node.name)\"\(role)} \(Self.text(value))\n" }
         }
     }
 

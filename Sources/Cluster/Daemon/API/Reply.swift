@@ -7,6 +7,8 @@ import Transport
 struct Reply {
     private unowned let transport: Transport
     private let connection: UInt64
+    /// Takes the result in place of the client, if it is one part of the response.
+    var collect: ((Result<JSONValue, APIError>) -> Void)?
 
     init(_ transport: Transport, to connection: Connection) {
         self.transport = transport
@@ -14,6 +16,7 @@ struct Reply {
     }
 
     func callAsFunction(_ result: Result<JSONValue, APIError>) {
+        if let collect { return collect(result) }
         switch result {
         case .success(let document): send(200, document)
         case .failure(let error): fail(error)

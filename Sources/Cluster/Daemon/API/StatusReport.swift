@@ -45,7 +45,7 @@ final class StatusReport {
     func of(_ node: Node, done: @escaping (NodeStatus) -> Void) {
         whenMeasured { [self] in
             platform.measureMemory(of: [node])
-            var status = node.status()
+            var status = status(of: node)
             status.traffic = traffic(of: node)
             done(status)
         }
@@ -57,6 +57,16 @@ final class StatusReport {
         if names.isEmpty { return nil }
         return "messages, --rate, --drop and --silent need a newer program than that of \(ReadableText.few(names)); "
             + "start it with: supervisor restart all --rolling"
+    }
+
+    private func status(of node: Node) -> NodeStatus {
+        var status = node.status()
+        let admission = parts.nodes.admission
+        if let reason = admission.reasonToWait(of: node) {
+            status.reason = reason
+            status.waitsFor = admission.awaited(by: node).map(\.name)
+        }
+        return status
     }
 
     private func status(since sync: Int) -> ClusterStatus {
@@ -71,8 +81,9 @@ final class StatusReport {
                 uptimeSeconds: (parts.loop.now - startedAt).seconds
             ),
             mesh: parts.mesh.progress(during: hooks.running).mesh,
-            nodes: nodes.map { $0.status() }
+            nodes: nodes.map(status)
         )
+        status.mesh.blocked = hooks.blockedCount
         status.notes = parts.plan.warnings
         network.describe(in: &status)
         platform.describe(in: &status)

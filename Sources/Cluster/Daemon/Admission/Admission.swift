@@ -7,6 +7,9 @@ import Supervision
 // Hooks decide when a node counts as a member of the cluster. The first nodes become members together, when the hook
 // `ready` succeeds. A later node runs `adding` before it starts, and becomes a member when `added` succeeds. A hook
 // that cluster.yaml does not define succeeds at once.
+//
+// A role may have a hook `ready` of its own. It runs for the role's first nodes: before the cluster's `ready`, or in a
+// cluster that has members already, in place of `adding` and `added`.
 
 /// What ``Admission`` knows of a node.
 protocol Candidate {
@@ -15,6 +18,7 @@ protocol Candidate {
     var membership: Membership { get }
     var isWanted: Bool { get }
     var hasProcess: Bool { get }
+    var hasRun: Bool { get }
     /// Whether this is a restart that does not wait for its turn.
     var skipsTurn: Bool { get }
     var startCondition: StartCondition? { get }
@@ -41,15 +45,42 @@ struct Admission<Node: Candidate> {
 
     /// Ordered by number.
     let nodes: [Node]
+    var isSetUp = false
 
     var hasMembers: Bool { nodes.contains { $0.membership == .member } }
 
     /// Whether a node is kept from starting because it has no id.
     var awaitsIDs: Bool { nodes.contains { $0.planned.awaitsID && $0.state == .starting && !$0.hasProcess } }
 
+    /// Whether a node is kept from starting by the hook `setup`.
+    var awaitsSetup: Bool { nodes.contains { awaitsSetup($0) && $0.state == .starting && !$0.hasProcess } }
+
+    func awaitsSetup(_ node: Node) -> Bool { node.planned.hooks.commands[.setup] != nil && !isSetUp && !hasMembers }
+
+    /// Whether the hook `ready` of the node's role has yet to succeed.
+    func awaitsHookOfRole(_ node: Node) -> Bool {
+        node.planned.hooks.commands[.readyOfRole] != nil
+            && !role(of: node).contains { [.founder, .member].contains($0.membership) }
+    }
+
+    /// Returns the nodes of earlier roles that keep a node from starting.
+    ///
+    /// A role that has never started needs them all ready. Later, as after `down --keep`, a node waits only for those that
+    /// are on their way. A node that has run waits for none.
+    func awaited(by node: Node) -> [Node] {
+        guard !node.planned.prerequisites.isEmpty, !node.hasRun else { return [] }
+        let earlier = nodes.filter { node.planned.comesAfter($0.planned) }
+        if role(of: node).contains(where: { $0.hasRun || [.founder, .member].contains($0.membership) }) {
+            return earlier.filter { [.created, .starting, .backoff].contains($0.state) && !holdsBack($0) }
+        }
+        return earlier.filter { $0.state != .ready || awaitsHookOfRole($0) }
+    }
+
+    func role(of node: Node) -> [Node] { nodes.filter { $0.planned.role?.name == node.planned.role?.name } }
+
     /// Whether the node has to wait for the hook `adding` before it starts for the first time.
     func holdsBack(_ node: Node) -> Bool {
-        node.membership == .new && node.planned.hooks.commands[.adding] != nil && hasMembers
+        node.membership == .new && node.planned.hooks.commands[.adding] != nil && hasMembers && !awaitsHookOfRole(node)
     }
 
     /// Decides whether a node that wants a process gets it now.
@@ -58,6 +89,7 @@ struct Admission<Node: Candidate> {
         if node.planned.awaitsID || holdsBack(node) || condition == .freePort || condition == .restoredFiles {
             return .wait
         }
+        if awaitsSetup(node) || !awaited(by: node).isEmpty { return .wait }
         let number = node.planned.number
         if node.planned.mesh.start == .inTurn {
             if node.skipsTurn { return .start }
@@ -75,29 +107,42 @@ struct Admission<Node: Candidate> {
         return node.planned.readiness != nil || node.planned.worker.reports ? .startIfListening(coming) : .wait
     }
 
-    /// Returns the hook that is due, apart from `init` and `removed`. No other may be running.
+    /// Returns the hook that is due, apart from `init`, `setup` and `removed`. No other may be running.
     ///
     /// - Parameter failed: the names of the nodes whose hooks have failed, and are not to be tried again yet.
     func nextHook(failed: some Collection<String>) -> Hook? {
         guard let first = nodes.first(where: { $0.membership != .member }) else { return nil }
+        let founders = nodes.filter { $0.membership != .member && awaitsHookOfRole($0) }
+        for node in founders where node.state == .ready {
+            let role = role(of: node)
+            let isDue = role.allSatisfy { $0.state == .ready && !failed.contains($0.planned.name) }
+            if isDue { return (.readyOfRole, role[0], role) }
+        }
         guard hasMembers else {
             return failed.isEmpty && nodes.allSatisfy { $0.state == .ready } ? (.ready, first, nodes) : nil
         }
         // The hooks of further nodes talk to the members, so they wait until those have started.
         if nodes.contains(where: { $0.membership == .member && $0.state == .starting }) { return nil }
-        let new = nodes.filter { $0.membership != .member && !failed.contains($0.planned.name) }
+        let new = nodes.filter {
+            $0.membership != .member && !failed.contains($0.planned.name) && !awaitsHookOfRole($0)
+        }
         let ready = new.filter { $0.state == .ready }
-        if let next = ready.first { return (.added, next, next.planned.hooks.commands[.added] == nil ? ready : [next]) }
+        if let next = ready.first {
+            let hasHook = { (node: Node) in node.planned.hooks.commands[.added] != nil }
+            return (.added, next, hasHook(next) ? [next] : ready.filter { !hasHook($0) })
+        }
         // A consensus protocol takes one newcomer at a time.
         if new.contains(where: { $0.membership == .prepared && [.starting, .unready, .backoff].contains($0.state) }) {
             return nil
         }
-        return new.first { holdsBack($0) && $0.state == .starting }.map { (.adding, $0, [$0]) }
+        return new.first { holdsBack($0) && $0.state == .starting && awaited(by: $0).isEmpty }.map {
+            (.adding, $0, [$0])
+        }
     }
 
     private func isComing(_ node: Node) -> Bool {
         switch node.state {
-        case .starting: !holdsBack(node) && node.startCondition != .freePort
+        case .starting: !holdsBack(node) && node.startCondition != .freePort && awaited(by: node).isEmpty
         case .stopping: node.isWanted
         case .created, .ready, .unready, .paused, .stopped, .backoff, .failed: false
         }

@@ -44,11 +44,21 @@ final class Hooks {
     }
 
     /// The name of the running hook.
-    var running: String? { jobs.first?.hook.rawValue }
+    var running: String? { jobs.first?.hook.key }
 
-    /// What `status` says about hooks that have failed.
+    /// What `status` says about hooks that have failed, or that have not run.
     var notes: [String] {
         nodes.all.compactMap { failures[$0.name] }.map { "\($0); fix this, then type: supervisor up" }
+            + nodes.admission.notesOnPendingHooks
+    }
+
+    /// The number of nodes that wait for a node which will not get ready by itself, or for a hook that has failed.
+    var blockedCount: Int {
+        let admission = nodes.admission
+        return nodes.all.count { node in
+            !node.planned.prerequisites.isEmpty && node.state == .starting
+                && admission.awaited(by: node).contains { !$0.isWanted || failures[$0.name] != nil }
+        }
     }
 
     /// Why a node has not joined; nil if no hook has failed.
@@ -64,12 +74,41 @@ final class Hooks {
     func runDue() {
         guard jobs.isEmpty, gate.isOpen else { return }
         if nodes.admission.awaitsIDs { initialise() }
+        if jobs.isEmpty, nodes.admission.awaitsSetup, nodesWithoutID.isEmpty { setUp() }
         guard jobs.isEmpty, let (hook, node, admitted) = nodes.admission.nextHook(failed: failures.keys) else { return }
         run(hook, in: node) { [unowned self] problem in
             if hook == .adding { return prepared(node, problem) }
             failures[node.name] = problem
-            if problem == nil { for node in admitted { node.membership = .member } }
+            let membership: Membership = hook == .readyOfRole && !nodes.admission.hasMembers ? .founder : .member
+            if problem == nil { for node in admitted { node.membership = membership } }
             saver.changed()
+            guard hook == .readyOfRole else { return }
+            // If this daemon is killed while the next role starts, the next one must not run the hook again.
+            saver.saveChanges()
+            gate.releaseWaiting()
+        }
+    }
+
+    private func setUp() {
+        guard let first = nodes.all.first(where: nodes.admission.awaitsSetup) else { return }
+        run(.setup, in: first) { [unowned self] problem in
+            guard let problem else {
+                nodes.isSetUp = true
+                saver.changed()
+                saver.saveChanges()
+                return gate.releaseWaiting()
+            }
+            if gate.isOpen { for node in nodes.all { gate.refuse(node, problem) } }
+        }
+    }
+
+    /// Saves the files of the hook `setup`. Returns what went wrong, or nil.
+    private func acceptSetup(_ result: NodeCommand.Result) -> String? {
+        do {
+            if result.complaint == nil { try ids.keepSetup(of: nodes.all.map(\.stored)) }
+            return result.complaint
+        } catch {
+            return error.message
         }
     }
 
@@ -99,8 +138,15 @@ final class Hooks {
     /// because a node's files and command may contain those of other nodes.
     private func initialise() {
         let pending = nodesWithoutID
-        do {
-            if let next = try ids.firstUninitialised(among: pending.map(\.stored)) {
+        do throws(APIError) {
+            while let next = try ids.firstUninitialised(among: pending.map(\.stored)) {
+                let node = pending[next].planned
+                guard node.hooks.givesIDs else {
+                    if let problem = ids.save(node.name, of: node, among: nodes.planned) {
+                        throw APIError(.internalError, "\(node.name): \(problem)")
+                    }
+                    continue
+                }
                 return run(.initialise, in: pending[next]) { [unowned self] problem in
                     if let problem, gate.isOpen { refuseStarts(problem) }
                 }
@@ -179,10 +225,13 @@ final class Hooks {
     private func startNext() {
         while cancelCommand == nil, let job = jobs.first {
             if let command = wantedCommand(of: job) {
-                let timeout = job.node.planned.hooks.timeout
-                cancelCommand = job.node.spawner.run(command, timeout: timeout, splitsOutput: job.hook == .initialise) {
-                    [unowned self] in ended($0)
-                }
+                let (spawner, plan) = (job.node.spawner, job.node.configuration.plan)
+                let timeout = ([.setup, .ready].contains(job.hook) ? plan.hooks : job.node.planned.hooks).timeout
+                let done = { [unowned self] in ended($0) }
+                cancelCommand =
+                    job.hook == .setup
+                    ? spawner.setUp(command, timeout: timeout, done: done)
+                    : spawner.run(command, timeout: timeout, splitsOutput: job.hook == .initialise, done: done)
             } else {
                 jobs.removeFirst()
                 job.done(nil)
@@ -206,8 +255,14 @@ final class Hooks {
         let omitted = result.lines.count - Self.maxLines
         if omitted > 0 { record("(\(omitted) earlier lines omitted)", of: job) }
         for line in result.lines.suffix(Self.maxLines) { record(line, of: job) }
-        let complaint = job.hook == .initialise ? acceptID(from: result, of: job.node) : result.complaint
-        let problem = complaint.map { "the hook `\(job.hook.rawValue)` failed in \(job.node.name): \($0)" }
+        let complaint =
+            switch job.hook {
+            case .initialise: acceptID(from: result, of: job.node)
+            case .setup: acceptSetup(result)
+            default: result.complaint
+            }
+        let place = job.hook == .setup ? "" : " in \(job.node.name)"
+        let problem = complaint.map { "the hook `\(job.hook.key)` failed\(place): \($0)" }
         if let problem { events.record(.hookFailed, node: job.node.name, message: problem) }
         job.done(problem)
         startNext()
@@ -215,6 +270,6 @@ final class Hooks {
     }
 
     private func record(_ line: String, of job: Job) {
-        events.record(.hook, node: job.node.name, message: "\(job.hook.rawValue): \(line.prefix(Self.maxLineLength))")
+        events.record(.hook, node: job.node.name, message: "\(job.hook.key): \(line.prefix(Self.maxLineLength))")
     }
 }

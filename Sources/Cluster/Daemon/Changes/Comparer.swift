@@ -100,18 +100,27 @@ final class Comparer {
 
     /// Compares nodes with a configuration, and with the template as it was last read.
     ///
-    /// - Parameter inDetail: whether to find the files that are no reason for a restart, too.
-    func compare(_ some: [Node], with latest: Configuration, inDetail: Bool = false) throws(APIError) -> [Drift] {
+    /// - Parameters:
+    ///   - joining: nodes that are about to be created.
+    ///   - inDetail: whether to find the files that are no reason for a restart, too.
+    func compare(
+        _ some: [Node],
+        with latest: Configuration,
+        joinedBy joining: [NodeSettings] = [],
+        inDetail: Bool = false
+    ) throws(APIError) -> [Drift] {
         if some.isEmpty { return [] }
         var views: [ObjectIdentifier: [NodeSettings]] = [:]
         // Both sides get the present members, so that `add` and `remove` make no difference.
         func members(by configuration: Configuration) -> [NodeSettings] {
-            let view = views[ObjectIdentifier(configuration)] ?? nodes.all.map { $0.wanted(by: configuration) }
+            let view =
+                views[ObjectIdentifier(configuration)] ?? nodes.all.map { $0.wanted(by: configuration) } + joining
             views[ObjectIdentifier(configuration)] = view
             return view
         }
         return try some.map { node throws(APIError) in
             var drift = Drift(node: node, wanted: node.wanted(by: latest))
+            guard latest.plan.describes(node.planned) else { return drift }
             let stored = StoredNode(settings: drift.wanted, folder: node.folder)
             drift.files = try store.changedFiles(
                 of: stored,
@@ -159,7 +168,7 @@ final class Comparer {
             latest = if let exact { exact } else { try read(in: shell, isExact: false) }
             try check(latest, for: nodes.all)
             if withNodes {
-                try store.reloadTemplate(latest.plan.template, for: .sources)
+                try store.reloadTemplates(of: latest.plan, for: .sources)
                 drifts = try compare(nodes.all, with: latest)
             }
         } catch {
@@ -173,6 +182,7 @@ final class Comparer {
             build: hooks.build,
             buildSeconds: hooks.buildTimeout.seconds
         )
+        comparison.roles = latest.plan.roles.map { .init(name: $0.name ?? "", nodes: $0.nodes, template: $0.template) }
         comparison.problem = problem
         comparison.settings = unappliedKeys(of: latest)
         comparison.paths = Set(drifts.flatMap(\.paths)).sorted()
@@ -191,6 +201,7 @@ final class Comparer {
         node.outOfDate = lacking.reasons
         return Comparison.Node(
             name: node.name,
+            role: node.planned.role?.name,
             outOfDate: node.outOfDate,
             changed: node.renewal.reasons,
             kept: drift.files.kept
@@ -199,7 +210,7 @@ final class Comparer {
 
     private func unappliedKeys(of latest: Configuration) -> [String] {
         var inUse = [applied.current]
-        for node in nodes.all {
+        for node in nodes.all where latest.plan.describes(node.planned) {
             let configuration = (node.keepsProcess ? node.started?.configuration : nil) ?? node.configuration
             if !inUse.contains(where: { $0 === configuration }) { inUse.append(configuration) }
         }
@@ -212,7 +223,8 @@ final class Comparer {
         if present != seen.file || seen.applied !== applied.current {
             seen = (present, applied.current, try? read(in: nil, isExact: false))
         }
-        guard let latest = seen.latest, latest.plan.nodes == applied.current.plan.nodes else { return file }
+        guard let latest = seen.latest, latest.plan.allRoles.map(\.nodes) == applied.current.plan.allRoles.map(\.nodes)
+        else { return file }
         return unappliedKeys(of: latest).isEmpty ? nil : file
     }
 }

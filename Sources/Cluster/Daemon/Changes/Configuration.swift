@@ -29,12 +29,16 @@ final class Configuration {
         return variables
     }
 
-    /// Returns the keys that have other values in another configuration, except `nodes`, which no node depends on.
+    /// Returns the keys that have other values in another configuration, except those that only say which nodes there are.
     func keys(differingFrom other: Configuration) -> [String] {
         if plan == other.plan { return [] }
         // Nobody has edited a `ui.port` that only follows `base_port`.
         let isPageAtBase = [plan, other.plan].allSatisfy { $0.pagePort == $0.basePort }
-        return plan.keys(differingFrom: other.plan).filter { $0 != "nodes" && !($0 == "ui.port" && isPageAtBase) }
+        return plan.keys(differingFrom: other.plan).filter { key in
+            let parts = key.split(separator: ".")
+            let isCount = key == "nodes" || parts[0] == "roles" && (parts.count == 2 || parts.dropFirst(2) == ["nodes"])
+            return !isCount && !(key == "ui.port" && isPageAtBase)
+        }
     }
 }
 

@@ -20,7 +20,7 @@ struct Update {
         guard isRequested else { return try keepSettings(of: [node]) }
         let latest = try comparer.read(in: shell, isExact: true)
         try comparer.check(latest, for: [node])
-        try store.reloadTemplate(latest.plan.template, for: .edits)
+        try store.reloadTemplates(of: latest.plan, for: .edits)
         let own = try comparer.compare([node], with: latest, inDetail: true)
         // `restart all` sends a request for each node, and only the first has to look at the others.
         let others = try comparer.compare(

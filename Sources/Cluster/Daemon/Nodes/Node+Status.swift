@@ -19,6 +19,8 @@ extension Node {
             isPublic: settings.isPublic,
             directory: folderPath
         )
+        status.role = planned.role?.name
+        status.index = planned.role?.index
         status.host = settings.host
         status.nat = settings.place.nat
         if status.nat != nil { status.gateway = services.loopback.gateways?.host(of: number) }
@@ -77,8 +79,9 @@ extension Node {
             lastExit: recordedExit,
             keepsFolder: keepsFolder
         )
-        // Membership matters only to hooks. Without them, a constant saves a write when the nodes get ready.
-        record.membership = planned.hooks.commands.isEmpty ? .member : membership
+        record.role = planned.role
+        // Membership matters only to hooks and roles. Without them, a constant saves a write when the nodes get ready.
+        record.membership = planned.hooks.commands.isEmpty && planned.role == nil ? .member : membership
         record.configuration = started?.configuration.text ?? (services.mayStart ? configuration.text : nil)
         record.inputs = started?.inputs
         return record

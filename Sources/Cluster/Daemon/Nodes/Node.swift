@@ -87,6 +87,8 @@ final class Node {
 
     private(set) var stopPurpose = StopPurpose.request
     var history = ExitHistory()
+    /// Whether it has had a process under this daemon, since the latest reset.
+    private(set) var hasRun = false
     /// How many power cuts are in progress. Until they have put its files back, the node gets no process.
     var powerCuts = 0
     var renewal = Renewal()
@@ -173,6 +175,7 @@ final class Node {
         let past = LifecycleRecord(lastSpawn: lifecycle.record.lastSpawn)
         lifecycle = NodeLifecycle(policy: options.policy(of: settings), record: past)
         history = ExitHistory()
+        hasRun = false
         renewal = Renewal()
         membership = .new
         departure = nil
@@ -180,15 +183,17 @@ final class Node {
 
     // MARK: Settings
 
-    /// Returns the settings that a configuration gives this node.
+    /// Returns the settings that a configuration gives this node; the present ones if it lacks the node's role.
     func wanted(by configuration: Configuration) -> NodeSettings {
-        var wanted = configuration.plan.node(number, isPrivate: planned.isPrivateByRequest)
+        guard configuration.plan.describes(planned) else { return planned }
+        var wanted = configuration.plan.node(number, as: planned.role, isPrivate: planned.isPrivateByRequest)
         wanted.id = planned.id
         return wanted
     }
 
     /// Sets what the next process is started with.
     func plan(_ wanted: NodeSettings, from configuration: Configuration) {
+        guard configuration.plan.describes(wanted) else { return }
         planned = wanted
         self.configuration = configuration
         environment = configuration.environment
@@ -203,6 +208,7 @@ final class Node {
 
     /// Takes settings that differ only in what the present process can follow, such as `health`.
     func follow(_ wanted: NodeSettings, from configuration: Configuration) {
+        guard configuration.plan.describes(wanted) else { return }
         // The program may read variables that cluster.yaml does not name, and needs them again after a crash.
         let inherited = environment
         plan(wanted, from: configuration)
@@ -265,6 +271,7 @@ final class Node {
             return spawnFailed(id, error)
         }
         noteStart()
+        hasRun = true
         report(.launched)
         handle { $0.spawned(id, at: loop.now) }
         if let process { driver.attach(to: process) }
@@ -282,6 +289,7 @@ final class Node {
         // The record tells nothing of a process that is newer than it.
         if survivor == nil || survivor?.kind == .unrecorded { use(planned) }
         guard let survivor else { return false }
+        hasRun = true
         let (now, isPaused) = (loop.now, recorded.intent == .paused && process != nil)
         if process != nil {
             if started?.inputs == nil, services.mayStart { guessInputs(ofStartAt: survivor.startedAt) }

@@ -17,6 +17,8 @@ final class NodeRegistry {
     var options = SupervisionOptions()
     /// Whether this daemon has started or adopted a process.
     var hasRunNodes = false
+    /// Whether the hook `setup` has succeeded for these nodes.
+    var isSetUp = false
     /// The ``Cluster`` sets these two before any node is added.
     var services: Node.Services?
     var report: (Node, Event) -> Void = { _, _ in }
@@ -28,7 +30,9 @@ final class NodeRegistry {
     }
 
     var planned: [NodeSettings] { all.map(\.planned) }
-    var admission: Admission<Node> { Admission(nodes: all) }
+    var admission: Admission<Node> { Admission(nodes: all, isSetUp: isSetUp) }
+
+    func members(ofRole name: String) -> [Node] { all.filter { $0.planned.role?.name == name } }
 
     /// Returns the nodes that this node's placeholders can refer to. Omits other nodes that still wait for the hook
     /// `adding`.
@@ -64,6 +68,7 @@ final class NodeRegistry {
 
     func forget(_ node: Node) {
         all.removeAll { $0 === node }
+        if all.isEmpty { isSetUp = false }
         names = names.filter { $0.value != node.name }
         report(node, .removed)
     }

@@ -22,7 +22,7 @@ protocol Platform: AnyObject {
     /// - Parameter isInUse: whether this daemon has run nodes, so that it stays if the check fails.
     func check(_ changes: Changes, in configuration: Configuration, isInUse: Bool) throws(APIError)
     /// Checks that a program exists which is to run in place of the configured one.
-    func check(_ program: NodeProgram) throws(APIError)
+    func check(_ program: NodeProgram, in node: NodeSettings) throws(APIError)
     /// Returns what a process with these settings would be made of now.
     func inputs(of node: NodeSettings, environment: [String: String]) -> ProgramInputs
     /// Takes the settings of the cluster as a whole from a new plan.
@@ -78,6 +78,8 @@ protocol Spawner: AnyObject {
     /// - Returns: a function that kills the command.
     func run(_ command: [String], timeout: Duration, splitsOutput: Bool, done: @escaping (NodeCommand.Result) -> Void)
         -> () -> Void
+    /// Runs the hook `setup` in the same way, but in the cluster's directory.
+    func setUp(_ command: [String], timeout: Duration, done: @escaping (NodeCommand.Result) -> Void) -> () -> Void
     /// Returns the folder and the variables for a command that the user runs beside the node's program.
     func surroundings() throws(APIError) -> NodeSurroundings
     /// Fills in memory and processor time, and the actual addresses in a copy.

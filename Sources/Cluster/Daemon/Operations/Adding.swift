@@ -21,7 +21,7 @@ final class Adding {
     private var saver: StateSaver { update.saver }
     private var comparer: Comparer { update.comparer }
     /// The nodes that were removed because their folders were deleted.
-    private var deleted: Set<Int> = []
+    private var deleted: [Reconciler.Seat] = []
 
     init(_ parts: SharedParts, _ update: Update, _ hooks: Hooks) {
         layout = parts.layout
@@ -39,7 +39,7 @@ final class Adding {
     ///   - done: gets the nodes that are being started, and the paths that were skipped.
     func begin(_ request: AddNodes, updates: Bool, done: @escaping (Result<NodeNames, APIError>) -> Void) {
         removeIfFolderIsLost(nodes.all)
-        let areGone = { [unowned self] in !nodes.all.contains { deleted.contains($0.number) } }
+        let areGone = { [unowned self] in !nodes.all.contains { isDeleted($0) } }
         guard areGone() else { return waiters.once(areGone) { self.begin(request, updates: updates, done: done) } }
         done(Result { () throws(APIError) in try perform(request, updates: updates) })
     }
@@ -47,9 +47,9 @@ final class Adding {
     /// Removes the nodes whose folders were deleted, so that nothing keeps a port without a folder.
     func removeIfFolderIsLost(_ candidates: [Node]) {
         DaemonLog.noting {
-            for node in candidates where !deleted.contains(node.number) {
+            for node in candidates where !isDeleted(node) {
                 guard try store.isLost(node.stored, inUseBy: node.process?.pid) else { continue }
-                deleted.insert(node.number)
+                deleted.append((node.number, node.planned.role))
                 let message = "\(node.name): its folder was deleted; `supervisor up` makes it again"
                 events.record(.nodeState, node: node.name, message: message)
                 // The removal must not delete a new folder that has taken the name meanwhile.
@@ -59,15 +59,25 @@ final class Adding {
         }
     }
 
+    private func isDeleted(_ node: Node) -> Bool { deleted.contains { $0.number == node.number } }
+
     private func perform(_ request: AddNodes, updates: Bool) throws(APIError) -> NodeNames {
         try mode.check(.addNodes)
         try network.requireForNodes()
         let covered = nodes.all.filter { $0.isCovered(by: request.amount, updates: updates) }
         let (latest, obstacle) = try configuration(for: request, covering: covered, updates: updates)
         let folders = try store.survey(besides: Set(nodes.all.map(\.number)), by: latest.plan)
-        let drifts = obstacle == nil ? try comparer.compare(covered, with: latest) : []
+        var drifts = obstacle == nil ? try comparer.compare(covered, with: latest) : []
         if updates { try update.requirePrograms(of: drifts) }
-        let changes = try reconcile(request, latest, folders, drifts, updates: updates)
+        var changes = try reconcile(request, latest, folders, drifts, updates: updates)
+        let founders = changes.create.map(\.settings).filter {
+            $0.role.map { nodes.members(ofRole: $0.name).isEmpty } == true
+        }
+        if !founders.isEmpty, !drifts.isEmpty {
+            // An edit may show only in a list of the new roles, which is empty so far.
+            drifts = try comparer.compare(covered, with: latest, joinedBy: founders)
+            changes = try reconcile(request, latest, folders, drifts, updates: updates)
+        }
         // Nodes that have failed would only fail again with their old settings.
         if let obstacle, !changes.create.isEmpty || nodes.all.allSatisfy({ $0.state == .failed }) { throw obstacle }
         try update.platform.check(changes, in: latest, isInUse: nodes.hasRunNodes)
@@ -76,28 +86,25 @@ final class Adding {
         let waiting = nodes.all.filter { chosen.contains($0.number) }
         let isAlone = covered.count == nodes.all.count
         let new = try create(changes, from: latest)
-        deleted.subtract(new.map(\.number))
-        let renewed = drifts.filter { chosen.contains($0.node.number) || !$0.reasons.isEmpty }
-        for node in waiting + renewed.map(\.node) { node.renewal = Node.Renewal() }
+        deleted.removeAll { seat in new.contains { $0.number == seat.number } }
+        let renewed = drifts.filter { chosen.contains($0.node.number) || !$0.reasons.isEmpty }.map(\.node)
+        for node in waiting + renewed { node.renewal = Node.Renewal() }
         if obstacle == nil {
+            let others = drifts.filter { !chosen.contains($0.node.number) }
+            if updates { try update.spareFiles(of: others.filter(\.reasons.isEmpty)) }
             // The files are compared again, because their lists have to name the new nodes too.
             let inPlace = zip(new, changes.create).filter { $1.source != .template }.map(\.0)
-            let sparing = drifts.filter { updates && $0.reasons.isEmpty && !chosen.contains($0.node.number) }
-            try update.spareFiles(of: sparing)
-            let final = try comparer.compare(renewed.map(\.node) + inPlace, with: latest, inDetail: true)
+            let final = try comparer.compare(renewed + inPlace, with: latest, inDetail: true)
             try update.renew(final, from: latest, isRequested: updates)
             // Without --update, nothing changes for nodes that run.
             if updates || isAlone || latest.keys(differingFrom: update.applied.current).isEmpty {
-                update.apply(
-                    latest,
-                    to: drifts.filter { !chosen.contains($0.node.number) },
-                    startsNodes: !updates || !(waiting + new).isEmpty
-                )
+                update.apply(latest, to: others, startsNodes: !updates || !(waiting + new).isEmpty)
             }
         } else {
             try update.keepSettings(of: waiting)
         }
-        for node in waiting + new {
+        // A node that starts after its earlier roles sees that they are on their way.
+        for node in (waiting + new).sorted(on: \.planned.prerequisites.count) {
             if changes.restart.contains(node.number) { node.restart() } else { node.start() }
         }
         hooks.retry()
@@ -140,7 +147,7 @@ final class Adding {
             folders: folders,
             deleted: deleted
         )
-        reconciler.hasGrown = latest.plan.nodes > update.applied.current.plan.nodes
+        reconciler.applied = update.applied.current.plan
         // A node that has not spawned yet will start with the new settings anyway.
         for drift in drifts
         where updates && !drift.reasons.isEmpty && (drift.node.hasProcess || drift.node.state != .starting) {

@@ -4,57 +4,11 @@ import ClusterFiles
 import ControlAPI
 import Supervision
 
-/// The files and folders with a node's name that belong to no node of the cluster, by number.
-struct FolderSurvey {
-    enum Entry {
-        /// `remove --keep` has left it.
-        case kept(FolderIdentity)
-        /// The user has copied it from their node-1.
-        case clone
-        /// `obstacle` says why it cannot run as a clone.
-        case foreign(isUsers: Bool, obstacle: String? = nil)
-    }
-
-    var entries: [Int: Entry] = [:]
-    /// How the user could run a foreign node-1.
-    var advice: String?
-}
-
-/// What has to happen so that the cluster has the nodes that a request wants.
-struct Changes {
-    enum Source: Equatable {
-        case template
-        case kept(FolderIdentity)
-        /// The user's node-1, or a clone of it that they have made.
-        case user
-    }
-
-    var create: [(settings: NodeSettings, source: Source)] = []
-    /// The existing nodes that the request covers, those of them that have no process, and those to start.
-    var existing: [NodeSettings] = []
-    var idle: [NodeSettings] = []
-    var start: Set<Int> = []
-    /// The nodes whose processes are replaced, because they are out of date.
-    var restart: Set<Int> = []
-    /// Those of them that need other ports than before, and the ports that the old processes give up.
-    var moving: [NodeSettings] = []
-    var vacated: Set<Int> = []
-    /// Numbers that are skipped because a foreign file or folder has the node's name.
-    var skipped: [Int] = []
-    /// All nodes afterwards, by number.
-    var all: [NodeSettings] = []
-
-    /// Notes that nodes get new processes with new settings.
-    mutating func replace(_ nodes: [(old: NodeSettings, new: NodeSettings)]) {
-        restart.formUnion(nodes.map(\.new.number))
-        moving += nodes.filter { $0.listeningPorts != $1.listeningPorts }.map(\.new)
-        vacated.formUnion(nodes.flatMap(\.old.listeningPorts))
-    }
-}
-
 /// Compares the nodes that are wanted with those that are there.
 struct Reconciler {
     typealias Present = (settings: NodeSettings, state: NodeState, membership: Membership)
+
+    typealias Seat = (number: Int, role: NodeRole?)
 
     let plan: ClusterPlan
     /// For the paths in messages.
@@ -62,43 +16,32 @@ struct Reconciler {
     /// Ordered by number.
     let nodes: [Present]
     let folders: FolderSurvey
-    /// The numbers of nodes whose folders were deleted, and that a bare `up` makes again.
-    var deleted: Set<Int> = []
+    /// The nodes whose folders were deleted, and that a bare `up` makes again.
+    var deleted: [Seat] = []
     /// The nodes that an update has to renew, with the settings that they have had so far.
     var outOfDate: [Int: NodeSettings] = [:]
-    /// Whether `nodes` in cluster.yaml has grown since the daemon last applied it.
-    var hasGrown = false
+    /// The plan that the daemon has applied last, to tell which roles have grown since.
+    var applied: ClusterPlan?
 
     /// - Throws: if the request has to be refused.
     func changes(for request: AddNodes) throws(APIError) -> Changes {
         var changes = Changes()
-        let known = Set(nodes.map(\.settings.number))
-        let clones = numbers { if case .clone = $0 { true } else { false } }
-        var new: [Int] = []
+        var seats: [Seat] = []
         if case .more(let count) = request.amount {
-            try checkMembers()
+            let role = try role(named: request.role)
+            try checkMembers(for: role)
             // `add` always creates empty nodes, so it takes no kept folder back.
             let taken = Set(folders.entries.keys).subtracting(clones)
-            new = nextFreeNumbers(count: count, taken: known.union(taken))
-            changes.skipped = taken.filter { number in new.contains { $0 > number } }.sorted()
+            seat(free(count, besides: seats, skipping: taken), in: role, among: &seats)
+            changes.skipped = taken.filter { number in seats.contains { $0.number > number } }.sorted()
         } else {
-            var total = request.amount == .present && !hasGrown ? 0 : plan.nodes
-            if case .upTo(let wanted) = request.amount {
-                total = wanted
-            } else if total > 0 {
-                new = Array(
-                    deleted.union(clones).union(known.isEmpty ? [plan.original].compactMap(\.self) : []).subtracting(
-                        known
-                    )
-                )
-            }
-            new = (new + nextFreeNumbers(count: max(0, total - known.count - new.count), taken: known.union(new)))
-                .sorted()
-            try checkWay(for: new)
+            seats = try missing(for: request.amount).sorted(on: \.number)
+            try checkWay(for: seats.map(\.number))
             choose(&changes, startsStopped: request.amount != .present)
         }
+        let new = seats.map(\.number)
         try checkRange(of: new)
-        changes.create = new.map { (plan.node($0, isPrivate: !request.isPublic), source(of: $0)) }
+        changes.create = seats.map { (plan.node($0, as: $1, isPrivate: !request.isPublic), source(of: $0)) }
         changes.all = (nodes.map(\.settings) + changes.create.map(\.settings)).sorted(on: \.number)
         if let clash = changes.all.lazy.compactMap({ [all = changes.all] in plan.portClash(of: $0, among: all) }).first
         {
@@ -108,10 +51,84 @@ struct Reconciler {
         return changes
     }
 
+    // MARK: New nodes
+
+    private var clones: Set<Int> { numbers { if case .clone = $0 { true } else { false } } }
+
+    private func role(named name: String?) throws(APIError) -> RolePlan {
+        if let role = plan.role(named: name) ?? (name == nil && plan.roles.count == 1 ? plan.roles[0] : nil) {
+            return role
+        }
+        guard let name else { throw needOfRole("say which role to add") }
+        if plan.roles.isEmpty {
+            throw APIError(.badRequest, "there is no role \(name): \(layout.configFile) has no `roles`")
+        }
+        throw APIError(.badRequest, "there is no role \(name)" + NearestName.advice(name, in: plan.roleNames))
+    }
+
+    private func needOfRole(_ problem: String, orElse other: String = "") -> APIError {
+        let roles = "the cluster has the roles \(ReadableText.list(plan.roleNames))"
+        let command = "supervisor add \(plan.largestRole.name ?? "")"
+        return APIError(.badRequest, "\(roles); \(problem)\nAdd a node with, for example: \(command)\(other)")
+    }
+
+    /// Returns the nodes that the roles lack.
+    private func missing(for amount: AddNodes.Amount) throws(APIError) -> [Seat] {
+        var totals = plan.allRoles.map { role in
+            amount == .configured || role.nodes > applied?.role(named: role.name)?.nodes ?? 0 ? role.nodes : nil
+        }
+        var seats: [Seat] = []
+        if case .upTo(let wanted) = amount {
+            guard totals.count == 1 else {
+                let other = "\nOr set `nodes` of each role in cluster.yaml, and type: supervisor up"
+                throw needOfRole("one count does not say how many nodes each gets", orElse: other)
+            }
+            totals = [wanted]
+        } else {
+            let own = clones.union(nodes.isEmpty ? [plan.original].compactMap(\.self) : [])
+            for (role, total) in zip(plan.allRoles, totals) where total != nil {
+                let again = own.union(deleted.filter { $0.role?.name == role.name }.map(\.number))
+                seat(again.subtracting(nodes.map(\.settings.number)).sorted(), in: role, among: &seats)
+            }
+        }
+        for case let (role, total?) in zip(plan.allRoles, totals) {
+            let count = max(0, total - (present + seats).count { $0.role?.name == role.name })
+            // A kept folder has the data of one role. Nodes of that role prefer it, and the others pass it over.
+            let kept = numbers { if case .kept = $0 { true } else { false } }
+            let own = kept.filter { folders.keptRoles[$0]?.name == role.name }
+            let taken = role.name == nil ? [] : Array(own.sorted().prefix(count))
+            seat(taken, in: role, among: &seats)
+            seat(free(count - taken.count, besides: seats, skipping: kept.subtracting(own)), in: role, among: &seats)
+        }
+        return seats
+    }
+
+    private var present: [Seat] { nodes.map { ($0.settings.number, $0.settings.role) } }
+
+    private func free(_ count: Int, besides seats: [Seat], skipping taken: Set<Int>) -> [Int] {
+        nextFreeNumbers(count: count, taken: taken.union((present + seats).map(\.number)))
+    }
+
+    /// Adds nodes with these numbers to a role. Each gets the index that its folder has had, or else the lowest free one.
+    private func seat(_ numbers: [Int], in role: RolePlan, among seats: inout [Seat]) {
+        guard let name = role.name else { return seats += numbers.map { ($0, nil) } }
+        var used = Set((present + seats).compactMap { $0.role?.name == name ? $0.role?.index : nil })
+        let kept = folders.keptRoles.values.filter { $0.name == name }.map(\.index)
+        for number in numbers {
+            let earlier = folders.keptRoles[number] ?? deleted.first { $0.number == number }?.role
+            let own = earlier.flatMap { $0.name == name && !used.contains($0.index) ? $0.index : nil }
+            let index = own ?? nextFreeNumbers(count: 1, taken: used.union(kept))[0]
+            used.insert(index)
+            seats.append((number, NodeRole(name, index: index)))
+        }
+    }
+
+    // MARK: Existing nodes
+
     /// Chooses the existing nodes to start and to restart.
     private func choose(_ changes: inout Changes, startsStopped: Bool) {
-        changes.existing = nodes.map(\.settings)
-        for (node, state, _) in nodes {
+        changes.existing = nodes.map(\.settings).filter(plan.describes)
+        for (node, state, _) in nodes where plan.describes(node) {
             let earlier = outOfDate[node.number]
             switch state {
             case .starting, .ready, .unready:
@@ -140,9 +157,11 @@ struct Reconciler {
         }
     }
 
+    // MARK: Refusals
+
     /// Checks that the cluster can run the hook `adding`, which needs nodes that are members already.
-    private func checkMembers() throws(APIError) {
-        guard plan.hooks.commands[.adding] != nil, !nodes.contains(where: { $0.membership == .member }),
+    private func checkMembers(for role: RolePlan) throws(APIError) {
+        guard role.hooks.commands[.adding] != nil, !nodes.contains(where: { $0.membership == .member }),
             let (node, state, _) = nodes.first(where: { $0.state != .ready })
         else { return }
         throw APIError(
@@ -193,10 +212,11 @@ struct Reconciler {
         guard all.count > 1, plan.mesh.links != .none, plan.carrier.hasConnections,
             !all.contains(where: \.place.canBeDialled)
         else { return }
-        let remedy = all.lazy.map { plan.node($0.number) }.first { !$0.place.canBeDialled }.map { node in
+        let remedy = all.lazy.map { plan.node($0.number, as: $0.role) }.first { !$0.place.canBeDialled }.map { node in
             let keys = [node.isPublic ? nil : "`public: false`", node.place.nat.map { "`nat: \($0.rawValue)`" }]
-            return
-                "delete \(ReadableText.list(keys.compactMap(\.self))) from overrides.\(node.name) in \(layout.configFile)"
+            let role = plan.overrides[node.number]?.canBeDialled == false ? nil : node.role
+            let section = role.map { "roles.\($0.name)" } ?? "overrides.\(node.name)"
+            return "delete \(ReadableText.list(keys.compactMap(\.self))) from \(section) in \(layout.configFile)"
         }
         throw APIError(
             .configuration,

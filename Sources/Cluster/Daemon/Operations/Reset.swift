@@ -21,7 +21,7 @@ struct Reset: Operation {
     }
 
     enum Step {
-        /// A hunt resets its copy right after it has made it. The hook `init` is to run once, so it is not interrupted.
+        /// A hunt resets its copy right after it has made it. The hooks `init` and `setup` are to run once, so they are not interrupted.
         case initialising
         case stopping, killingStrays
         case healing(sync: Int)
@@ -51,18 +51,18 @@ struct Reset: Operation {
     /// - Throws: if the reset is refused. Nothing has changed then, and ``done`` is not called.
     func begin() throws(APIError) {
         try store.requireOwnFolders(of: nodes.map(\.stored))
-        try store.reloadTemplate(plan.template, for: parts.copy == nil ? nil : .edits)
+        try store.reloadTemplates(of: plan, for: parts.copy == nil ? nil : .edits)
         parts.mode.current = .resetting
         if parts.hasLives { parts.nodes.options = .hunt }
         saver.followsChanges = parts.nodes.options.savesEachChange
         parts.network.allowsSlowDisks = request.allowsSlowDisks
-        run(from: parts.nodes.admission.awaitsIDs ? .initialising : stop(), parts.waiters)
+        run(from: isInitialising ? .initialising : stop(), parts.waiters)
     }
 
     func isOver(_ step: Step) -> Bool {
         if parts.mode.current != .resetting { return true }
         return switch step {
-        case .initialising: !parts.nodes.admission.awaitsIDs
+        case .initialising: !isInitialising
         case .stopping: nodes.allSatisfy(\.lifecycle.isAtRest)
         case .killingStrays: platform.killStrays()
         case .healing(let sync): parts.syncs.isAnswered(sync)
@@ -75,11 +75,11 @@ struct Reset: Operation {
 
     func timeout(of step: Step) -> Duration? {
         switch step {
-        case .initialising: plan.hooks.timeout * nodes.count + Self.timeout
+        case .initialising: hookTime * (nodes.count + 1) + Self.timeout
         case .stopping: (nodes.map(\.settings.lifecycle.stop.timeout).max() ?? .zero) + Self.timeout
         case .killingStrays, .healing: Self.timeout
         case .starting: timeToStart
-        case .joining: plan.hooks.timeout + Self.timeout
+        case .joining: hookTime * (plan.roles.count + 1) + Self.timeout
         case .forming: request.timeToForm
         }
     }
@@ -89,7 +89,9 @@ struct Reset: Operation {
             guard parts.mode.current == .resetting else { throw .goingDown }
             switch step {
             case .initialising:
-                if let failure = nodes.filter(\.planned.awaitsID).compactMap(\.failure).first {
+                if let failure = nodes.filter({ $0.planned.awaitsID || parts.nodes.admission.awaitsSetup($0) })
+                    .compactMap(\.failure).first
+                {
                     throw APIError(.conflict, failure)
                 }
                 return stop()
@@ -152,7 +154,7 @@ struct Reset: Operation {
         for node in nodes {
             platform.forgetLog(of: node)
             try store.renew(node.stored, among: all)
-            if node.planned.hooks.givesIDs { node.planned.id = .awaited }
+            if node.planned.id != .unused { node.planned.id = .awaited }
             node.forgetPast(continuingWith: parts.nodes.options)
             parts.network.disk(of: node.name)?.reset()
         }
@@ -180,16 +182,21 @@ struct Reset: Operation {
 
     // MARK: Progress
 
+    private var isInitialising: Bool { parts.nodes.admission.awaitsIDs || parts.nodes.admission.awaitsSetup }
+    private var hookTime: Duration { plan.roles.map(\.hooks.timeout).reduce(plan.hooks.timeout, max) }
     private var areReady: Bool { nodes.allSatisfy { $0.state == .ready } }
     private var isFormed: Bool { areReady && parts.mesh.progress(during: nil).isUp }
 
     private var timeToStart: Duration {
-        (plan.lifecycle.health ?? HealthPolicy()).startup * (plan.mesh.start == .inTurn ? nodes.count : 1)
+        let startup = plan.allRoles.map { ($0.lifecycle.health ?? HealthPolicy()).startup }.max() ?? .zero
+        let turns = plan.roles.map(\.prerequisites.count).max() ?? 0
+        return startup * (plan.mesh.start == .inTurn ? nodes.count : 1) + (startup + hookTime) * turns
     }
 
     private func requireReady(since: Instant) throws(APIError) {
         if let problem = problem(since: since) { throw APIError(.conflict, problem) }
-        guard let node = nodes.first(where: { $0.state != .ready }) else { return }
+        let late = nodes.filter { $0.state != .ready }
+        guard let node = late.first(where: \.hasRun) ?? late.first else { return }
         throw APIError(.conflict, "\(node.name) is not ready after \(timeToStart.brief)\(reason(of: node))")
     }
 

@@ -22,10 +22,15 @@ struct Restoration {
         let (store, events) = (disposal.store, disposal.events)
         var found: [(node: Node, recorded: NodeRecord)] = []
         var homeless: [String] = []
+        let earlier = earlierConfigurations()
+        disposal.nodes.isSetUp = record.isSetUp
         for recorded in record.nodes {
-            let stored = StoredNode(settings: plan.node(recorded), folder: recorded.folder)
+            // Only the earlier file describes a node whose role is gone.
+            let isDescribed = !mayStart || plan.role(named: recorded.role?.name) != nil
+            let source = isDescribed ? configuration : recorded.configuration.flatMap { earlier[$0] } ?? configuration
+            let stored = StoredNode(settings: source.plan.node(recorded), folder: recorded.folder)
             if try store.recover(stored) {
-                found.append((add(stored, recorded, at: now), recorded))
+                found.append((add(stored, recorded, from: source, at: now), recorded))
                 continue
             }
             homeless.append(recorded.name)
@@ -40,7 +45,6 @@ struct Restoration {
         if mayStart { store.recordInstalledFiles(of: disposal.nodes.all.map(\.stored)) }
         for problem in store.clearLeftovers() { events.record(.warning, message: "not deleted: \(problem)") }
         try disposal.platform.killRemains(of: record, withoutFolder: homeless)
-        let earlier = earlierConfigurations()
         for (node, recorded) in found {
             if let configuration = recorded.configuration.flatMap({ earlier[$0] }) {
                 var settings = configuration.plan.node(recorded)
@@ -51,7 +55,9 @@ struct Restoration {
         }
     }
 
-    private func add(_ stored: StoredNode, _ recorded: NodeRecord, at now: Instant) -> Node {
+    private func add(_ stored: StoredNode, _ recorded: NodeRecord, from configuration: Configuration, at now: Instant)
+        -> Node
+    {
         let past = LifecycleRecord(
             intent: recorded.intent,
             lastSpawn: recorded.lastSpawn,
@@ -73,7 +79,7 @@ struct Restoration {
             DaemonLog.noting {
                 var earlier = try ClusterPlan.parse(text, file: "state.json", variables: [:])
                 earlier.hostBlock = plan.hostBlock
-                if !mayStart { earlier.lifecycle.health = nil }
+                if !mayStart { earlier.changeLifecycles { $0.health = nil } }
                 found[text] = Configuration(earlier, environment: configuration.environment)
                 found[text]?.text = text
             }
@@ -100,7 +106,7 @@ struct Restoration {
 extension ClusterPlan {
     /// Returns a recorded node's settings. It keeps its port until `up` moves all nodes together.
     func node(_ recorded: NodeRecord) -> NodeSettings {
-        node(recorded.number, isPrivate: recorded.isPrivateByRequest, port: recorded.port)
+        node(recorded.number, as: recorded.role, isPrivate: recorded.isPrivateByRequest, port: recorded.port)
     }
 }
 
@@ -108,7 +114,11 @@ extension ClusterRecord {
     /// Marks the nodes whose processes have exited as stopped, if any node has another port now. `up` starts them, and
     /// knows which ports are about to be given up.
     mutating func holdBackNodes(movedBy plan: ClusterPlan, in layout: Layout) {
-        guard nodes.contains(where: { plan.node($0.number).port != $0.port }) else { return }
+        guard
+            nodes.contains(where: {
+                plan.node($0.number, as: $0.role).port != $0.port && plan.role(named: $0.role?.name) != nil
+            })
+        else { return }
         for (index, node) in nodes.enumerated() where node.isMeantToRun && !isAlive(node, in: layout) {
             nodes[index].intent = .stopped
         }

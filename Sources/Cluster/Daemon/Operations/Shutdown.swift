@@ -1,6 +1,6 @@
 import ControlAPI
 
-/// Takes the cluster down: stops every node, ends what they have left, and deletes the folders unless they are kept.
+/// Takes the cluster down: stops every node before those that it comes after, ends what they have left, and deletes the folders unless they are kept.
 final class Shutdown: Operation {
     enum Step {
         case stoppingNodes, killingStrays
@@ -25,6 +25,8 @@ final class Shutdown: Operation {
     var stoppedBefore: [String] = []
     /// The nodes that were running when the first request came; nil before that.
     private var stopping: [Node]?
+    /// The nodes that are not stopped yet, because later roles may still need them.
+    private var needed: [Node] = []
     /// Whether folders and data are kept. Once any request asks for that, later ones cannot delete them.
     private var keepsData = false
     private var answers: [(DownResult) -> Void] = []
@@ -50,13 +52,35 @@ final class Shutdown: Operation {
         stopping = nodes.filter { !$0.lifecycle.isAtRest }
         platform.stopWatchingLogs(areToBeDeleted: !keepingData)
         report(.began)
-        for node in nodes { node.stop(for: .shutdown) }
+        needed = nodes
+        stopUnneeded()
         // Requests that wait for these nodes get their answers first.
         waiters.once({ true }) { [self] in run(from: .stoppingNodes, waiters) }
     }
 
+    /// The nodes that may stop now. One without a process serves nobody.
+    private var unneeded: [Node] {
+        if needed.isEmpty { return [] }
+        let roles = nodes.filter { !$0.lifecycle.isAtRest }.reduce(Set<String>()) {
+            $0.union($1.settings.prerequisites)
+        }
+        return needed.filter { !$0.hasProcess || $0.settings.role.map { roles.contains($0.name) } != true }
+    }
+
+    private var isAnyStopping: Bool { nodes.count { !$0.lifecycle.isAtRest } > needed.count { !$0.lifecycle.isAtRest } }
+
+    private func stopUnneeded() {
+        // Nodes that were started with different files may come after each other.
+        let isDeadlocked = unneeded.isEmpty && !isAnyStopping
+        let due = Set((isDeadlocked ? needed : unneeded).map(\.number))
+        let stopped = needed.filter { due.contains($0.number) }
+        needed.removeAll { due.contains($0.number) }
+        for node in stopped { node.stop(for: .shutdown) }
+    }
+
     func isOver(_ step: Step) -> Bool {
         switch step {
+        case .stoppingNodes where !needed.isEmpty: !unneeded.isEmpty || !isAnyStopping
         case .stoppingNodes: nodes.allSatisfy(\.lifecycle.isAtRest) && !platform.isRotatingLogs
         case .killingStrays: platform.killStrays()
         }
@@ -65,7 +89,11 @@ final class Shutdown: Operation {
     func timeout(of step: Step) -> Duration? { step == .killingStrays ? Self.strayTimeout : nil }
 
     func step(after step: Step, hasTimedOut: Bool) -> Step? {
-        if step == .stoppingNodes { return .killingStrays }
+        if step == .stoppingNodes {
+            if needed.isEmpty { return .killingStrays }
+            stopUnneeded()
+            return .stoppingNodes
+        }
         if hasTimedOut {
             disposal.events.record(.warning, message: "processes started by nodes have not exited after SIGKILL")
         }

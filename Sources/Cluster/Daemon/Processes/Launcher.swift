@@ -68,13 +68,40 @@ final class Launcher {
         splitsOutput: Bool,
         done: @escaping (NodeCommand.Result) -> Void
     ) -> NodeCommand {
+        start(for: node, timeout: timeout, splitsOutput: splitsOutput, done: done) { () throws(TemplateError) in
+            (try node.settings.values(among: nodes.visible(to: node)).fill(command), try request(for: node))
+        }
+    }
+
+    /// Runs the hook `setup` in the cluster's directory. It gets the variables that a node inherits, but none of its own.
+    func setUp(_ command: [String], beside node: Node, timeout: Duration, done: @escaping (NodeCommand.Result) -> Void)
+        -> NodeCommand
+    {
+        var request = SpawnRequest(
+            command: command[0],
+            environment: node.environment,
+            workingDirectory: layout.directory
+        )
+        copy?.enclosure.enclose(&request)
+        return start(for: node, timeout: timeout, splitsOutput: false, done: done) { () throws(TemplateError) in
+            (try node.settings.values(among: nodes.planned).fill(command, in: .cluster), request)
+        }
+    }
+
+    private func start(
+        for node: Node,
+        timeout: Duration,
+        splitsOutput: Bool,
+        done: @escaping (NodeCommand.Result) -> Void,
+        prepare: () throws(TemplateError) -> (command: [String], like: SpawnRequest)
+    ) -> NodeCommand {
         do {
-            let filled = try node.settings.values(among: nodes.visible(to: node)).fill(command)
-            var request = try request(for: node)
+            var (filled, request) = try prepare()
+            filled = filled.map { copy?.enclosure.redirected($0) ?? $0 }
             request.environment[ProcessMarker.variable] = layout.commandMarker(of: node.name)
             request.takesInput = false
             return NodeCommand(
-                filled.map { copy?.enclosure.redirected($0) ?? $0 },
+                filled,
                 like: request,
                 timeout: timeout,
                 splitsOutput: splitsOutput,
@@ -114,7 +141,7 @@ final class Launcher {
     private func request(for node: Node) throws(TemplateError) -> SpawnRequest {
         let settings = try filled(node)
         let inherited = node.environment
-        let program = WorkerProgram.asConfigured(settings, in: templates.current, environment: inherited)
+        let program = WorkerProgram.asConfigured(settings, in: templates, environment: inherited)
         var request = SpawnRequest(
             command: program.command,
             arguments: program.arguments + settings.worker.command.dropFirst(),

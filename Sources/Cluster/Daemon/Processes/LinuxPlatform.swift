@@ -66,14 +66,14 @@ final class LinuxPlatform: Platform {
 
     func check(_ changes: Changes, in configuration: Configuration, isInUse: Bool) throws(APIError) {
         try Preflight(plan: configuration.plan, layout: layout, loopback: launcher.network.book.loopback)
-            .check(changes, launcher.templates.current, environment: configuration.environment, isInUse: isInUse)
+            .check(changes, launcher.templates, environment: configuration.environment, isInUse: isInUse)
     }
 
-    func check(_ program: NodeProgram) throws(APIError) {
-        var sample = applied.current.plan.node(1)
+    func check(_ program: NodeProgram, in node: NodeSettings) throws(APIError) {
+        var sample = node
         sample.program = program
         let filled = try withAPIError(.configuration, program.key) { try sample.filled(among: [sample]) }
-        try WorkerProgram.require([filled], in: launcher.templates.current, environment: applied.current.environment)
+        try WorkerProgram.require([filled], in: launcher.templates, environment: applied.current.environment)
     }
 
     func inputs(of node: NodeSettings, environment: [String: String]) -> ProgramInputs {

@@ -77,6 +77,10 @@ final class NodeProcesses: Spawner {
         launcher.run(command, in: node, timeout: timeout, splitsOutput: splitsOutput, done: done).cancel
     }
 
+    func setUp(_ command: [String], timeout: Duration, done: @escaping (NodeCommand.Result) -> Void) -> () -> Void {
+        launcher.setUp(command, beside: node, timeout: timeout, done: done).cancel
+    }
+
     func surroundings() throws(APIError) -> NodeSurroundings { try launcher.surroundings(of: node) }
 
     // MARK: Adoption

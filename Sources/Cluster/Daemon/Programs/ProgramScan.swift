@@ -38,8 +38,8 @@ final class ProgramScan {
     private let templates: Templates
     private let facts: FileFacts
     private let original: Int?
-    /// The template's files, as of a reading.
-    private var known: (revision: Int, paths: Set<String>)?
+    /// The files of each template, as of a reading.
+    private var known: [String: (revision: Int, paths: Set<String>)] = [:]
 
     init(_ layout: Layout, _ templates: Templates, _ loop: EventLoop, original: Int?) {
         self.layout = layout
@@ -50,9 +50,9 @@ final class ProgramScan {
 
     func inputs(of node: NodeSettings, environment: [String: String]) -> ProgramInputs {
         let paths =
-            known.flatMap { $0.revision == templates.revision ? $0.paths : nil }
-            ?? Set(templates.current.template.outputPaths)
-        known = (templates.revision, paths)
+            known[node.template].flatMap { $0.revision == templates.revision ? $0.paths : nil }
+            ?? Set((try? templates.named(node.template))?.template.outputPaths ?? [])
+        known[node.template] = (templates.revision, paths)
         // Without the other nodes, `add` and `remove` cannot change what the command names.
         let filled = (try? node.filled(among: [node])) ?? node
         var walk = Walk(filled, environment, directory: layout.directory, templatePaths: paths, facts)

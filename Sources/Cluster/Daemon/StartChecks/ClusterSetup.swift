@@ -3,10 +3,10 @@ import ClusterFiles
 import ControlAPI
 import Posix
 
-/// The validated configuration of the cluster: the plan and the template.
+/// The validated configuration of the cluster: the plan and the templates.
 struct ClusterSetup: Sendable {
     var plan: ClusterPlan
-    let template: TemplateFolder
+    let templates: [TemplateFolder]
     /// Whether nodes may be started with this configuration.
     private(set) var canStart = true
 
@@ -15,16 +15,19 @@ struct ClusterSetup: Sendable {
     /// - Throws: ``ControlAPI/APIError/Code/configuration`` with file, line and column of every error.
     static func load(_ layout: Layout) throws(APIError) -> ClusterSetup {
         let plan = try ClusterPlan.load(layout)
-        return ClusterSetup(plan: plan, template: try TemplateFolder.load(plan.template, layout))
+        let templates = try plan.templates.map { name throws(APIError) in try TemplateFolder.load(name, layout) }
+        return ClusterSetup(plan: plan, templates: templates)
     }
 
     /// Returns a configuration that suffices to stop nodes, even if cluster.yaml or the template is invalid.
     ///
     /// It disables restarts and health checks.
-    static func forStopping(_ layout: Layout) throws(APIError) -> ClusterSetup {
+    static func forStopping(_ layout: Layout) -> ClusterSetup {
         var plan = (try? ClusterPlan.load(layout)) ?? ClusterPlan()
-        plan.lifecycle.restart = .never
-        plan.lifecycle.health = nil
-        return ClusterSetup(plan: plan, template: try TemplateFolder.builtIn(), canStart: false)
+        plan.changeLifecycles {
+            $0.restart = .never
+            $0.health = nil
+        }
+        return ClusterSetup(plan: plan, templates: [], canStart: false)
     }
 }

@@ -20,18 +20,20 @@ struct Preflight {
     var loopback = Loopback()
 
     /// Checks the nodes that a request covers.
-    func check(_ changes: Changes, _ template: TemplateFolder, environment: [String: String], isInUse: Bool)
+    func check(_ changes: Changes, _ templates: Templates, environment: [String: String], isInUse: Bool)
         throws(APIError)
     {
         let new = changes.create.map(\.settings)
         if !new.isEmpty { try DescriptorNeed(changes.all.count, of: plan).check(isInUse: isInUse) }
         let selected = (changes.existing + new).sorted(on: \.number)
-        try WorkerProgram.require(filled(selected, among: changes.all), in: template, environment: environment)
+        try WorkerProgram.require(filled(selected, among: changes.all), in: templates, environment: environment)
         // The programs of hooks and of the readiness check run only after the folders are made.
-        for (key, command) in plan.commands {
-            guard var node = selected.first else { break }
-            node.program = NodeProgram(command: command, key: key)
-            try WorkerProgram.require(filled([node], among: changes.all), in: template, environment: environment)
+        for role in plan.allRoles {
+            guard var node = selected.first(where: { $0.role?.name == role.name }) else { continue }
+            for (key, command) in role.commands {
+                node.program = NodeProgram(command: command, key: key + (role.name.map { " of the role \($0)" } ?? ""))
+                try WorkerProgram.require(filled([node], among: changes.all), in: templates, environment: environment)
+            }
         }
         try PortCheck(layout: layout, loopback: loopback, vacated: changes.vacated).check(
             changes.idle,

@@ -17,14 +17,14 @@ struct WorkerProgram: Equatable, Sendable {
     /// that it contains, which takes a little more memory. Another program is given by an absolute path, by a path in
     /// the node's folder, which must come from the template, or by a name in the PATH.
     /// - Throws: if a program does not exist or is not executable. The error names its key in cluster.yaml.
-    static func require(_ nodes: [NodeSettings], in template: TemplateFolder, environment: [String: String])
+    static func require(_ nodes: [NodeSettings], in templates: Templates, environment: [String: String])
         throws(APIError)
     {
         // Most nodes share a program, which is then searched once.
         var located: Set<ProgramSearch> = []
         for node in nodes {
             let search = ProgramSearch(node, environment)
-            if located.insert(search).inserted { _ = try search.find(in: template) }
+            if located.insert(search).inserted { _ = try search.find(in: templates) }
         }
     }
 
@@ -39,11 +39,11 @@ struct WorkerProgram: Equatable, Sendable {
 
     /// Returns the program even if it cannot be found: a node that is already running can be supervised without it, and
     /// starting a new process will report the error.
-    static func asConfigured(_ node: NodeSettings, in template: TemplateFolder, environment: [String: String])
+    static func asConfigured(_ node: NodeSettings, in templates: Templates, environment: [String: String])
         -> WorkerProgram
     {
         let search = ProgramSearch(node, environment)
-        return (try? search.find(in: template)) ?? WorkerProgram(command: search.name)
+        return (try? search.find(in: templates)) ?? WorkerProgram(command: search.name)
     }
 }
 
@@ -51,16 +51,18 @@ struct WorkerProgram: Equatable, Sendable {
 private struct ProgramSearch: Hashable {
     private let configured: NodeProgram
     private let searchPath: String
+    private let template: String
 
     init(_ node: NodeSettings, _ environment: [String: String]) {
         configured = node.program
+        template = node.template
         searchPath = WorkerProgram.searchPath(of: node, inheriting: environment)
     }
 
     /// The program as cluster.yaml names it.
     var name: String { configured.command.first ?? "" }
 
-    func find(in template: TemplateFolder) throws(APIError) -> WorkerProgram {
+    func find(in templates: Templates) throws(APIError) -> WorkerProgram {
         if configured.isBuiltIn, let own = try? CurrentProcess.executablePath() {
             return (beside(own) ?? inSearchPath).map { WorkerProgram(command: $0) }
                 ?? WorkerProgram(command: own, arguments: [name])
@@ -70,7 +72,7 @@ private struct ProgramSearch: Hashable {
             return WorkerProgram(command: name)
         }
         if name.contains("/") {
-            try check(template)
+            try check(try templates.named(template))
             return WorkerProgram(command: name)
         }
         guard let path = inSearchPath else { throw missing("not in the PATH (\(searchPath))") }

@@ -91,10 +91,11 @@ final class FolderWatch: EventSource {
         willAbandon()
         // The loop will not see the exits, and drivers may have readiness commands to end.
         for node in nodes.all { node.driver.exited(.unknown) }
-        let policy = nodes.all.map(\.settings.lifecycle.stop).max { $0.timeout < $1.timeout } ?? StopPolicy()
         DaemonLog.noting {
-            let leaders = try nodes.all.compactMap { try $0.spawner.record?.identity() }
-            try LowDescriptorStop(layout: layout, policy: policy).stopNodes(ledBy: leaders)
+            let running = try nodes.all.compactMap { node in
+                try node.spawner.record.map { (node.settings, try $0.identity()) }
+            }
+            try LowDescriptorStop(layout: layout).stop(running)
         }
         CurrentProcess.exit(0)
     }

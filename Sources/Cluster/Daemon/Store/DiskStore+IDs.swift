@@ -48,7 +48,7 @@ extension DiskStore: IDStore {
 
     /// The hook gets no file with empty ids, because a key generator that finds one reads it, and may reject it.
     func noteOnWithheldFiles(of node: NodeSettings, among all: [NodeSettings]) -> String {
-        let paths = templates.current.template.pathsHeldBack(node.values(among: all))
+        let paths = (try? templates.named(node.template))?.template.pathsHeldBack(node.values(among: all)) ?? []
         if paths.isEmpty { return "" }
         return
             "; the hook runs without \(ReadableText.few(paths)), since the template's files with ids are written after it. "
@@ -58,7 +58,7 @@ extension DiskStore: IDStore {
     func complete(_ pending: [StoredNode], among known: [NodeSettings], isFirst: Bool) throws(APIError) -> [(
         id: String, isNew: Bool
     )] {
-        if let first = pending.first { try reloadTemplate(first.settings.template, for: .edits) }
+        for name in Set(pending.map(\.settings.template)) { try reloadTemplate(name, for: .edits) }
         var all = known
         var found: [(node: StoredNode, index: Int, id: String, stage: InitRecord.Stage)] = []
         for node in pending {
@@ -83,6 +83,16 @@ extension DiskStore: IDStore {
         }
         bringToDisk(pending.map(\.name))
         return found.map { ($0.id, $0.stage == .printed) }
+    }
+
+    func keepSetup(of nodes: [StoredNode]) throws(APIError) {
+        let all = nodes.map(\.settings)
+        for node in nodes where node.folder != .original {
+            let files = try templates.files(of: node.settings, among: all)
+            try onDisk(node, initRecord(of: node.name).saveFiles(besides: files))
+        }
+        try withAPIError(.internalError, "cannot keep the files of the hook `setup`") { try copy?.keepChanges() }
+        bringToDisk(all.map(\.name))
     }
 
     private func onDisk<Value>(_ node: StoredNode, _ work: @autoclosure () throws -> Value) throws(APIError) -> Value {

@@ -51,7 +51,7 @@ final class DiskStore: NodeStore {
     // MARK: New folders
 
     func survey(besides known: Set<Int>, by plan: ClusterPlan) throws(APIError) -> FolderSurvey {
-        try reloadTemplate(plan.template, for: nil)
+        try reloadTemplates(of: plan, for: nil)
         guard access(layout.directory, W_OK | X_OK) == 0 else {
             throw APIError(.internalError, "cannot create nodes here: \(SystemCallError("write to", layout.directory))")
         }
@@ -64,6 +64,7 @@ final class DiskStore: NodeStore {
         clones = [:]
         for node in unknown.map(plan.node) {
             survey.entries[node.number] = try examine(folderOf: node, asCloneAmong: family)
+            survey.keptRoles[node.number] = FolderIdentity.keptRole(in: layout.nodePath(node.name))
         }
         return survey
     }
@@ -177,11 +178,12 @@ final class DiskStore: NodeStore {
             return known
         }
         let files = try templates.files(of: node.settings, among: all())
+        let template = try templates.named(node.settings.template)
         let rules = FileChanges.Rules(
             isClone: original != nil,
             // A node that awaits its id lacks the files with ids, and the user's own clones lose nothing.
             deletes: !node.settings.awaitsID && node.folder != .original
-                && (templates.current.isOnDisk || plan.template == ClusterPlan.noTemplate)
+                && (template.isOnDisk || template.name == ClusterPlan.noTemplate)
         )
         let changes = try withAPIError(.internalError, "cannot compare \(node.name) with the template") {
             () throws -> FileChanges in
@@ -221,9 +223,12 @@ final class DiskStore: NodeStore {
         compared.forget(node.settings.number)
         let files = try templates.files(of: node.settings, among: all)
         try withAPIError(.internalError, "cannot reset the cluster") {
-            guard node.settings.hooks.givesIDs else { return try folders.renew(node.name, files) }
-            // A node with an id is only marked here, and `complete` renews its folder. So a killed daemon leaves no id without keys.
             let record = initRecord(of: node.name)
+            if node.settings.id == .unused {
+                try folders.renew(node.name, files) { $0 == NodeTemplate.initRecord }
+                return try record.restoreFiles()
+            }
+            // A node with an id is only marked here, and `complete` renews its folder. So a killed daemon leaves no id without keys.
             try record.read() == nil ? folders.renew(node.name, files + [InitRecord.empty]) : record.move(to: .reset)
         }
         bringToDisk([node.name])
@@ -234,8 +239,8 @@ final class DiskStore: NodeStore {
         let files = try templates.files(of: node.settings, among: all)
         try withAPIError(.internalError, "cannot wipe \(node.name)") {
             try folders.renew(node.name, files) { NodeTemplate.isLog($0) || $0 == NodeTemplate.initRecord }
-            guard case .known = node.settings.id else { return }
             try initRecord(of: node.name).restoreFiles()
+            guard case .known = node.settings.id else { return }
             try folders.install(templates.withIDs(files, of: node.settings, among: all), in: node.name)
         }
     }
@@ -312,7 +317,8 @@ final class DiskStore: NodeStore {
     }
 
     func markAsKept(_ node: StoredNode) throws(SystemCallError) {
-        if try folders.isOurs(node.name, node.folder) { try node.folder.markAsKept(layout.nodePath(node.name)) }
+        guard try folders.isOurs(node.name, node.folder) else { return }
+        try node.folder.markAsKept(layout.nodePath(node.name), role: node.settings.role)
     }
 
     func clearLeftovers() -> [String] {

@@ -53,7 +53,7 @@ protocol NodeStore: AnyObject {
     /// Resets a node's folder to the template. If the node has an id, `complete` does that later, when it restores the
     /// id.
     func renew(_ node: StoredNode, among all: [NodeSettings]) throws(APIError)
-    /// Leaves the node with the files of the template and of the hook `init`, and with its log.
+    /// Leaves the node with the files of the template and of the hooks `init` and `setup`, and with its log.
     func wipe(_ node: StoredNode, among all: [NodeSettings]) throws(APIError)
     /// Returns the folders of former nodes up to a number, and deletes those above it.
     func reclaimFolders(upTo size: Int, besides known: Set<Int>) throws(SystemCallError) -> [Int: FolderIdentity]
@@ -80,7 +80,13 @@ protocol NodeStore: AnyObject {
     func flush(areToBeDeleted: Bool)
 }
 
-/// Keeps what the hook `init` has printed. Only the store knows how far each node has come, so the next daemon continues
+extension NodeStore {
+    func reloadTemplates(of plan: ClusterPlan, for interest: TemplateFolder.Interest?) throws(APIError) {
+        for name in plan.templates { try reloadTemplate(name, for: interest) }
+    }
+}
+
+/// Keeps what the hooks `init` and `setup` have made. Only the store knows how far each node has come, so the next daemon continues
 /// where a killed one has stopped.
 protocol IDStore: AnyObject {
     /// Returns the id of a node whose folder is complete.
@@ -91,6 +97,8 @@ protocol IDStore: AnyObject {
     func save(_ id: String, of node: NodeSettings, among all: [NodeSettings]) -> String?
     /// Returns what to add to the complaint about a failed hook, which may have needed a file that comes only later.
     func noteOnWithheldFiles(of node: NodeSettings, among all: [NodeSettings]) -> String
+    /// Saves the files of the hook `setup`, so that they outlast a reset.
+    func keepSetup(of nodes: [StoredNode]) throws(APIError)
     /// Gives the folders the template's files that contain ids. Returns each id, and whether it was just printed.
     ///
     /// - Parameter isFirst: whether the cluster has no members yet.

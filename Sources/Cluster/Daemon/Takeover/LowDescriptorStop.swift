@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ClusterFiles
 import Posix
 import Supervision
@@ -12,14 +13,13 @@ struct LowDescriptorStop {
     private static let killTimeout: Duration = .seconds(5)
 
     let layout: Layout
-    let policy: StopPolicy
 
     /// Stops the nodes, and records them as stopped.
     ///
     /// - Returns: the names of the nodes that were running.
-    func perform(on record: inout ClusterRecord) throws(SystemCallError) -> [String] {
+    func perform(on record: inout ClusterRecord, by plan: ClusterPlan) throws(SystemCallError) -> [String] {
         let marked = try ProcessMarker.processes(of: layout)
-        var running: [(name: String, process: ProcessIdentity)] = []
+        var running: [(node: NodeSettings, process: ProcessIdentity)] = []
         for index in record.nodes.indices {
             let node = record.nodes[index]
             let leaders = ProcessMarker.leaders(among: marked[layout.marker(of: node.name)] ?? [])
@@ -30,16 +30,25 @@ struct LowDescriptorStop {
             {
                 processes.append(recorded)
             }
-            running += processes.map { (node.name, $0) }
+            running += processes.map { (plan.node(node), $0) }
             record.nodes[index].process = nil
             if node.isMeantToRun { record.nodes[index].intent = .stopped }
         }
-        try stopNodes(ledBy: running.map(\.process))
-        return record.nodes.map(\.name).filter { name in running.contains { $0.name == name } }
+        try stop(running)
+        return record.nodes.map(\.name).filter { name in running.contains { $0.node.name == name } }
+    }
+
+    /// Stops the nodes role by role, each before the roles that it comes after.
+    func stop(_ running: [(node: NodeSettings, process: ProcessIdentity)]) throws(SystemCallError) {
+        let roles = Dictionary(grouping: running, by: \.node.role?.name).values
+        for role in roles.sorted(on: \.[0].node.prerequisites.count, by: >) {
+            let policy = role.map(\.node.lifecycle.stop).max { $0.timeout < $1.timeout } ?? StopPolicy()
+            try stopNodes(ledBy: role.map(\.process), policy)
+        }
     }
 
     /// Stops these processes, their groups and their descendants, and returns when all have exited.
-    func stopNodes(ledBy leaders: [ProcessIdentity]) throws(SystemCallError) {
+    private func stopNodes(ledBy leaders: [ProcessIdentity], _ policy: StopPolicy) throws(SystemCallError) {
         var groups: Set<Int32> = []
         for leader in leaders where try leader.isAlive() { groups.insert(leader.pid) }
         let descendants = Set(groups.flatMap { ProcessTree.members(under: $0) })

@@ -142,9 +142,8 @@ final class Connector {
 
     private func isKnownPeer(_ target: String, of dialler: String) -> Bool {
         guard let target = endpoints[target]?.settings, let dialler = endpoints[dialler]?.settings else { return false }
-        return plan.knownNumbers(of: dialler.number, existing: endpoints.all.map(\.settings.number)).contains(
-            target.number
-        )
+        let reachable = endpoints.all.filter(\.settings.place.canBeDialled).map(\.settings.number)
+        return plan.mesh.knownNumbers(of: dialler.number, reachable: Set(reachable)).contains(target.number)
     }
 
     // MARK: Held connections

@@ -50,7 +50,7 @@ struct BenchOptions {
         isUnlimited = arguments[Self.rate] == "max"
         rate = isUnlimited ? nil : try arguments.number(Self.rate, in: 1...1_000_000, of: verb)
         seconds = try arguments.number(Self.seconds, in: 1...3_600, of: verb) ?? (churn == nil ? 10 : 60)
-        sources = try NodeSelection([arguments[Self.from] ?? "all"], of: verb).typedNames
+        sources = try NodeSelection(invocation.expandingRoles(in: [arguments[Self.from] ?? "all"]), of: verb).typedNames
         minPause = try arguments.duration(Self.poll, of: verb)
         if let rate, rate * seconds > BroadcastLoad.maxTransactions {
             let most = BroadcastLoad.maxTransactions

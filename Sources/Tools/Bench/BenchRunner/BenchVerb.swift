@@ -119,9 +119,9 @@ enum BenchVerb {
         throws(Failure) -> SpreadResult
     {
         var plan = try HuntPlan.load(in: layout)
-        if layout.runningDaemon != nil {
-            plan.cluster.nodes = max(1, try ControlClient(invocation).status().nodes.count)
-        }
+        // With several roles, the copy has the nodes of cluster.yaml.
+        let running = layout.runningDaemon == nil ? nil : try ControlClient(invocation).status().nodes.count
+        let isResized = running.map { plan.cluster.resize(to: max(1, $0)) } ?? false
         let nodes = plan.cluster.nodes == 1 ? "node-1" : "node-1 to \(NodeName.name(of: plan.cluster.nodes))"
         let copy = "a fresh copy with \(nodes), set up by cluster.yaml"
         let names = (0..<plan.cluster.nodes).map { NodeName.name(of: $0 + 1) }
@@ -134,7 +134,7 @@ enum BenchVerb {
         }
         // A wrong size is refused before any node starts.
         _ = try PolledBench.valueBytes(for: plan, options, of: invocation.verb)
-        if layout.runningDaemon != nil {
+        if isResized {
             invocation.console.note(
                 "measuring \(copy); of your running cluster it has only the number of nodes, "
                     + "not their names, data, faults or options of `add`"

@@ -30,11 +30,13 @@ final class Churn {
     private let maxUnderWay: Int
     private var cluster: LiveCluster { poller.cluster }
 
-    /// Returns the nodes through which newcomers join, and those that the user has told to take the writes.
+    /// Returns the nodes through which newcomers join, those that the user has told to take the writes, and those of all
+    /// roles but the largest.
     private static func spared(in plan: ClusterPlan, _ options: BenchOptions) -> [Int] {
         let sources = (options.sources ?? []).compactMap(NodeName.number(ofName:))
+        let others = (1...plan.nodes).filter { plan.role(of: $0)?.name != plan.largestRole.name }
         let known = plan.knownNumbers(of: plan.nodes + 1, existing: 1...plan.nodes)
-        return Set([1] + known + sources).filter { $0 <= plan.nodes }.sorted()
+        return Set([1] + known + sources + others).filter { $0 <= plan.nodes }.sorted()
     }
 
     static func requirePossible(in plan: ClusterPlan, _ options: BenchOptions) throws(Failure) {
@@ -58,7 +60,7 @@ final class Churn {
         control = ControlQueue(cluster.control.layout, cluster.control.waiter, cluster.loop.transport.loop)
         perSecond = (options.churn ?? 0) * Double(nodes.count) / 60
         // A program that has to be told of its members, as one with Raft does, takes one change at a time.
-        let announces = [.adding, .removed].contains { cluster.plan.cluster.hooks.commands[$0] != nil }
+        let announces = [.adding, .removed].contains { cluster.plan.cluster.largestRole.hooks.commands[$0] != nil }
         maxUnderWay = announces ? 1 : max(1, nodes.count / 4)
     }
 
@@ -92,7 +94,8 @@ final class Churn {
     }
 
     private func add() {
-        request(APICall(.addNodes, body: AddNodes(.more(1)).json.bytes())) { churn, fields throws(Failure) in
+        let addition = AddNodes(.more(1), role: cluster.plan.cluster.largestRole.name)
+        request(APICall(.addNodes, body: addition.json.bytes())) { churn, fields throws(Failure) in
             guard let node = try ControlClient.read(fields.strings("nodes")).last.flatMap(NodeName.number(ofName:))
             else {
                 throw Failure(.failed, "the daemon has added no node")
@@ -102,7 +105,7 @@ final class Churn {
     }
 
     private func awaitHooks(of node: Int, until deadline: Duration, lastFailure: String? = nil) {
-        if cluster.plan.cluster.hooks.commands.isEmpty { return awaitReady(node) }
+        if !cluster.plan.cluster.hasHooks { return awaitReady(node) }
         let name = NodeName.name(of: node)
         request(APICall(.join, on: name)) { churn, fields throws(Failure) in
             if try ControlClient.read(fields.bool("complete")) { return churn.awaitReady(node) }

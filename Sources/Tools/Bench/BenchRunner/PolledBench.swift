@@ -61,7 +61,7 @@ final class PolledBench {
         valueBytes = try Self.valueBytes(for: plan, options, of: invocation.verb)
         conditions = try BenchConditions(cluster.control)
         try reporting(cluster.client.follow(members: conditions.before.nodes.map(\.number)))
-        sources = try conditions.before.writers(options.sources)
+        sources = try conditions.before.writers(options.sources, by: plan)
         let minPause = options.minPause ?? ValuePoller.usualPause
         poller = ValuePoller(cluster, timeout: cluster.waits.settle, minPause: minPause)
         churn = Churn(of: conditions.before.readyNumbers, options, poller)
@@ -165,7 +165,10 @@ final class PolledBench {
             [weak self] written in
             guard let self else { return }
             guard let value = written.value else { return failedWrites.append(written.call) }
-            poller.follow(value, at: churn.members.filter { $0.value <= written.call.began }.map(\.key))
+            poller.follow(
+                value,
+                at: cluster.client.readers(among: churn.members.filter { $0.value <= written.call.began }.keys)
+            )
         }
     }
 
@@ -183,7 +186,7 @@ final class PolledBench {
 
     private func figures(_ tally: ValueLedger.Tally) -> SpreadResult {
         let values = ledger.values
-        let nodes = conditions.before.readyNumbers.map(NodeName.name)
+        let nodes = cluster.readers(in: conditions.before).map(NodeName.name)
         let misses = tally.values.flatMap(\.misses)
         var result = SpreadResult(
             curve: SpreadCurve(tally.values.map { ($0.arrivals.map(\.seconds), $0.arrivals.count + $0.misses.count) }),
@@ -305,8 +308,12 @@ final class PolledBench {
             func next() {
                 if answers.count == total { done(()) }
                 guard let value = rest.popFirst() else { return }
-                cluster.client.call(.read, key: value.key, trying: churn.members.keys.shuffled(), since: cluster.origin)
-                {
+                cluster.client.call(
+                    .read,
+                    key: value.key,
+                    trying: cluster.client.readers(among: churn.members.keys).shuffled(),
+                    since: cluster.origin
+                ) {
                     answers.append((value.isAmong(Set($0.answer.values)), $0))
                     next()
                 }

@@ -7,7 +7,7 @@ package enum NodeSelection: Equatable, Sendable {
     case names([String])
 
     package init(_ invocation: Invocation) throws(Failure) {
-        try self.init(invocation.arguments.operands, of: invocation.verb)
+        try self.init(invocation.expandingRoles(in: invocation.arguments.operands), of: invocation.verb)
     }
 
     /// Reads operands such as `node-3`, `3`, `2-4`, `1,3` or `all`.

@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ControlAPI
 import Posix
 import Supervision
@@ -67,6 +68,9 @@ package struct Formation {
         if isLate && !progress.isSettled { throw Shortfall(cluster.status).timeout() }
         if !progress.failures.isEmpty { throw failure(progress.failures, added, cluster.status) }
         if let failure = failure(halted: halted, added, cluster.status) { throw failure }
+        if let node = cluster.status.nodes.first(where: { !$0.waitsFor.isEmpty && added?.contains($0.name) ?? true }) {
+            throw Failure(.failed, node.stateText, advice: "Start the nodes that it waits for with: supervisor up")
+        }
         return cluster
     }
 
@@ -112,8 +116,12 @@ package struct Formation {
             let log = crash.lines.map { "\n    \($0)" }.joined()
             reports.append("\(node.name) failed: \(node.reason ?? failures[node.name] ?? "")\(log)")
         }
+        let waiting = status.nodes.filter { !$0.waitsFor.isEmpty }.map(\.name)
+        if !waiting.isEmpty {
+            reports.append("\(NodeName.text(of: waiting)) will start when the earlier roles are ready")
+        }
         let wanted = added ?? status.nodes.map(\.name)
-        let code: ExitCode = wanted.allSatisfy { failures[$0] != nil } ? .failed : .someOnly
+        let code: ExitCode = wanted.allSatisfy { failures[$0] != nil || waiting.contains($0) } ? .failed : .someOnly
         let names = failed.map(\.name)
         let again = failed.count == status.nodes.count ? "all" : names.joined(separator: " ")
         return Failure(
@@ -247,7 +255,7 @@ package struct FormationProgress: Equatable, Sendable {
         // If all nodes fail again, the mesh stays as it was, and no event describes it.
         guard let progress else { return failures.count + halted.count >= wanted }
         return progress.nodes + halted.count >= wanted
-            && progress.isSettled(failed: failures.count + failedBefore.count)
+            && progress.isSettled(failed: failures.count + failedBefore.count + progress.mesh.blocked)
             && progress.mesh.isAsFormedAsCanBe
     }
 

@@ -71,7 +71,7 @@ package struct Shortfall {
         if let failed = status.nodes.first(where: { $0.state == .failed }) {
             return "Find out why \(failed.name) failed with: supervisor logs \(failed.name)"
         }
-        let explained = status.nodes.filter { $0.reason != nil && !$0.isSlowToStart }
+        let explained = status.nodes.filter { $0.reason != nil && !$0.isSlowToStart && $0.waitsFor.isEmpty }
         if status.mesh.hook == nil, let waiting = explained.first(where: { $0.state != .ready }) {
             return "Fix this, then type: supervisor restart \(waiting.name) --update"
                 + (waiting.host == "localhost" ? "\nA program finds the port of its node in the variable PORT" : "")

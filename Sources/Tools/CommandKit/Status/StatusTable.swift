@@ -52,9 +52,12 @@ package struct StatusTable {
     }
 
     private func lines(of nodes: [NodeStatus]) -> [String] {
-        let names = showsNamedPorts ? nodes.first?.ports.sorted(on: \.value).map(\.key) ?? [] : []
+        let names = showsNamedPorts ? Self.portNames(of: nodes) : []
         var table = Table(
-            [("NODE", .left), ("ID", .left), ("STATE", .left), ("PID", .right), ("HOST", .left), ("PORT", .right)]
+            [
+                ("NODE", .left), ("ROLE", .left), ("ID", .left), ("STATE", .left), ("PID", .right), ("HOST", .left),
+                ("PORT", .right),
+            ]
                 + names.map { ($0.uppercased(), .right) } + Self.networkColumns + [
                     ("LISTENS", .left), ("PEERS", .right), ("TRANSACTIONS", .right), ("RESTARTS", .right),
                     ("UPTIME", .right), ("MEMORY", .right), ("REMARKS", .left),
@@ -62,17 +65,24 @@ package struct StatusTable {
         )
         // The table leaves out a column without any text.
         let showsSockets = showsNamedPorts || nodes.contains(where: \.hasUndeclaredSockets)
-        let ids = ShortIDs(status.nodes.compactMap(\.id))
+        let ids = ShortIDs(status.nodes.compactMap(\.printedID))
         for node in nodes { table.append(row(of: node, ids, ports: names, showsSockets: showsSockets)) }
         let dispensable =
             ["MEMORY", "UPTIME", "PID", "PORT", "UPLINK", "TRANSACTIONS"] + (showsNamedPorts ? [] : ["LISTENS"])
         return table.lines(style, width: width, dispensable: dispensable + ["GATEWAY", "REGION"])
     }
 
+    /// Returns each name once. Nodes of different roles may have different ones.
+    private static func portNames(of nodes: [NodeStatus]) -> [String] {
+        var seen: Set<String> = []
+        return nodes.flatMap { $0.ports.sorted(on: \.value).map(\.key) }.filter { seen.insert($0).inserted }
+    }
+
     private func row(of node: NodeStatus, _ ids: ShortIDs, ports: [String], showsSockets: Bool) -> [Table.Cell] {
         [
             Table.Cell(node.name, .strong),
-            Table.Cell(node.id.map(ids.short) ?? node.protocolID ?? ""),
+            Table.Cell(node.role ?? ""),
+            Table.Cell(node.printedID.map(ids.short) ?? node.protocolID ?? ""),
             Table.Cell(node.state.rawValue, node.state.tone),
             Table.Cell(node.pid.map(String.init) ?? "-"),
             Table.Cell(node.host == "localhost" ? "" : node.host),
@@ -186,6 +196,11 @@ extension ClusterStatus {
         return Set(ready.flatMap { node in (node.peers ?? []).filter(names.contains).map { NodePair(node.name, $0) } })
             .count
     }
+}
+
+extension NodeStatus {
+    /// Nil for a node that has its name as its id, because only other roles have the hook `init`.
+    fileprivate var printedID: String? { role != nil && id == name ? nil : id }
 }
 
 extension NodeState {

@@ -29,8 +29,7 @@ package struct Profile: FaultProfile {
     package var reads = false
     /// The `life` of hunt.yaml.
     package var life: Duration?
-    /// Whether the hook `removed` tells the others that a node leaves.
-    package var announcesLeaves = false
+    package var cast = Cast()
     package var nodesBehindNAT: [Int] = []
     /// The longest time that the network of cluster.yaml adds to a message and its answer.
     package var roundTrip = Duration.zero
@@ -140,7 +139,23 @@ package struct Profile: FaultProfile {
     package var canTrigger: Bool { obstacles[.hold] == nil }
     /// Whether each write gets a key of its own, so that none replaces another.
     package var hasKeyForEachWrite: Bool { writesKeys && habits.contains(.replacesValues) }
-    package var roles: [Role] { Role.all(nodes: nodes, hasLeader: hasLeader) }
+    package var writers: [Int] { cast.nodes(in: cast.ofWrites, among: 1...nodes) }
+    package var readers: [Int] { cast.nodes(in: cast.ofReads, among: 1...nodes) }
+
+    /// A title for each node. Only the nodes that take writes can lead or follow.
+    package var titles: [Title] {
+        let led = hasLeader ? writers : []
+        return (hasLeader ? Title.all(nodes: led.count, hasLeader: true) : [])
+            + (1...nodes).filter { !led.contains($0) }.map(Title.node)
+    }
+
+    /// Returns the titles that may name a node of these roles; nil for all.
+    package func titles(in roles: Set<String>?) -> [Title] {
+        titles.filter { title in
+            let candidates = if case .node(let number) = title { [number] } else { writers }
+            return !cast.nodes(in: roles, among: candidates).isEmpty
+        }
+    }
 
     /// How long the program takes to choose a leader; nil if it is not known to take long.
     package var electionTime: Duration? {
@@ -171,11 +186,14 @@ package struct Profile: FaultProfile {
     /// Returns why a fault of a written story cannot happen; nil if it may.
     package func obstacle(to fault: Fault) -> String? {
         guard fault.kind.needs.contains(.nat) else { return obstacles[fault.kind] }
-        guard case .node(let node) = fault.roles.first, node <= nodes else { return reason(against: fault.kind) }
+        guard case .node(let node) = fault.titles.first, node <= nodes else { return reason(against: fault.kind) }
         return nodesBehindNAT.contains(node) ? nil : "\(nodeName(node)) has no `nat` in cluster.yaml"
     }
 
     private func reason(against kind: Fault.Kind) -> String? {
+        if kind != .join, let roles = cast.roles(for: kind), titles(in: Set(roles)).isEmpty {
+            return "no role has enough nodes"
+        }
         if kind.needs.contains(.nat), nodesBehindNAT.isEmpty { return "no node has a `nat` in cluster.yaml" }
         return kind.needsDatagrams && !traffic.hasSingleMessages ? "the nodes have sent no datagrams" : obstacles[kind]
     }

@@ -28,12 +28,11 @@ struct Evidence {
         history = life.history.json(keep: plan.keep.name, breach: breach)
         let steps = life.history.sentences(witnesses: breach.witnesses, writes: plan.keep.needs.writes)
         let ending = ReadableText.onOneLine(Self.time(of: breach, in: life) + breach.text)
-        sentences = (Self.decisiveRound(of: life, breach) ?? steps.map(\.text)).map(ReadableText.onOneLine) + [ending]
+        let told = (Self.decisiveRound(of: life, breach) ?? steps.map(\.text)).map(ReadableText.onOneLine)
+        sentences = life.history.namingRoles(in: told + [ending])
         let around = life.history.excerpt(around: breach)
-        outline =
-            around.sentences(witnesses: breach.witnesses, writes: plan.keep.needs.writes).map {
-                ReadableText.onOneLine($0.text)
-            } + [ending]
+        let nearest = around.sentences(witnesses: breach.witnesses, writes: plan.keep.needs.writes)
+        outline = life.history.namingRoles(in: nearest.map { ReadableText.onOneLine($0.text) } + [ending])
         let start = Timestamp(milliseconds: life.storyStart / 1_000)
         var (run, status) = try Record.recorded(since: start, layout, setup.invocation)
         for (time, text) in steps { run.add(step: text, atMicroseconds: life.storyStart + time.nanoseconds / 1_000) }

@@ -19,7 +19,9 @@ extension Hunt {
             )
         }
         let start = MonotonicClock.now()
-        for (file, story) in try files.map({ file throws(Failure) in (file, try file.load()) }) {
+        for (file, story) in try files.map({ file throws(Failure) in
+            (file, try file.load(roles: setup.cluster.roleNames))
+        }) {
             let earlier = report.stories.count
             line.show { [unowned self] in
                 "running \(file.path): \(report.stories.dropFirst(earlier).first?.trial.lives ?? 0) of \(ReadableText.lives(lives))"
@@ -38,7 +40,8 @@ extension Hunt {
             throw Failure(.configuration, "\(file.path) has a step cas, but hunt.yaml has no request cas")
         }
         var setup = setup
-        (setup.cluster.nodes, setup.clusterCount) = (story.nodes, min(setup.clusterCount, lives))
+        try setup.cluster.setNodes(story.nodes, from: file.path)
+        setup.clusterCount = min(setup.clusterCount, lives)
         setup.kinds = story.faults.map(\.kind)
         if story.startsOld || story.mixesVersions {
             let saved = story.oldCommand == "" ? nil : story.oldCommand

@@ -64,7 +64,11 @@ final class Hunt {
     static let seed = CommandOption("seed", value: "N", "what faults and writes are drawn from (random)")
     static let faults = CommandOption("faults", value: "KINDS", "only these faults, such as kill,cut or usual,power")
     static let nodes = CommandOption("nodes", value: "N", "the size of the cluster (as in cluster.yaml)")
-    static let from = CommandOption("from", value: "COMMAND", "upgrade the nodes from this old program")
+    static let from = CommandOption(
+        "from",
+        value: "COMMAND",
+        "upgrade the nodes from this old program; 'ROLE: COMMAND' for one role"
+    )
     static let times = CommandOption("times", value: "N", "with again: how often to run each story (10)")
     static let slow = CommandOption("slow", "with again: show the story step by step on a page")
     static let clusters = CommandOption("clusters", value: "N", "how many run side by side (as many as fit)")

@@ -10,21 +10,42 @@ import Workload
 extension HuntSetup {
     static let lackOfOldVersion = "needs the old program; name its command with --from, or with `from` in hunt.yaml"
 
-    /// - Parameter typed: the old command in shell syntax; nil to use `from` in hunt.yaml.
+    /// - Parameter typed: the old command in shell syntax, perhaps after a role and a colon; nil to use `from` in hunt.yaml.
     func findOldVersion(typed: String?) throws(Failure) -> OldVersion? {
-        guard let command = try typed.map(command(in:)) ?? plan.oldCommand else { return nil }
-        let exceptions = Set(cluster.overrides.filter { $0.value.command != nil }.keys)
-        guard !exceptions.isSuperset(of: 1...cluster.nodes) else {
+        let name = typed.map { text in cluster.roleNames.first { text.hasPrefix("\($0):") } } ?? plan.oldRole
+        let role = name.flatMap(cluster.role)
+        let text = typed.map { String($0.dropFirst(name.map { $0.count + 1 } ?? 0)) }
+        guard
+            let command = try text.map({ text throws(Failure) in try self.command(in: text, of: role) })
+                ?? plan.oldCommand
+        else { return nil }
+        let inheriting = cluster.roles.filter {
+            cluster.roles.count == 1 || $0.worker.command == cluster.worker.command
+        }
+        let version = OldVersion(
+            command,
+            typed: typed ?? "",
+            exceptions: Set(cluster.overrides.filter { $0.value.command != nil }.keys),
+            roles: cluster.roles.isEmpty ? nil : Set(name.map { [$0] } ?? inheriting.compactMap(\.name))
+        )
+        if (1...cluster.nodes).contains(where: { [cast] in version.applies(to: $0, in: cast) }) { return version }
+        guard version.roles?.isEmpty != true else {
             throw Failure(
                 .configuration,
-                "no node would run the old version: it replaces worker.command, but each node has a command in overrides",
-                advice: "Move the command of the nodes that are to be upgraded into worker.command"
+                "no node would run the old version: it replaces worker.command, but each role has a command of its own",
+                advice:
+                    "Name the role, as in --from '\(cluster.largestRole.name ?? ""): ../old', or with `from: {role: …, command: […]}`"
             )
         }
-        return OldVersion(command, typed: typed ?? "", exceptions: exceptions)
+        let key = name.map { "roles.\($0).command" } ?? "worker.command"
+        throw Failure(
+            .configuration,
+            "no node would run the old version: it replaces \(key), but each node has a command in overrides",
+            advice: "Move the command of the nodes that are to be upgraded into \(key)"
+        )
     }
 
-    private func command(in typed: String) throws(Failure) -> [String] {
+    private func command(in typed: String, of role: RolePlan?) throws(Failure) -> [String] {
         guard !typed.contains(where: \.isNewline), let words = OldVersion.words(in: typed), !words.isEmpty else {
             let expected = "one line with matching quotes, such as --from 'python3 ../old.py'"
             throw .usage(
@@ -33,7 +54,11 @@ extension HuntSetup {
             )
         }
         do {
-            return try HuntPlan.oldCommand(of: words.map(located), for: cluster)
+            return try HuntPlan.oldCommand(
+                of: words.map { located($0, for: role ?? cluster.largestRole) },
+                role: role?.name,
+                for: cluster
+            )
         } catch {
             throw Failure(.usage, "\(error)")
         }
@@ -41,13 +66,13 @@ extension HuntSetup {
 
     /// Lets a word lead to the file that it names in the cluster's directory. The command runs in a node's folder, but
     /// people complete its paths where they type.
-    private func located(_ word: String) -> String {
+    private func located(_ word: String, for role: RolePlan) -> String {
         func isFile(_ path: String) -> Bool { (try? FileInfo(at: path, followingLinks: true))?.kind == .regular }
         let inNode =
             word.hasPrefix("../")
-            ? layout.directory + word.dropFirst(2) : "\(layout.path(of: cluster.template))/\(word)"
+            ? layout.directory + word.dropFirst(2) : "\(layout.path(of: role.template))/\(word)"
         let path = "\(layout.directory)/\(word)"
-        guard !word.hasPrefix("/"), !cluster.worker.command.contains(word), !isFile(inNode), isFile(path) else {
+        guard !word.hasPrefix("/"), !role.worker.command.contains(word), !isFile(inNode), isFile(path) else {
             return word
         }
         return Directory.resolved(File.split(path).folder) + "/" + File.split(path).name

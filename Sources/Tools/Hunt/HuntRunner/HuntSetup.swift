@@ -42,7 +42,7 @@ struct HuntSetup {
         if let advice = OriginalNode.advice(in: layout) {
             throw Failure(.configuration, "there is no program in node-1 that is recognised", advice: advice)
         }
-        cluster.nodes = try arguments.number(Hunt.nodes, in: Story.nodeCounts, of: verb) ?? cluster.nodes
+        try cluster.setNodes(arguments.number(Hunt.nodes, in: Story.nodeCounts, of: verb), from: "--nodes")
         guard Story.nodeCounts.contains(cluster.nodes) else {
             let message = "a hunt takes at most \(Story.nodeCounts.upperBound) nodes, not \(cluster.nodes)"
             throw Failure(.configuration, message, advice: "Few nodes show most bugs: supervisor hunt --nodes 5")
@@ -61,7 +61,9 @@ struct HuntSetup {
         let directory = layout.directory
         let names = plan.keep.needs.command == nil ? [] : try reporting(Directory.list(directory))
         usersFiles = names.map { Directory.resolved("\(directory)/\($0)") }.filter { $0.isBelow(directory) }
-        kinds = try Self.kinds(named: arguments[Hunt.faults], of: verb) ?? plan.faults ?? Fault.Kind.usual
+        let words = try Self.faults(in: arguments[Hunt.faults], roles: cluster.roleNames, of: verb)
+        kinds = words.map(Fault.Kind.named) ?? plan.faults ?? Fault.Kind.usual
+        if let words { plan.rolesOfFaults = Fault.Kind.roles(in: words) }
         let omitted = getenv("SUPERVISOR_HUNT_WITHOUT").map { String(cString: $0).split(separator: ",") }
         omittedStrategies = try omitted?.map { word throws(Failure) in
             if let strategy = Strategy(rawValue: String(word)) { return strategy }
@@ -88,7 +90,7 @@ struct HuntSetup {
         profile.compares = plan.traits.canCompare
         profile.reads = plan.keep.needs.readsDuringFaults
         profile.life = plan.life
-        profile.announcesLeaves = cluster.hooks.commands[.removed] != nil
+        profile.cast = cast
         profile.nodesBehindNAT = (1...cluster.nodes).filter { cluster.node($0).place.nat != nil }
         let joins = kinds.contains(.join) ? Story.maxJoins : 0
         profile.roundTrip = cluster.slowestRoundTrip(among: Array(cluster.nodeNumbers.prefix(cluster.nodes + joins)))
@@ -97,21 +99,45 @@ struct HuntSetup {
         return profile
     }
 
-    private static func kinds(named list: String?, of verb: Verb) throws(Failure) -> [Fault.Kind]? {
-        guard let words = list?.split(separator: ",", omittingEmptySubsequences: false).map(String.init) else {
-            return nil
+    var cast: Cast {
+        var cast = Cast()
+        for number in 1...cluster.nodes { cast.ofNode[number] = cluster.role(of: number) }
+        cast.ofWrites = plan.traits.rolesOfWrites
+        cast.ofReads = plan.traits.rolesOfReads
+        cast.announcingLeaves = Set(cluster.allRoles.filter { $0.hooks.commands[.removed] != nil }.map(\.name))
+        cast.usualNewcomer = cluster.largestRole.name
+        cast.chosen = plan.rolesOfFaults
+        return cast
+    }
+
+    /// Returns the words of `--faults`.
+    private static func faults(in list: String?, roles: [String], of verb: Verb) throws(Failure) -> [String]? {
+        let words = list?.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+        for word in words ?? [] where !Fault.Kind.isWord(word) {
+            guard let role = Fault.Kind.withRole(word)?.role else {
+                throw .usage(
+                    "--faults takes some of \(Fault.Kind.words.joined(separator: ",")), not \"\(word)\"",
+                    of: verb
+                )
+            }
+            if roles.contains(role) { continue }
+            throw .usage(
+                "--faults names \(role), which is no role in cluster.yaml" + NearestName.advice(role, in: roles),
+                of: verb
+            )
         }
-        if let word = words.first(where: { !Fault.Kind.isWord($0) }) {
-            throw .usage("--faults takes some of \(Fault.Kind.words.joined(separator: ",")), not \"\(word)\"", of: verb)
-        }
-        return Fault.Kind.named(words)
+        return words
     }
 
     /// Says what runs, and what it has to keep.
     var introduction: String {
         let program = cluster.node(1).program
         let command = ReadableText.onOneLine(program.command.joined(separator: " "))
-        let subject = program.isBuiltIn ? "the built-in node" : command.count > 50 ? cluster.name : command
+        let roles = cluster.roles.filter { $0.nodes > 0 }.map { "\($0.nodes) \($0.name ?? "")" }.joined(separator: ", ")
+        let subject =
+            cluster.roles.count > 1
+            ? "\(cluster.name) (\(roles))"
+            : program.isBuiltIn ? "the built-in node" : command.count > 50 ? cluster.name : command
         return "hunting in \(ReadableText.count(cluster.nodes, "node")) of \(subject), with seed \(seed)\n"
             + "the promise: \(plan.keep.promise)"
             + plan.checkers.filter { $0.name == Checkers.never.name }.map { "; and \($0.promise)" }.joined()

@@ -93,7 +93,7 @@ final class HuntedCluster {
     }
 
     func start() throws(Failure) {
-        _ = try daemon.start().addNodes(AddNodes(.upTo(nodes.count)))
+        _ = try daemon.start().addNodes(AddNodes(.configured))
     }
 
     /// Starts the nodes anew, with empty folders, and prepared for a story.
@@ -206,7 +206,14 @@ final class HuntedCluster {
             "\(call.node): \(call.answer.text)", error,
         ]
         let usual = plan.dialect.advice(on: call, afterWaiting: flaw.wait)
-        return Failure(.configuration, lines.compactMap(\.self).joined(separator: "\n"), advice: flaw.advice ?? usual)
+        let roles = call.isRead ? plan.traits.rolesOfReads : plan.traits.rolesOfWrites
+        let mayLackRole = plan.traits.isAdjustable && roles == nil && mesh.plan.roles.count > 1
+        let hint = mayLackRole ? "If only some nodes take requests, name their `role` in write and read\n" : ""
+        return Failure(
+            .configuration,
+            lines.compactMap(\.self).joined(separator: "\n"),
+            advice: hint + (flaw.advice ?? usual)
+        )
     }
 
     /// Returns the latest crash of this node or of another, or else the latest error in the node's log.

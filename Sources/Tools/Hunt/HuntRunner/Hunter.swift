@@ -62,7 +62,10 @@ final class Hunter {
         for kind in Set(setup.kinds + [.hold]) { profile.obstacles[kind] = try cluster.obstacle(to: kind) }
         // This life notices if the survey's writes have survived the reset. Only the verdict of a command matters here, so
         // other checkers get the short waits of a probe.
-        let story = Story(nodes: profile.nodes, requests: [ClientRequest(at: 0, value: "v1", node: .node(1))])
+        let story = Story(
+            nodes: profile.nodes,
+            requests: [ClientRequest(at: 0, value: "v1", node: .node(profile.writers[0]))]
+        )
         var attempt: Attempt? = Attempt(story, for: plan.keep.needs.command == nil ? .probe(candidate: 0) : .search)
         try run { _ in
             attempt.take()

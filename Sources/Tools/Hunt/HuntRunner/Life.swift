@@ -61,7 +61,7 @@ final class Life {
         self.member = member
         settling = Settling(
             cluster.plan.checkers,
-            nodes: profile.nodes,
+            nodes: profile.writers.count,
             attempt.isProbe ? profile.shortWaits : profile.waits
         )
         cluster.reset(profile, for: story) { [unowned self] in proceed(after: $0, to: wasReset) }
@@ -148,7 +148,7 @@ final class Life {
         (observation.history, leader) = played
         member.phase = .settling
         observation.history.healed = MonotonicClock.now() - origin
-        settling.nodes = cluster.client.members.count
+        settling.nodes = cluster.client.writers.count
         if history.hookFailure == nil { takeNextStep() } else { follow(.decided) }
     }
 
@@ -194,7 +194,7 @@ final class Life {
     }
 
     private func write() {
-        let members = cluster.client.members
+        let members = cluster.client.writers
         let first = members[((members.firstIndex(of: leader) ?? 0) + writes.count) % members.count]
         let value = OwnWrite.afterHealing.value(writes.count)
         let unused =

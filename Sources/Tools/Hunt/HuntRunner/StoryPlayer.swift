@@ -92,7 +92,10 @@ final class StoryPlayer {
         while unconfirmed == 0 {
             if let loss = faults.loss.take() {
                 let others = faults.roster.readers.filter { nodeName($0) != loss.node }
-                return removalReader.read(others, after: loss, done: stopClock())
+                // Nodes of another role cannot show how many copies a wipe has left.
+                let isTelling =
+                    !loss.isWipe || others.count < faults.roster.readers.count || faults.roster.cast.ofReads == nil
+                return removalReader.read(isTelling ? others : [], after: loss, done: stopClock())
             }
             guard awaited == nil, let (time, step) = agenda.first else { break }
             let due = clock.since + .milliseconds(time - clock.time)
@@ -207,7 +210,10 @@ final class StoryPlayer {
 
     private func begin(_ order: Race, _ index: Int, of fault: ActiveFault) {
         if let earlier = race?.index { end(earlier) }
-        let director = RaceDirector(order, of: fault, leader: leader, nodes: story.nodes)
+        // The nodes that take writes elect the leader, unless they are too few for that.
+        let writers = faults.roster.writers
+        let parties = writers.count > 2 ? writers : Array(1...story.nodes)
+        let director = RaceDirector(order, of: fault, leader: leader, nodes: parties)
         let player = RacePlayer(director, named: trap(of: index), in: cluster, since: start) { [weak self] in
             self?.grant($0, toRace: index)
         }
@@ -243,7 +249,8 @@ final class StoryPlayer {
     /// Reads all members, and then begins a leave or a wipe.
     private func readBeforeRemoval(_ index: Int) {
         // A hook has to hand over the writes that do not show yet, so its leave does not wait for them.
-        let hasHook = script[index].kind == .leave && cluster.profile.announcesLeaves
+        let node = script[index].titles.first?.number(leader: leader, in: faults.roster) ?? 0
+        let hasHook = script[index].kind == .leave && faults.roster.announcesLeave(of: node)
         let isCalm = faults.activeCount == 0 && script.allSatisfy { $0.trigger == nil }
         let calm = isCalm && !hasHook ? historyOfCalls : nil
         agenda.insert((clock.time, .begin(index, nil)), at: 0)

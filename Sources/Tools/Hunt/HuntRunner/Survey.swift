@@ -57,7 +57,7 @@ struct Survey {
                 _ = try loop.wait { cluster.control.send(APICall(operation, on: "\(other)"), done: $0) }.get()
             }
         }
-        for node in cluster.nodes {
+        for node in cluster.client.readers {
             try signal(.pause, allBut: node)
             // A node that waits for the others would let each attempt time out.
             let reads = try attempts(for: .zero) { () throws(Failure) in
@@ -75,7 +75,7 @@ struct Survey {
         let rounds = try attempts(for: Waits.refusalTime, readEverywhere) { $0.allSatisfy(\.isAcknowledged) }
         let reads = SurveyFindings.usualReads(in: rounds)
         if plan.traits.readsKeys, let server = reads.firstIndex(where: \.isAcknowledged) {
-            try surveyMissingKey(at: server + 1)
+            try surveyMissingKey(at: cluster.client.readers[server])
         }
         findings.sawReads(reads)
     }
@@ -98,7 +98,7 @@ struct Survey {
     private mutating func surveyComparison(from value: String, at leader: Int) throws(Failure) {
         func compare(with old: String, for time: Duration) throws(Failure) -> Call {
             let calls = try attempts(for: time) { () throws(Failure) in
-                try call(.cas(from: old, to: value), key: key, at: [leader] + cluster.nodes)
+                try call(.cas(from: old, to: value), key: key, at: [leader] + cluster.client.writers)
             } until: {
                 $0.isAcknowledged || $0.outcome == .mismatch && old != value
             }
@@ -111,10 +111,15 @@ struct Survey {
 
     /// Finds out which nodes take writes, and returns one of them.
     private mutating func surveyWrites(since working: Instant) throws(Failure) -> Int {
-        var writes = SurveyWrites(among: cluster.nodes, waits)
+        var writes = SurveyWrites(among: cluster.client.writers, waits)
         let began = MonotonicClock.now()
         let first = try loop.wait {
-            cluster.client.callEverywhere({ [(.write("v\($0)"), key)] }, since: start, done: $0)
+            cluster.client.callEverywhere(
+                { [(.write("v\($0)"), key)] },
+                among: cluster.client.writers,
+                since: start,
+                done: $0
+            )
         }
         writes.saw(first)
         func suffice() throws(Failure) -> Bool {
@@ -138,7 +143,7 @@ struct Survey {
             }
             reads += rounds.joined()
             if reads.contains(where: findings.showsNew) || MonotonicClock.now() - began > waits.recovery { break }
-            findings.sawWrite(try write(at: [writer] + cluster.nodes))
+            findings.sawWrite(try write(at: [writer] + cluster.client.writers))
         }
         do { try findings.sawValues(reads, earlier: earlier) } catch { throw cluster.failure(error) }
     }

@@ -28,7 +28,7 @@ final class WarmUp {
     }
 
     private func lookForOldData() {
-        cluster.client.call(.read, key: key, trying: [1], since: began) { [unowned self] read in
+        cluster.client.call(.read, key: key, trying: [cluster.client.readers[0]], since: began) { [unowned self] read in
             proceed { () throws(Flaw) in
                 try first.refuseOldData(in: [read])
                 write()
@@ -37,7 +37,7 @@ final class WarmUp {
     }
 
     private func write() {
-        let (value, order) = first.nextWrite(among: cluster.nodes)
+        let (value, order) = first.nextWrite(among: cluster.client.writers)
         cluster.client.call(.write(value), key: key, trying: order, since: began) { [unowned self] write in
             proceed { () throws(Flaw) in
                 if try first.wrote(write, now: elapsed) == .read { read(after: write) } else { later { $0.write() } }

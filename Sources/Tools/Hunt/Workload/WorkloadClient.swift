@@ -26,6 +26,8 @@ package final class WorkloadClient {
     private(set) var nodes: [NodeSettings]
     /// The numbers of those that have joined and not left.
     package private(set) var members: [Int]
+    /// The plan with the roles of the nodes that have joined.
+    private var cluster: ClusterPlan
     let layout: Layout
     private let enclosure: Enclosure?
     let transport: Transport
@@ -55,6 +57,7 @@ package final class WorkloadClient {
         for node in nodes { book.apply(.added(node: node.number, ports: node.listeningPorts)) }
         self.enclosure = enclosure
         self.plan = plan
+        cluster = plan.cluster
         self.nodes = nodes
         members = nodes.map(\.number)
         self.layout = layout
@@ -68,24 +71,37 @@ package final class WorkloadClient {
 
     private var memberSettings: [NodeSettings] { members.map(settings) }
 
+    /// The members that take writes, and those that take reads.
+    package var writers: [Int] { members.filter { serves(plan.traits.rolesOfWrites, $0) } }
+    package var readers: [Int] { readers(among: members) }
+
+    package func readers(among nodes: some Sequence<Int>) -> [Int] {
+        nodes.filter { serves(plan.traits.rolesOfReads, $0) }
+    }
+
+    private func serves(_ roles: Set<String>?, _ node: Int) -> Bool {
+        roles?.contains(cluster.role(of: node)?.name ?? "") ?? true
+    }
+
     /// Takes over who is in the cluster, and reads the ids that the hook `init` has printed since the last call.
     package func follow(_ roster: Roster) throws(SystemCallError) {
         // The newcomers of the previous life are gone, with their ids.
         if roster.newcomer == nil { nodes.removeAll { $0.number > roster.founders } }
-        try follow(members: roster.present)
+        try follow(members: roster.present, roles: roster.cast.ofNode)
         members = roster.members
     }
 
     /// Forgets the id of a node whose number a newcomer has taken.
     package func renew(_ number: Int) throws(SystemCallError) {
-        for index in nodes.indices where nodes[index].number == number { nodes[index] = plan.cluster.node(number) }
+        for index in nodes.indices where nodes[index].number == number { nodes[index] = cluster.node(number) }
         try follow(members: members)
     }
 
     /// Takes over the nodes that a cluster has, with their ids.
-    package func follow(members: [Int]) throws(SystemCallError) {
+    package func follow(members: [Int], roles: [Int: NodeRole] = [:]) throws(SystemCallError) {
+        cluster.cast.merge(roles) { _, new in new }
         self.members = members
-        for node in Set(members).subtracting(nodes.map(\.number)).sorted().map(plan.cluster.node) {
+        for node in Set(members).subtracting(nodes.map(\.number)).sorted().map(cluster.node) {
             nodes.append(node)
             try loopback.reserve(node.listeningPorts)
             book.apply(.added(node: node.number, ports: node.listeningPorts))
@@ -139,17 +155,16 @@ package final class WorkloadClient {
         attempt(order, refusal: nil)
     }
 
-    /// Sends requests to all members, or to the given ones, at the same time, and returns the calls by node.
+    /// Sends requests to these nodes at the same time, and returns the calls by node.
     ///
     /// Each node gets its requests in turn, because a queue of them would outlast their timeout. It gets no more after one
     /// that has failed.
     package func callEverywhere(
         _ requests: (_ node: Int) -> [(ClientOperation, key: String)],
-        among chosen: [Int]? = nil,
+        among nodes: [Int],
         since origin: Instant,
         done: @escaping ([Call]) -> Void
     ) {
-        let nodes = chosen ?? members
         if nodes.isEmpty { return done([]) }
         var calls = nodes.map { _ in [Call]() }
         var busy = nodes.count
@@ -167,7 +182,7 @@ package final class WorkloadClient {
         for (index, node) in nodes.enumerated() { send(requests(node)[...], to: index) }
     }
 
-    /// Reads keys at every node, and returns the calls by node, then by key.
+    /// Reads keys at every node that takes reads, or at the given ones, and returns the calls by node, then by key.
     package func readEverywhere(
         _ keys: [String],
         among chosen: [Int]? = nil,
@@ -175,7 +190,7 @@ package final class WorkloadClient {
         done: @escaping ([Call]) -> Void
     ) {
         let keys = plan.traits.readsKeys ? keys : [ClientRequest.key(1)]
-        callEverywhere({ _ in keys.map { (.read, $0) } }, among: chosen, since: origin, done: done)
+        callEverywhere({ _ in keys.map { (.read, $0) } }, among: chosen ?? readers, since: origin, done: done)
     }
 
     /// Returns the request of a call in one line, so that a user can try it by hand.
@@ -192,10 +207,11 @@ package final class WorkloadClient {
             } catch {
                 return exchange.finish(NodeAnswer(.unknown, "\(error)"))
             }
-            let ports = memberSettings.map { String($0.port(named: plan.traits.portOfReads)) }.joined(separator: " ")
+            let asked = readers.map(settings)
+            let ports = asked.map { String($0.port(named: plan.traits.portOfReads)) }.joined(separator: " ")
             let variables = [
                 "HUNT_HISTORY": path, "HUNT_PORTS": ports,
-                "HUNT_HOSTS": memberSettings.map(\.host).joined(separator: " "),
+                "HUNT_HOSTS": asked.map(\.host).joined(separator: " "),
             ]
             run(command, variables, on: nil, timeout: WorkloadLimits.checkTime, exchange) { result in
                 // With 126 and 127 a shell says that it could not run the program.

@@ -120,7 +120,7 @@ struct TopScreen {
     }
 
     private func tableLines(_ style: Style) -> [String] {
-        let first: [(String, Table.Alignment)] = [("NODE", .left), (heading("STATE", .state), .left)]
+        let first: [(String, Table.Alignment)] = [("NODE", .left), ("ROLE", .left), (heading("STATE", .state), .left)]
         let figures: [(String, Table.Alignment)] = [
             (heading("PEERS", .peers), .right),
             ("TRANSACTIONS", .right),
@@ -161,6 +161,7 @@ struct TopScreen {
         let share = state.activity.processorShare(of: node.name)
         let first = [
             Table.Cell(node.name, .strong),
+            Table.Cell(node.role ?? ""),
             // Wide enough for most states, so that a change moves no column.
             Table.Cell(node.state.rawValue.leftAligned(in: 8), node.state.tone),
         ]

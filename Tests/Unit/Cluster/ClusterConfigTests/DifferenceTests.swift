@@ -21,7 +21,7 @@ import Testing
 
     @Test func aRosterGivesItsNodesBack() throws {
         let plan = ClusterPlan()
-        var nodes = [1, 2, 3, 5, 6, 7].map { plan.node($0, isPrivate: $0 == 6) }
+        var nodes = [1, 2, 3, 5, 6, 7].map { plan.node($0, as: nil, isPrivate: $0 == 6) }
         nodes[5].id = .known("a=b-p")
         #expect(NodeRoster(nodes).text == "1-3\t5\t6p\t7=a=b-p")
         #expect(NodeRoster(nodes).nodes(in: plan) == nodes)

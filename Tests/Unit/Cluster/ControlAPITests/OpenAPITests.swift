@@ -38,9 +38,10 @@ import Testing
 
     @Test func documentsHaveTheMembersThatAreDescribed() throws {
         var mesh = MeshStatus(isFormed: true, isConverged: true, links: 1, linksExpected: 1, degree: 3, isSparse: true)
-        mesh.hook = "ready"
+        (mesh.hook, mesh.blocked) = ("ready", 1)
         var node = NodeStatus(name: "node-1", number: 1, state: .ready, port: 4001, isPublic: true, directory: "/x")
         node.isSlowToStart = true
+        (node.role, node.index, node.waitsFor) = ("peer", 1, ["node-2"])
         node.nat = .symmetric
         node.gateway = "127.9.4.1"
         node.region = .tokyo
@@ -65,13 +66,15 @@ import Testing
             wave: Wave(of: "v1", from: "node-1", sentMilliseconds: 1)
         )
         let contact = FaultContact(from: "node-1", to: "node-2", effect: .cut)
+        var comparison = Comparison(file: "", configuredNodes: 1, template: "", build: nil, buildSeconds: 1)
+        comparison.roles = [Comparison.Role(name: "peer", nodes: 1, template: "")]
         let documents: [(String, JSONValue)] = [
             ("Status", status.json), ("Supervisor", daemon.json), ("Mesh", mesh.json), ("Node", node.json),
             ("Faults", Faults().json(met: [contact])), ("FaultContact", contact.json),
             ("ResetResult", ResetResult(isFormed: true, messageCursor: 1, eventCursor: 2).json),
             ("Event", event.json), ("MeshProgress", progress.json),
             ("NodeNames", NodeNames([], takenBack: ["node-1"], restarted: ["node-2"]).json),
-            ("Comparison", Comparison(file: "", configuredNodes: 1, template: "", build: nil, buildSeconds: 1).json),
+            ("Comparison", comparison.json),
             ("ShellVariables", ShellVariables(environment: [:]).json), ("DownRequest", DownRequest(keep: true).json),
             ("NodeSurroundings", NodeSurroundings(directory: "/x", variables: [:]).json),
             ("DownResult", DownResult(stopped: [], left: []).json), ("Error", APIError(.conflict, "").json),

@@ -12,6 +12,7 @@ import Testing
         var membership: Membership
         var isWanted = true
         var hasProcess = false
+        var hasRun = false
         var skipsTurn = false
         var startCondition: StartCondition?
     }

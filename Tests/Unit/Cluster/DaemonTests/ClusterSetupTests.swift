@@ -17,7 +17,7 @@ import Testing
     @Test func nodesCanBeStoppedWhateverTheFileSays() throws {
         try withLayout("nodes: [\n") { layout in
             #expect(throws: APIError.self) { try ClusterSetup.load(layout) }
-            let setup = try ClusterSetup.forStopping(layout)
+            let setup = ClusterSetup.forStopping(layout)
             #expect(!setup.canStart)
             #expect(setup.plan.lifecycle.restart == .never)
             #expect(setup.plan.lifecycle.health == nil)
@@ -27,7 +27,7 @@ import Testing
     @Test func theWayToStopIsKeptWhereOnlyTheTemplateIsWrong() throws {
         try withLayout("template: missing\nstop: {signal: INT, timeout: 2s}\n") { layout in
             #expect(throws: APIError.self) { try ClusterSetup.load(layout) }
-            let setup = try ClusterSetup.forStopping(layout)
+            let setup = ClusterSetup.forStopping(layout)
             #expect(setup.plan.lifecycle.stop.signal == .interrupt)
             #expect(setup.plan.lifecycle.stop.timeout == .seconds(2))
         }

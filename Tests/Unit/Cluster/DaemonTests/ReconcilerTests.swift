@@ -17,11 +17,42 @@ import Testing
         let plan = try ClusterPlan.parse(yaml, file: "cluster.yaml", variables: [:])
         let nodes = known.sorted { $0.key < $1.key }.map { (plan.node($0.key), $0.value, Membership.new) }
         let (layout, survey) = (Layout(directory: "/cluster"), FolderSurvey(entries: folders))
-        return try Reconciler(plan: plan, layout: layout, nodes: nodes, folders: survey, deleted: deleted)
-            .changes(for: AddNodes(amount))
+        return try Reconciler(
+            plan: plan,
+            layout: layout,
+            nodes: nodes,
+            folders: survey,
+            deleted: deleted.map { ($0, nil) }
+        )
+        .changes(for: AddNodes(amount))
     }
 
     private let foreign = FolderSurvey.Entry.foreign(isUsers: true)
+
+    private func seats(_ request: AddNodes, known: [Int] = [], kept: [Int: NodeRole] = [:]) throws -> [String] {
+        let plan = try ClusterPlan.parse("roles: {hub: {}, peer: {nodes: 2}}", file: "cluster.yaml", variables: [:])
+        let survey = FolderSurvey(entries: kept.mapValues { _ in .kept(.id("a")) }, keptRoles: kept)
+        let nodes = known.map { (plan.node($0), NodeState.ready, Membership.member) }
+        return try Reconciler(plan: plan, layout: Layout(directory: "/cluster"), nodes: nodes, folders: survey)
+            .changes(for: request).create.map(\.settings)
+            .map { "\($0.number) \($0.role?.name ?? "") \($0.role?.index ?? 0)" }
+    }
+
+    @Test func eachRoleGetsTheNodesThatItLacks() throws {
+        #expect(try seats(AddNodes(.configured)) == ["1 hub 1", "2 peer 1", "3 peer 2"])
+        #expect(try seats(AddNodes(.configured), known: [2, 3, 4]) == ["1 hub 1"])
+        #expect(try seats(AddNodes(.more(1), role: "hub"), known: [1, 2, 3]) == ["4 hub 2"])
+    }
+
+    @Test func aKeptFolderGoesToItsOwnRoleOnly() throws {
+        let kept = [1: NodeRole("peer", index: 2)]
+        #expect(try seats(AddNodes(.configured), kept: kept) == ["1 peer 2", "2 hub 1", "3 peer 1"])
+    }
+
+    @Test(arguments: [AddNodes(.more(1)), AddNodes(.upTo(5)), AddNodes(.more(1), role: "peers")])
+    func severalRolesNeedANameThatExists(request: AddNodes) {
+        #expect(throws: APIError.self) { try seats(request) }
+    }
 
     @Test func upToFillsGapsAndStartsWhatIsNotRunning() throws {
         let changes = try changes(.upTo(5), known: [1: .ready, 3: .failed, 4: .stopping])

@@ -35,7 +35,7 @@ class LifeTimeline {
     const omitted = new Set(finding.finalReads.filter(({ witness, key }) => areMany && !witness && key !== 'k1'));
     this.calls = finding.calls.filter((call) => !omitted.has(call));
     this.lanes = assignLanes(this.calls);
-    byId('heads')?.append(...finding.nodes.map((node) => element('b', {}, node)));
+    byId('heads')?.append(...finding.nodes.map((node) => element('b', {}, node, element('small', {}, finding.history.roles?.[node] ?? ''))));
     byId('holdings')?.append(...holdingCards(finding));
   }
 

@@ -25,7 +25,7 @@ class Mesh {
   constructor() {
     this.nodes = new Map();          // name → { name, states, facts }
     this.links = new Map();          // "node-1 node-2" → { key, ends, states }
-    this.sites = new Map();          // name → { region, wall }, which hold for a node's whole life
+    this.sites = new Map();          // name → { role, region, wall }, which hold for a node's whole life
     this.siteRevision = 0;
     this.messages = [];
     this.meanLength = 0;             // of their texts, roughly
@@ -222,8 +222,8 @@ class Mesh {
     if (!last || known.some((name) => last[name] !== event[name])) insert(facts, event);
   }
 
-  #addSite({ node, region, wall }) {
-    this.sites.set(node, { region, wall });
+  #addSite({ node, role, region, wall }) {
+    this.sites.set(node, { role, region, wall });
     this.siteRevision += 1;
     this.revision += 1;
   }

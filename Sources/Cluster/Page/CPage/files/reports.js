@@ -101,9 +101,9 @@ class Reports {
   }
 
   #tellSites(nodes, time) {
-    for (const { name, region = 'none', nat, public: isPublic = true } of nodes) {
-      const site = { region, wall: nat ? 'nat' : isPublic ? null : 'firewall' }, known = this.sites.get(name);
-      if (known?.region === region && known.wall === site.wall) continue;
+    for (const { name, role, region = 'none', nat, public: isPublic = true } of nodes) {
+      const site = { role, region, wall: nat ? 'nat' : isPublic ? null : 'firewall' }, known = this.sites.get(name);
+      if (known?.region === region && known.wall === site.wall && known.role === role) continue;
       this.sites.set(name, site);
       this.tell({ event: 'site', time, node: name, ...site });
     }

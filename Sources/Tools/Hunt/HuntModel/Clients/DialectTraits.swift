@@ -17,6 +17,9 @@ package struct DialectTraits: Sendable {
     package var portOfReads: String?
     /// How a value of a story appears in messages; nil if that needs no explanation.
     package var legend: String?
+    /// The roles whose nodes take writes and reads; nil for all.
+    package var rolesOfWrites: Set<String>?
+    package var rolesOfReads: Set<String>?
 
     package init() {}
 }

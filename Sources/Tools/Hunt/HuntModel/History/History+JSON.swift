@@ -27,6 +27,7 @@ extension History {
             "healed": .optional(healed, JSONValue.microseconds), "after": documents(after),
         ]
         members["forbidden"] = forbidden?.json
+        if !roles.isEmpty { members["roles"] = .variables(roles) }
         members["version"] = version.map { .string($0.rawValue) }
         if !excused.isEmpty { members["excused"] = .strings(excused.sorted()) }
         members["removals"] = removals.map {

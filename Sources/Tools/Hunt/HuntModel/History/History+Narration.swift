@@ -39,6 +39,19 @@ extension History {
         return sentences.sorted(on: \.at)
     }
 
+    /// Adds a node's role where the sentences first name it, as in "node-1 (tracker) is killed".
+    package func namingRoles(in sentences: [String]) -> [String] {
+        var unnamed = roles
+        return sentences.map { sentence in
+            sentence.split(separator: " ", omittingEmptySubsequences: false).map { word in
+                let name = word.last.map(",;:".contains) == true ? word.dropLast() : word
+                return unnamed.removeValue(forKey: String(name)).map { "\(name) (\($0))" + word[name.endIndex...] }
+                    ?? String(word)
+            }
+            .joined(separator: " ")
+        }
+    }
+
     /// Returns this life with only one fault of its story, and what that has caused.
     package func only(_ fault: Fault) -> History {
         var excerpt = self

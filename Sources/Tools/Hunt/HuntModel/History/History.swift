@@ -33,6 +33,8 @@ package struct History: Sendable {
     package var omittedFaults: [Fault.Kind] = []
     /// The nodes that a fault has started without data, each with the first such fault: a join or a wipe.
     var startedEmpty: [String: Fault.Kind] = [:]
+    /// The role of each node, by its name.
+    package var roles: [String: String] = [:]
     package var crashes: [Crash] = []
     package var forbidden: ForbiddenEvent?
     /// How often the story has started a node again.
@@ -57,6 +59,7 @@ package struct History: Sendable {
     /// Enters the faults once all have ended. Their places in `planned` are their numbers in the ledger.
     package mutating func enter(_ planned: [Fault], from ledger: FaultLedger) {
         restarts = ledger.restarts
+        for (node, role) in ledger.roster.cast.ofNode { roles[nodeName(node)] = role.name }
         hookFailure = ledger.hookFailure
         faults = planned.indices.compactMap { ledger.records[$0] }.sorted(on: \.time.upperBound)
         for fault in faults where [.join, .wipe].contains(fault.kind) {

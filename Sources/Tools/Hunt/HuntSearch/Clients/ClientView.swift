@@ -27,11 +27,14 @@ package struct ClientView: Sendable {
         latest[ClientRequest.key(1)] = start.history.initial
     }
 
-    /// A request for a node that has left, or has not yet joined, goes to the newest member.
+    /// A request for a node that has left, or has not yet joined, goes to the newest member. One for a node of
+    /// another role goes to any member that takes it.
     package func firstAttempt(at step: ClientRequest, _ roster: Roster) -> Try {
-        let nodes = step.value == nil ? roster.readers : roster.members
+        let nodes = step.value == nil ? roster.readers : roster.writers
         let named = step.node.number(leader: leader, before: formerLeader, in: roster)
-        let node = nodes.contains(named) ? named : nodes[nodes.count - 1]
+        let roles = step.value == nil ? roster.cast.ofReads : roster.cast.ofWrites
+        let hasOtherRole = roster.cast.nodes(in: roles, among: [named]).isEmpty
+        let node = nodes.contains(named) ? named : nodes[(hasOtherRole ? named : nodes.count - 1) % nodes.count]
         var order = step.value == nil ? [node] : [node, leader].filter(nodes.contains) + nodes
         if let search = step.leaderSearch {
             let others = nodes.filter { $0 != leader || !search.wantsNew }

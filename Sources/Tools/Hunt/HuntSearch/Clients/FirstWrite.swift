@@ -43,12 +43,12 @@ package struct FirstWrite: Sendable {
     package var hidesOldData: Bool { keep.needs.writes == .replace || start.history.habits.contains(.replacesValues) }
 
     /// Returns the value to write, and the nodes to try.
-    package mutating func nextWrite(among nodes: ClosedRange<Int>) -> (value: String, order: [Int]) {
+    package mutating func nextWrite(among nodes: some RandomAccessCollection<Int>) -> (value: String, order: [Int]) {
         let attempts = start.history.earlier.count
         latestValue = attempts == 0 ? "v0" : OwnWrite.warmUp.value(attempts - 1)
         // Each attempt starts at the next node. Otherwise a node that always times out would keep the client from
         // trying the others.
-        return (latestValue, [attempts % nodes.count + 1] + nodes)
+        return (latestValue, nodes.dropFirst(attempts % nodes.count).prefix(1) + Array(nodes))
     }
 
     package mutating func wrote(_ write: Call, now: Duration) throws(Flaw) -> Step {

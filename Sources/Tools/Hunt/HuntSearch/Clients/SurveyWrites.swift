@@ -18,7 +18,7 @@ package struct SurveyWrites: Sendable {
     private var writers: [Set<Int>] = []
     package private(set) var rounds: [[Call]] = []
 
-    package init(among nodes: ClosedRange<Int>, _ waits: Waits) {
+    package init(among nodes: some Sequence<Int>, _ waits: Waits) {
         self.nodes = Array(nodes)
         self.waits = waits
     }

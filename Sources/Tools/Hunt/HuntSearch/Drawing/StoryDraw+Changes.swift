@@ -7,11 +7,12 @@ extension StoryDraw {
     ///
     /// Half of the rollouts stop early, because the last upgrade may repair what the mixed versions have broken.
     mutating func rollout(maxFaults: Int) -> Story {
-        let count = pick([profile.nodes, number(in: 1...profile.nodes)])
-        let roles = profile.roles.shuffled(using: &random).prefix(count)
-        var steps = roles.map { (kind: Fault.Kind.upgrade, role: $0) }
+        let versioned = profile.titles(in: profile.oldVersion?.roles)
+        let count = pick([versioned.count, number(in: 1...versioned.count)])
+        let titles = versioned.shuffled(using: &random).prefix(count)
+        var steps = titles.map { (kind: Fault.Kind.upgrade, title: $0) }
         if allowsDowngrades, pick([true, false]) {
-            steps += roles.reversed().prefix(number(in: 1...count)).map { (.downgrade, $0) }
+            steps += titles.reversed().prefix(number(in: 1...count)).map { (.downgrade, $0) }
         }
         let span = max(minSpan, min(profile.tempo, Self.minSeriesTempo))
         var story = Story(nodes: profile.nodes)
@@ -23,7 +24,7 @@ extension StoryDraw {
         let long = number(in: 0...steps.count - 1)
         for (index, step) in steps.enumerated() {
             let start = story.end + Fault.moment
-            let fault = Fault(kind: step.kind, at: 0, length: pick([Fault.moment, span / 2]), roles: [step.role])
+            let fault = Fault(kind: step.kind, at: 0, length: pick([Fault.moment, span / 2]), titles: [step.title])
             add(requests(around: fault), [fault], to: &story, at: start)
             guard index == long || (steps.count - 1 - index).isMultiple(of: stride) else { continue }
             let faults = profile.kinds.isEmpty ? 0 : number(in: 0...maxFaults)
@@ -42,7 +43,7 @@ extension StoryDraw {
     mutating func requests(around fault: Fault) -> [ClientRequest] {
         guard fault.kind.isLasting, fault.trigger == nil else { return [] }
         let end = fault.at + fault.length
-        let changed = fault.roles.first ?? .newcomer
+        let changed = fault.titles.first ?? .newcomer
         // A newcomer copies the data at some moment of its start.
         let count = fault.kind == .join ? 8 : 1
         let during = (1...count).map { request(at: fault.at + fault.length * $0 / (count + 1)) }
@@ -56,10 +57,11 @@ extension StoryDraw {
     mutating func involveNewcomer(in faults: inout [Fault]) {
         guard let join = faults.first(where: { $0.kind == .join }) else { return }
         for (index, fault) in faults.enumerated()
-        where fault.at > join.at && !fault.roles.isEmpty && fault.race == nil && ![.wipe, .rebind].contains(fault.kind)
+        where fault.at > join.at && !fault.titles.isEmpty && fault.race == nil && profile.cast.chosen[fault.kind] == nil
+            && ![.wipe, .rebind, .join].contains(fault.kind)
             && pick([true, false])
         {
-            faults[index].roles[0] = .newcomer
+            faults[index].titles[0] = .newcomer
         }
     }
 }

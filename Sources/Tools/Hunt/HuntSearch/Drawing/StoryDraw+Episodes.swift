@@ -26,10 +26,10 @@ extension StoryDraw {
         var awaited: [ClientRequest] = []
         // A power cut takes what was written last. Without a slow disk, it would hardly ever come during a sync.
         for cut in faults where cut.kind.losesWrites {
-            let role = cut.roles.first(where: profile.roles.contains) ?? profile.roles[0]
-            awaited.append(ClientRequest(at: cut.at - 1, value: "v", node: role, isAwaited: true))
+            let title = cut.titles.first(where: profile.titles.contains) ?? profile.titles[0]
+            awaited.append(ClientRequest(at: cut.at - 1, value: "v", node: title, isAwaited: true))
             guard pick([true, false]) else { continue }
-            faults.append(Fault(kind: .disk, at: 0, length: cut.at + cut.length, roles: [role], amount: 100))
+            faults.append(Fault(kind: .disk, at: 0, length: cut.at + cut.length, titles: [title], amount: 100))
         }
         // An election can take much longer than a fault, so some faults continue until a new leader has taken over.
         if let timeout = profile.failoverTimeout, let fault = faults.first(where: \.removesLeader),
@@ -49,6 +49,11 @@ extension StoryDraw {
         story.requests += zip((story.requests.count + 1)..., requests).map { place, request in
             var request = request
             (request.at, request.value) = (start + request.at, request.value.map { _ in "v\(place)" })
+            if let roles = request.value == nil ? profile.cast.ofReads : profile.cast.ofWrites {
+                let serving = profile.titles(in: roles)
+                let isUnserved = profile.titles.contains(request.node) && !serving.contains(request.node)
+                if isUnserved { request.node = serving[place % serving.count] }
+            }
             if profile.hasKeyForEachWrite { request.key = ClientRequest.key(place + 1) }
             return request
         }
@@ -70,7 +75,7 @@ extension StoryDraw {
     /// Returns a request whose value, if it has one, is still to be numbered.
     mutating func request(at time: Milliseconds) -> ClientRequest {
         let value = profile.reads && pick([true, false]) ? nil : "v"
-        let node = profile.hasLeader && value != nil && pick([true, false]) ? .leader : pick(profile.roles)
+        let node = profile.hasLeader && value != nil && pick([true, false]) ? .leader : pick(profile.titles)
         let key = profile.hasKeyForEachWrite ? 1 : number(in: 1...profile.keys)
         var request = ClientRequest(at: time, value: value, key: ClientRequest.key(key), node: node)
         if profile.compares, value != nil, pick([true, false]) { request.expectation = .latest }
@@ -82,7 +87,7 @@ extension StoryDraw {
     private mutating func rivals(of requests: [ClientRequest]) -> [ClientRequest] {
         requests.filter { $0.value != nil && number(in: 1...($0.expectation == nil ? 8 : 2)) == 1 }.map { request in
             var rival = request
-            if pick([true, false]) { rival.node = pick(profile.roles) }
+            if pick([true, false]) { rival.node = pick(profile.titles) }
             return rival
         }
     }
@@ -92,8 +97,8 @@ extension StoryDraw {
         guard profile.reads, profile.nodes > 1, fault.kind.canDelayWrites, fault.trigger == nil else {
             return []
         }
-        let victim = fault.roles.last ?? pick(profile.roles)
-        let others = profile.roles.filter { $0 != victim && !(fault.kind.isOutage && fault.roles.contains($0)) }
+        let victim = fault.titles.last ?? pick(profile.titles)
+        let others = profile.titles.filter { $0 != victim && !(fault.kind.isOutage && fault.titles.contains($0)) }
         guard !others.isEmpty else { return [] }
         let (key, writer) = (
             ClientRequest.key(number(in: 1...profile.keys)), others.contains(.leader) ? .leader : pick(others)
@@ -114,5 +119,5 @@ extension StoryDraw {
 }
 
 extension Fault {
-    fileprivate var removesLeader: Bool { kind.isOutage && roles == [.leader] && trigger == nil && length > 5 }
+    fileprivate var removesLeader: Bool { kind.isOutage && titles == [.leader] && trigger == nil && length > 5 }
 }

@@ -9,9 +9,9 @@ extension StoryDraw {
         else {
             return []
         }
-        return profile.roles.filter { !fault.roles.contains($0) }.map { sender in
+        return profile.titles.filter { !fault.titles.contains($0) }.map { sender in
             var other = fault
-            other.roles[0] = sender
+            other.titles[0] = sender
             return other
         }
     }
@@ -21,25 +21,32 @@ extension StoryDraw {
         let kind = pick(weighted.isEmpty ? profile.kinds : weighted)
         if kind.targets == .race { return race(within: span) }
         var fault = Fault(kind: kind, at: number(in: 0...span / 3), length: number(in: 1 + span / 5...1 + span))
-        var cast = profile.roles.shuffled(using: &random)
-        if profile.hasLeader, pick([true, false]) { cast = [.leader] + cast.filter { $0 != .leader } }
+        let roles = profile.cast.roles(for: kind)
+        var cast = profile.titles(in: roles.map(Set.init)).shuffled(using: &random)
+        if cast.contains(.leader), pick([true, false]) { cast = [.leader] + cast.filter { $0 != .leader } }
         if kind.needsTrigger || profile.canTrigger && pick([true, false, false]) && profile.census.hasMessages {
-            let sender: Role? = profile.hasLeader ? pick([.leader, nil]) : nil
+            let sender: Title? = profile.hasLeader ? pick([.leader, nil]) : nil
             fault.trigger = Fault.Trigger(
                 type: rare(among: profile.census.typesByRarity),
                 nth: pick([1, 1, 1, 2, 3]),
                 from: sender
             )
             if pick([true, false]) { fault.trigger?.timeout = 2 * span }
-            cast = [.sender, .receiver].shuffled(using: &random)
+            // The ends of a message may have any role.
+            if roles == nil { cast = [.sender, .receiver].shuffled(using: &random) }
         }
         if kind.needs.contains(.nat) { cast = [.node(pick(profile.nodesBehindNAT))] }
         if kind.isInstant { fault.length = 1 }
         let maxNodes = kind.targets == .group ? max(1, profile.nodes / 2) : profile.nodes
-        fault.roles = Array(cast.prefix(pick(kind.targets.counts(among: maxNodes))))
+        fault.titles = Array(cast.prefix(pick(kind.targets.counts(among: maxNodes))))
         // Half of these faults hit all nodes, because a surviving node usually restores the data that the others lose.
-        if kind.targets == .nodesOrAll, fault.roles.count == profile.nodes || pick([true, false]) { fault.roles = [] }
-        if kind == .join { fault.length = max(fault.length, profile.tempo) }
+        if kind.targets == .nodesOrAll, fault.titles.count == profile.nodes || pick([true, false]) {
+            fault.titles = []
+        }
+        if kind == .join {
+            fault.length = max(fault.length, profile.tempo)
+            if let roles { fault.titles = [.role(pick(roles))] }
+        }
         if kind.losesWrites { fault.at += Self.minPowerCutTime }
         if let amount = kind.amount { fault.amount = pick(amount.choices(span, profile)) }
         return fault

@@ -31,7 +31,7 @@ extension StoryDraw {
 
     /// Returns a race for an episode with writes and other faults.
     mutating func race(within span: Milliseconds) -> Fault {
-        let silenced = profile.nodes > 2 ? pick([nil, nil, pick(profile.roles)]) : nil
+        let silenced = profile.nodes > 2 ? pick([nil, nil, pick(profile.titles)]) : nil
         let type = rare(among: pick([racingTypes, profile.census.contestedTypes]), orAny: false)
         var race = pick(
             Race.usual(
@@ -46,7 +46,7 @@ extension StoryDraw {
             kind: .race,
             at: number(in: 0...span / 3),
             length: span,
-            roles: silenced.map { [$0] } ?? [],
+            titles: silenced.map { [$0] } ?? [],
             race: race
         )
     }
@@ -61,7 +61,7 @@ extension StoryDraw {
             let length = (profile.failoverTimeout ?? profile.tempo) / 2
             return Story(
                 nodes: profile.nodes,
-                faults: [Fault(kind: .race, at: 0, length: length, roles: [.leader], race: race)]
+                faults: [Fault(kind: .race, at: 0, length: length, titles: [.leader], race: race)]
             )
         }
     }
@@ -73,7 +73,7 @@ extension StoryDraw {
     }
 
     /// Returns the parties besides the rivals. A silenced leader comes last: it never stands for election, so it can wait.
-    private func audience(without silenced: Role?) -> [Race.Party] {
+    private func audience(without silenced: Title?) -> [Race.Party] {
         (0..<max(0, profile.nodes - (silenced == nil ? 2 : 3))).map { .other($0 + 1) }
             + (silenced == .leader ? [.leader] : [])
     }

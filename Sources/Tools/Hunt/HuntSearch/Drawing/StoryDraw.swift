@@ -74,7 +74,7 @@ struct StoryDraw {
     func absence(within limit: Milliseconds) -> Story? {
         guard let kind = kindOfAbsence else { return nil }
         var story = Story(nodes: profile.nodes)
-        let fault = Fault(kind: kind, at: 0, length: Fault.moment, roles: [.leader])
+        let fault = Fault(kind: kind, at: 0, length: Fault.moment, titles: [.leader])
         add(failover(at: 1, within: limit), [fault], to: &story, at: 0)
         return story
     }
@@ -84,7 +84,7 @@ struct StoryDraw {
     func absence(ofNode number: Int) -> Story? {
         guard let kind = kindOfAbsence, let election = profile.electionTime, !profile.hasLeader, number <= profile.nodes
         else { return nil }
-        let fault = Fault(kind: kind, at: 0, length: Int(election * 1.5 / .milliseconds(1)), roles: [.node(number)])
+        let fault = Fault(kind: kind, at: 0, length: Int(election * 1.5 / .milliseconds(1)), titles: [.node(number)])
         let writes = [
             ClientRequest(at: 1, value: "v", node: .node(number)),
             ClientRequest(at: fault.length - 2, value: "v", node: .node(number % profile.nodes + 1), isAwaited: true),

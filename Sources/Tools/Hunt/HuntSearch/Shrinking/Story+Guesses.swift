@@ -39,7 +39,7 @@ extension Story {
         let others = changed { $0.faults.removeAll(where: \.kind.isLasting) }.suspects(near: witnesses)
         let singles = lasting.suffix(Self.maxSuspects).map { [$0] }
         let roundTrips = lasting.filter { $0.kind == .downgrade }.map { back in
-            lasting.filter { $0.roles == back.roles }
+            lasting.filter { $0.titles == back.titles }
         }
         let groups = singles + roundTrips + [lasting] + others.map { lasting + [$0] }
         // The first of many lost writes lies at the edge of a join, so it is also tried halfway to the end.
@@ -101,17 +101,19 @@ extension Story {
     /// A program may have a leader that its clients cannot see, and that stops serving when it is cut off. It is usually
     /// the first or the last node, so both are tried as the reader.
     static func staleReads(_ profile: Profile) -> [Story] {
-        guard profile.reads, let first = profile.roles.first, let last = profile.roles.last, first != last else {
+        guard profile.reads, let first = profile.titles(in: profile.cast.ofWrites).first,
+            let last = profile.titles(in: profile.cast.ofReads).last, first != last
+        else {
             return []
         }
         return ([(first, last)] + (profile.hasLeader ? [] : [(last, first)])).flatMap { writer, reader in
             let requests = [
                 ClientRequest(at: 1, value: "v1", node: writer), ClientRequest(at: 2, value: nil, node: reader),
             ]
-            let deaf = (profile.hasLeader ? [writer] : profile.roles.filter { $0 != reader }).map {
-                Fault(kind: .oneway, at: 0, length: Fault.moment, roles: [$0, reader])
+            let deaf = (profile.hasLeader ? [writer] : profile.titles.filter { $0 != reader }).map {
+                Fault(kind: .oneway, at: 0, length: Fault.moment, titles: [$0, reader])
             }
-            return [[Fault(kind: .cut, at: 0, length: Fault.moment, roles: [reader])], deaf]
+            return [[Fault(kind: .cut, at: 0, length: Fault.moment, titles: [reader])], deaf]
                 .filter { profile.kinds.contains($0[0].kind) }
                 .map { Story(nodes: profile.nodes, requests: requests, faults: $0).inTurn(tempo: profile.tempo) }
         }

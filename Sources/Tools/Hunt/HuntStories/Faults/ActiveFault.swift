@@ -2,7 +2,7 @@ import Basics
 import ClusterConfig
 import ControlAPI
 
-/// A fault that has begun, with nodes in place of roles.
+/// A fault that has begun, with nodes in place of titles.
 package struct ActiveFault: Equatable, Sendable {
     /// Shows whether links can have faults, without doing harm.
     package static let slightDelay = ActiveFault(Fault(kind: .delay, at: 0, length: 1, amount: 1), leader: 1)
@@ -20,11 +20,16 @@ package struct ActiveFault: Equatable, Sendable {
     package init(_ fault: Fault, leader: Int, in roster: Roster? = nil, message: HeldMessage? = nil) {
         self.fault = fault
         self.message = message
-        let roles = fault.kind.needsTrigger ? [.sender, .receiver] : fault.roles
-        nodes = roles.map { $0.number(leader: leader, in: roster, message: message) }
+        let titles = fault.kind.needsTrigger ? [.sender, .receiver] : fault.titles
+        nodes = titles.flatMap { title -> [Int] in
+            if fault.kind.targets == .nobody { return [] }
+            let takesMany = fault.kind.targets == .group || fault.kind.targets == .nodesOrAll
+            if takesMany, let all = title.role.flatMap({ roster?.members(of: $0) }), !all.isEmpty { return all }
+            return [title.number(leader: leader, in: roster, message: message)]
+        }
     }
 
-    /// Moves the fault to a node that does not have the planned role.
+    /// Moves the fault to a node that does not have the planned title.
     mutating func substitute(_ node: Int) {
         nodes = [node]
         isSubstitute = true
@@ -103,10 +108,11 @@ extension ActiveFault {
     var node: String { nodeName(nodes[0]) }
     var names: String { ReadableText.list(nodes.map(nodeName)) }
 
-    /// The nodes with their roles, as in "the leader node-1 and node-3".
+    /// The nodes with their titles, as in "the leader node-1 and node-3".
     var who: String {
-        if fault.roles.isEmpty || isSubstitute { return nodes.count == 1 ? node : "all nodes" }
-        return ReadableText.list(zip(nodes, fault.roles).map { ($1 == .leader ? "the leader " : "") + nodeName($0) })
+        if fault.titles.isEmpty || isSubstitute { return nodes.count == 1 ? node : "all nodes" }
+        if fault.titles.count != nodes.count { return names }
+        return ReadableText.list(zip(nodes, fault.titles).map { ($1 == .leader ? "the leader " : "") + nodeName($0) })
     }
 
     var way: String { nodes.isEmpty ? "between all nodes" : "from \(node) to \(nodeName(nodes[1]))" }

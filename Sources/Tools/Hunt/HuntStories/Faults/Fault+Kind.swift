@@ -2,8 +2,8 @@
 //
 //     Fault.Kind     defines a kind of fault; each has a file in Kinds/ and a place in `allCases`
 //     Fault.Effect   the ways in which a kind can act on nodes and links
-//     Fault          a step of a story: a kind with its time, roles and amount
-//     ActiveFault    a fault that has begun, with nodes in place of roles
+//     Fault          a step of a story: a kind with its time, titles and amount
+//     ActiveFault    a fault that has begun, with nodes in place of titles
 //     PastFault      a fault with its real times and effects
 //     FaultLedger    decides what to ask of the daemon when faults begin, overlap and end
 //     Roster         knows the members and their versions, and refuses faults that no program could survive
@@ -120,8 +120,21 @@ extension Fault.Kind: Hashable, CustomStringConvertible {
 
     package static func isWord(_ word: String) -> Bool { words.contains(word) || Self(named: word) != nil }
 
+    /// Returns the kind and the role in a word such as `join:peer` or `leave peer`; nil for any other word.
+    package static func withRole(_ word: String) -> (kind: Self, role: String)? {
+        let parts = word.split { $0 == ":" || $0 == " " }.map(String.init)
+        guard parts.count == 2, let kind = Self(named: parts[0]), kind.changesMembers else { return nil }
+        return (kind, parts[1])
+    }
+
+    /// Returns the roles to which some of the ``words`` limit their kinds.
+    package static func roles(in words: [String]) -> [Self: [String]] {
+        Dictionary(grouping: words.compactMap(withRole), by: \.kind).mapValues { $0.map(\.role) }
+    }
+
     /// Returns the kinds that some of the ``words`` name.
-    package static func named(_ words: [String]) -> [Self] {
+    package static func named(_ written: [String]) -> [Self] {
+        let words = written.map { withRole($0)?.kind.name ?? $0 }
         let explicit = words.compactMap(Self.init(named:))
         return words.flatMap { Self(named: $0).map { [$0] } ?? usual.filter { !explicit.contains($0) } }
     }

@@ -6,12 +6,12 @@ package struct Fault: Hashable, Sendable {
         package var type: String?
         /// Counted from ``Fault/at``.
         package var nth = 1
-        package var from: Role?
+        package var from: Title?
         /// If set, the story's time stands still until the message comes, for at most so long. The following steps then
         /// happen during the fault, however late that begins.
         package var timeout: Milliseconds?
 
-        package init(type: String? = nil, nth: Int = 1, from: Role? = nil, timeout: Milliseconds? = nil) {
+        package init(type: String? = nil, nth: Int = 1, from: Title? = nil, timeout: Milliseconds? = nil) {
             self.type = type
             self.nth = nth
             self.from = from
@@ -27,7 +27,7 @@ package struct Fault: Hashable, Sendable {
     package var kind: Kind
     package var at: Milliseconds
     package var length: Milliseconds
-    package var roles: [Role] = []
+    package var titles: [Title] = []
     package var amount = 0
     package var trigger: Trigger?
     /// Nil unless the kind is `race`.
@@ -37,7 +37,7 @@ package struct Fault: Hashable, Sendable {
         kind: Kind,
         at: Milliseconds,
         length: Milliseconds,
-        roles: [Role] = [],
+        titles: [Title] = [],
         amount: Int = 0,
         trigger: Trigger? = nil,
         race: Race? = nil
@@ -45,7 +45,7 @@ package struct Fault: Hashable, Sendable {
         self.kind = kind
         self.at = at
         self.length = length
-        self.roles = roles
+        self.titles = titles
         self.amount = amount
         self.trigger = trigger
         self.race = race
@@ -58,5 +58,5 @@ package struct Fault: Hashable, Sendable {
     var isRestartInRace: Bool { length == 0 }
 
     /// Returns the kill with which this race restarts a node.
-    package func restart(of node: Int) -> Fault { Fault(kind: .kill, at: at, length: 0, roles: [.node(node)]) }
+    package func restart(of node: Int) -> Fault { Fault(kind: .kill, at: at, length: 0, titles: [.node(node)]) }
 }

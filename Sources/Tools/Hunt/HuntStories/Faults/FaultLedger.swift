@@ -119,7 +119,7 @@ package struct FaultLedger: Sendable {
         }
         retire(ended.number, at: now)
         if case .failed(let reason) = outcome { hookFailure = reason }
-        let isHandedOver = profile.announcesLeaves && outcome == .complete && ended.isAttemptUndisturbed
+        let isHandedOver = roster.announcesLeave(of: ended.node) && outcome == .complete && ended.isAttemptUndisturbed
         if ended.direction == .leave, !isHandedOver {
             loss = Loss(number: ended.number, node: nodeName(ended.node), began: ended.began, isWipe: false)
         }
@@ -133,7 +133,8 @@ package struct FaultLedger: Sendable {
     }
 
     private func memberOrders(beginning fault: ActiveFault) -> [Order] {
-        let addition = fault.kind.direction == .join ? APICall(.addNodes) : nil
+        let request = fault.nodes.first.flatMap(roster.cast.role).map { AddNodes(.more(1), role: $0).json.bytes() }
+        let addition = fault.kind.direction == .join ? APICall(.addNodes, body: request ?? []) : nil
         guard addition != nil || fault.kind.changesVersion else { return [] }
         return [roster.versionCall, addition].compactMap(\.self).map { Order(call: $0, subject: .members) }
     }

@@ -2,7 +2,7 @@
 package protocol FaultProfile: Sendable {
     var nodes: Int { get }
     var reads: Bool { get }
-    var announcesLeaves: Bool { get }
+    var cast: Cast { get }
     var oldVersion: OldVersion? { get }
     var maxClockLead: Duration { get }
     var traffic: Traffic { get }

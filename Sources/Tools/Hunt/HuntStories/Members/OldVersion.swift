@@ -8,12 +8,19 @@ package struct OldVersion: Sendable {
     /// The text of `--from`, which stories repeat; empty if hunt.yaml has the command.
     package let typed: String
     /// The nodes whose `overrides` name another program, and which therefore have no versions.
-    let exceptions: Set<Int>
+    private let exceptions: Set<Int>
+    /// The roles whose command it replaces; nil for all.
+    package let roles: Set<String>?
 
-    package init(_ command: [String], typed: String, exceptions: Set<Int>) {
+    package init(_ command: [String], typed: String, exceptions: Set<Int>, roles: Set<String>? = nil) {
+        self.roles = roles
         self.command = command
         self.typed = typed
         self.exceptions = exceptions
+    }
+
+    package func applies(to node: Int, in cast: Cast) -> Bool {
+        !exceptions.contains(node) && !cast.nodes(in: roles, among: [node]).isEmpty
     }
 
     /// Splits a command at its blanks, except between quotes and after a backslash. Returns nil if a quote stays open.

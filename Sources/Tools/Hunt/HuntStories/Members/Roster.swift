@@ -1,13 +1,15 @@
+import ClusterConfig
 import ControlAPI
 
 /// Who is in the cluster during a life, and with which version.
 ///
-/// The roster refuses a fault that would leave the cluster without a majority permanently. It checks each fault as it
+/// The roster refuses a fault that would leave a role without its majority permanently. It checks each fault as it
 /// begins, so the rule covers generated, shrunk and handwritten stories alike.
 package struct Roster: Sendable {
     /// The number of nodes when the story began.
     package let founders: Int
-    private let announcesLeaves: Bool
+    /// The roles of the founders and of all newcomers.
+    package private(set) var cast: Cast
     private let oldVersion: OldVersion?
     /// The nodes that the daemon has.
     package private(set) var present: [Int]
@@ -24,19 +26,27 @@ package struct Roster: Sendable {
 
     package init(_ profile: any FaultProfile, startsOld: Bool = false) {
         founders = profile.nodes
-        announcesLeaves = profile.announcesLeaves
+        cast = profile.cast
         oldVersion = profile.oldVersion
         present = Array(1...founders)
-        old = startsOld ? Set(present).subtracting(oldVersion?.exceptions ?? []) : []
+        old = []
         current = startsOld ? .old : .new
+        if startsOld { old = Set(present.filter(hasVersions)) }
     }
 
-    /// The nodes that clients write to, and that have to keep the promise.
-    package var members: [Int] { changing?.direction == .join ? readers : present }
+    /// The nodes that have to keep the promise.
+    package var members: [Int] { changing?.direction == .join ? settled : present }
+    package var writers: [Int] { cast.nodes(in: cast.ofWrites, among: members) }
     /// The nodes that clients read from. A leaving node may no longer hear of writes.
-    package var readers: [Int] { present.filter { $0 != changing?.node } }
+    package var readers: [Int] { cast.nodes(in: cast.ofReads, among: settled) }
+    private var settled: [Int] { present.filter { $0 != changing?.node } }
     /// The call that tells the daemon the nodes' versions; nil in a hunt with one version.
     package var versionCall: APICall? { oldVersion?.call(for: old) }
+
+    package func members(of role: String) -> [Int] { cast.nodes(in: [role], among: members) }
+    package func announcesLeave(of node: Int) -> Bool { cast.announcingLeaves.contains(cast.role(of: node)) }
+
+    private func hasVersions(_ node: Int) -> Bool { oldVersion?.applies(to: node, in: cast) == true }
 
     /// Notes that a fault begins, and returns it with the nodes that it really affects; nil if it must not happen.
     mutating func admit(_ planned: ActiveFault) -> ActiveFault? {
@@ -45,10 +55,10 @@ package struct Roster: Sendable {
         let comeback = fault.kind.nodeEffect?.comeback
         if fault.kind.targets == .nodesOrAll, fault.nodes.isEmpty { fault.nodes = running }
         if case .version(let version) = comeback {
-            // After an election, a role may name a node that already has this version. The fault then picks another
+            // After an election, a title may name a node that already has this version. The fault then picks another
             // node.
             let due = running.filter {
-                old.contains($0) != (version == .old) && oldVersion?.exceptions.contains($0) == false
+                old.contains($0) != (version == .old) && hasVersions($0)
             }
             guard let node = (fault.nodes + due).first(where: due.contains) else { return nil }
             if fault.nodes != [node] { fault.substitute(node) }
@@ -57,15 +67,16 @@ package struct Roster: Sendable {
         }
         guard fault.nodes.allSatisfy((fault.kind.isOfNode ? running : present).contains) else { return nil }
         // The parties of a race are chosen among the founders.
-        if fault.kind.targets == .race, readers != Array(1...founders) || changing != nil { return nil }
+        if fault.kind.targets == .race, settled != Array(1...founders) || changing != nil { return nil }
         if comeback == .empty {
             guard allowsWipe(of: fault.nodes[0]) else { return nil }
             wiped.formUnion(fault.nodes)
         }
         switch fault.kind.direction {
         case .join:
-            guard allowsJoin else { return nil }
-            fault.nodes = [addNewcomer()]
+            let role = fault.fault.titles.first?.role ?? cast.usualNewcomer
+            guard allowsJoin(to: role) else { return nil }
+            fault.nodes = [addNewcomer(to: role)]
         case .leave:
             guard allowsLeave(of: fault.nodes[0]) else { return nil }
             changing = (fault.nodes[0], .leave)
@@ -77,48 +88,59 @@ package struct Roster: Sendable {
 
     /// Notes that the hooks of the joining or leaving node have succeeded.
     mutating func completeChange() {
-        if changing?.direction == .leave { present = readers }
+        if changing?.direction == .leave { present = settled }
         changing = nil
     }
 
-    private mutating func addNewcomer() -> Int {
+    private mutating func addNewcomer(to role: String?) -> Int {
         let node = (newcomer ?? founders) + 1
+        cast.ofNode[node] = role.map { NodeRole($0, index: everyone(in: role).count + 1) }
         newcomer = node
         present.append(node)
         changing = (node, .join)
         isNewcomerHeld = true
-        if current == .old, oldVersion?.exceptions.contains(node) == false { old.insert(node) }
+        if current == .old, hasVersions(node) { old.insert(node) }
         return node
     }
 
     // MARK: The majority
 
+    /// Returns the nodes that a role has had in this life.
+    private func everyone(in role: String?) -> [Int] {
+        (1...(newcomer ?? founders)).filter { cast.role(of: $0) == role }
+    }
+
     /// A newcomer counts before it has any data, so the others need a majority without it.
-    private var allowsJoin: Bool {
-        let intact = present.count { !wiped.contains($0) }
-        let counted = announcesLeaves ? present.count : newcomer ?? founders
+    private func allowsJoin(to role: String?) -> Bool {
+        let (all, remaining) = (everyone(in: role), everyone(in: role).filter(present.contains))
+        let intact = remaining.count { !wiped.contains($0) }
+        let counted = cast.announcingLeaves.contains(role) ? remaining.count : all.count
         return changing == nil && (newcomer ?? founders) < founders + Story.maxJoins
             && (intact == counted || 2 * intact > counted + 1)
     }
 
     private func allowsLeave(of node: Int) -> Bool {
-        changing == nil && present.count > 2 && hasMajority(present.filter { $0 != node }, without: wiped)
+        let others = everyone(in: cast.role(of: node)).filter { present.contains($0) && $0 != node }
+        return changing == nil && others.count >= 2 && hasMajority(others, inRoleOf: node, without: wiped)
     }
 
     /// A newcomer is spared, because its hooks may have put its settings into its folder. One of two nodes may be wiped,
     /// because such a pair is a primary with its backup, and counts no votes.
     private func allowsWipe(of node: Int) -> Bool {
-        let isIntactPair = founders == 2 && newcomer == nil && wiped.isSubset(of: [node])
+        let all = everyone(in: cast.role(of: node))
+        let isIntactPair = all.count == 2 && all.allSatisfy { $0 <= founders && ($0 == node || !wiped.contains($0)) }
         return changing == nil && node <= founders
-            && (isIntactPair || hasMajority(present, without: wiped.union([node])))
+            && (isIntactPair || hasMajority(all.filter(present.contains), inRoleOf: node, without: wiped.union([node])))
     }
 
-    /// Returns whether most of the nodes that the program may count have their data. A wiped node never counts again,
-    /// because nobody knows when it has caught up.
-    private func hasMajority(_ members: [Int], without wiped: Set<Int>) -> Bool {
+    /// Returns whether most of the nodes of a role that the program may count have their data. A wiped node never counts
+    /// again, because nobody knows when it has caught up.
+    private func hasMajority(_ members: [Int], inRoleOf node: Int, without wiped: Set<Int>) -> Bool {
         let intact = members.filter { !wiped.contains($0) }
-        if announcesLeaves { return 2 * intact.count > members.count }
+        if announcesLeave(of: node) { return 2 * intact.count > members.count }
         // Without a hook, the program may still count the nodes that have left, with or without the newcomers.
-        return 2 * intact.count { $0 <= founders } > founders && 2 * intact.count > newcomer ?? founders
+        let all = everyone(in: cast.role(of: node))
+        let first = all.count { $0 <= founders }
+        return (first == 0 || 2 * intact.count { $0 <= founders } > first) && 2 * intact.count > all.count
     }
 }

@@ -13,7 +13,7 @@ extension Race {
     }
 
     /// - Parameter silenced: the node after `without`.
-    init(_ line: inout StoryLine, without silenced: Role?) throws(StoryError) {
+    init(_ line: inout StoryLine, without silenced: Title?) throws(StoryError) {
         guard line.skip("on") else { throw line.expected("the messages, such as \"on 1 VOTE\"") }
         let count = try line.number(in: Self.counts)
         self.init(type: try line.type(), count: count)

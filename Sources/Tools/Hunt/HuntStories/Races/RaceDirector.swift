@@ -53,7 +53,7 @@ package struct RaceDirector: Sendable {
     }
 
     private let race: Race
-    private let nodes: ClosedRange<Int>
+    private let nodes: [Int]
     /// The nodes whose messages wait whatever their type, so that the others miss them.
     private let silenced: [Int]
     private let traffic: Traffic
@@ -75,9 +75,9 @@ package struct RaceDirector: Sendable {
     /// When to call ``timedOut(at:)``.
     package private(set) var deadline: Duration?
 
-    package init(_ race: Race, of fault: ActiveFault, leader: Int, nodes: Int) {
+    package init(_ race: Race, of fault: ActiveFault, leader: Int, nodes: [Int]) {
         self.race = race
-        self.nodes = 1...nodes
+        self.nodes = nodes
         silenced = fault.nodes
         moves = race.moves[...]
         traffic = fault.traffic

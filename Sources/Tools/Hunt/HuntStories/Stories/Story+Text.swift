@@ -31,9 +31,10 @@ extension Story {
         return (head + version + lines).map { $0 + "\n" }.joined()
     }
 
-    package init(parsing text: String) throws(StoryError) {
+    /// - Parameter roles: the roles in cluster.yaml.
+    package init(parsing text: String, roles: [String] = []) throws(StoryError) {
         var lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated()
-            .map { StoryLine(number: $0 + 1, $1) }.filter { !$0.words.isEmpty }[...]
+            .map { StoryLine(number: $0 + 1, $1, roles: roles) }.filter { !$0.words.isEmpty }[...]
         var head = lines.popFirst() ?? StoryLine(number: 1, "")
         guard head.skip("nodes") else { throw head.expected("the number of nodes, such as \"nodes 3\"") }
         self.init(nodes: try head.number(in: Self.nodeCounts))
@@ -107,7 +108,7 @@ extension Story {
         }
         let from = isCAS && line.skip("from") ? "v\(try line.number(in: 0...Self.maxValue, prefix: "v"))" : nil
         guard line.skip("at"),
-            let node = line.skip(Role.formerLeader.word) ? .formerLeader : line.role(ofMessage: false)
+            let node = line.skip(Title.formerLeader.word) ? .formerLeader : line.title(ofMessage: false)
         else { throw line.expected("\"at\" and a node") }
         let key = line.skip("key") ? try line.number(in: 1...Self.maxValue, prefix: "k") : 1
         var request = ClientRequest(at: at, value: value, key: ClientRequest.key(key), node: node)
@@ -153,7 +154,7 @@ extension ClientRequest.LeaderSearch {
 
 extension Fault {
     fileprivate var words: [String] {
-        var words = [kind.name] + (race == nil || roles.isEmpty ? [] : ["without"]) + roles.map(\.word)
+        var words = [kind.name] + (race == nil || titles.isEmpty ? [] : ["without"]) + titles.map(\.word)
         if let form = kind.amount, form.option == nil || amount != 0 {
             words += [form.option ?? "by", "\(amount)\(form.unit.rawValue)"]
         }
@@ -168,33 +169,34 @@ extension Fault {
         if let obstacle = kind.obstacle(among: line.nodes) { throw line.mistake(obstacle) }
         if kind.targets == .race {
             if line.skip("without") {
-                guard let role = line.role(ofMessage: false) else { throw line.expected("a node") }
-                roles = [role]
+                guard let title = line.title(ofMessage: false) else { throw line.expected("a node") }
+                titles = [title]
             }
             guard line.skip("for") else { throw line.expected("\"without\" and a node, or \"for\"") }
             length = try line.milliseconds(in: 1...Story.times.upperBound)
-            race = try Race(&line, without: roles.first)
+            race = try Race(&line, without: titles.first)
             return
         }
-        while let role = line.role(ofMessage: true) { roles.append(role) }
+        while let title = line.title(ofMessage: true) { titles.append(title) }
         amount = try kind.amount?.read(from: &line) ?? 0
         let word = kind.changesMembers ? "over" : "for"
         if line.skip(word) {
             length = try line.milliseconds(in: 1...Story.times.upperBound)
         } else if kind.isLasting || kind.isInstant || kind == .restart, line.words.isEmpty || line.words.first == "on" {
             length = 1
-        } else if kind.changesMembers, kind.targets.counts(among: line.nodes).contains(roles.count) {
+        } else if kind.changesMembers, kind.targets.counts(among: line.nodes).contains(titles.count) {
             throw line.expected("\"over\" and a duration, or the end of the line")
         } else {
             throw line.expected("one of the \(line.nodes + line.joins) nodes, or \"\(word)\"")
         }
-        guard kind.targets.counts(among: line.nodes).contains(roles.count) else {
-            if roles.isEmpty { throw line.mistake("\(kind.name) needs a node, such as node-1 or leader") }
-            throw line.mistake("\(kind.name) cannot name \(ReadableText.count(roles.count, "node"))")
+        let namesRoleToJoin = kind == .join && titles.count == 1 && titles[0].role != nil
+        guard namesRoleToJoin || kind.targets.counts(among: line.nodes).contains(titles.count) else {
+            if titles.isEmpty { throw line.mistake("\(kind.name) needs a node, such as node-1 or leader") }
+            throw line.mistake("\(kind.name) cannot name \(ReadableText.count(titles.count, "node"))")
         }
         if line.skip("on") {
             trigger = try Trigger(&line)
-        } else if kind.needsTrigger || roles.contains(.sender) || roles.contains(.receiver) {
+        } else if kind.needsTrigger || titles.contains(.sender) || titles.contains(.receiver) {
             throw line.expected("the message, such as \"on 1 VOTE\"")
         }
     }
@@ -224,30 +226,11 @@ extension Fault.Trigger {
         let nth = try line.number(in: 1...1_000)
         self.init(type: try line.type(), nth: nth)
         if line.skip("from") {
-            guard let role = line.role(ofMessage: false) else { throw line.expected("a node") }
-            from = role
+            guard let title = line.title(ofMessage: false) else { throw line.expected("a node") }
+            from = title
         }
         guard line.skip("and") else { return }
         guard line.skip("wait") else { throw line.expected("\"wait\"") }
         timeout = try line.milliseconds(in: 1...Story.times.upperBound)
-    }
-}
-
-extension Role {
-    var word: String {
-        switch self {
-        case .node(let number): nodeName(number)
-        case .leader: "leader"
-        case .formerLeader: "former-leader"
-        case .follower(let place): "follower-\(place)"
-        case .newcomer: "newcomer"
-        case .sender: "sender"
-        case .receiver: "receiver"
-        }
-    }
-
-    /// Returns a role for each node.
-    package static func all(nodes: Int, hasLeader: Bool) -> [Role] {
-        hasLeader ? [.leader] + (1..<nodes).map(Role.follower) : (1...nodes).map(Role.node)
     }
 }

@@ -109,13 +109,13 @@ package struct ClientRequest: Hashable, Sendable {
     package var expectation: Expectation?
     package var key: String
     /// Who is asked first. A write that is refused goes to the other nodes.
-    package var node: Role
+    package var node: Title
     /// Whether the story's time stands still until the answer. An order of steps repeats where milliseconds do not.
     package var isAwaited: Bool
     /// Nil for a request that is sent only once.
     package var leaderSearch: LeaderSearch?
 
-    package init(at: Milliseconds, value: String?, key: String = Self.key(1), node: Role, isAwaited: Bool = false) {
+    package init(at: Milliseconds, value: String?, key: String = Self.key(1), node: Title, isAwaited: Bool = false) {
         self.at = at
         self.value = value
         self.key = key
@@ -133,39 +133,6 @@ package struct ClientRequest: Hashable, Sendable {
     var number: Int? { value.flatMap { Int($0.dropFirst()) } }
 
     package static func key(_ number: Int) -> String { "k\(number)" }
-}
-
-/// Names a node. Chance decides who wins an election, so a story about numbers would repeat badly where one node leads.
-package enum Role: Hashable, Sendable {
-    case node(Int)
-    /// The node that has acknowledged the latest write.
-    case leader
-    /// The node that has led before, or the leader if no other has.
-    case formerLeader
-    /// One of the others, counted from 1.
-    case follower(Int)
-    /// The node that has begun to join last.
-    case newcomer
-    /// The ends of the message at which a fault begins.
-    case sender
-    case receiver
-
-    /// Returns the number of the node; 0 if no member has the role.
-    package func number(leader: Int, before former: Int? = nil, in roster: Roster? = nil, message: HeldMessage? = nil)
-        -> Int
-    {
-        switch (self, message) {
-        case (.node(let number), _): number
-        case (.leader, _): leader
-        case (.formerLeader, _): former ?? leader
-        case (.follower(let place), _):
-            (roster?.members ?? Array(1...place + 1)).filter { $0 != leader }.dropFirst(place - 1).first ?? 0
-        case (.newcomer, _): roster?.newcomer ?? 0
-        case (.sender, let message?): message.from
-        case (.receiver, let message?): message.to
-        case (.sender, nil), (.receiver, nil): preconditionFailure("only a fault with a trigger has a message")
-        }
-    }
 }
 
 /// A message that the wire holds, so that a fault can begin before it arrives.

@@ -9,8 +9,10 @@ struct StoryLine {
     var joins = 0
     /// The whole line, with any comment.
     let text: Substring
+    private let roles: [String]
 
-    init(number: Int, _ text: Substring) {
+    init(number: Int, _ text: Substring, roles: [String] = []) {
+        self.roles = roles
         self.number = number
         self.text = text
         words = text.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace)[...]
@@ -18,10 +20,11 @@ struct StoryLine {
 
     mutating func skip(_ word: String) -> Bool { words.first == word[...] && words.popFirst() != nil }
 
-    mutating func role(ofMessage: Bool) -> Role? {
-        let roles =
-            Role.all(nodes: nodes + joins, hasLeader: false) + Role.all(nodes: nodes, hasLeader: true) + [.newcomer]
-        return (roles + (ofMessage ? [.sender, .receiver] : [])).first { skip($0.word) }
+    mutating func title(ofMessage: Bool) -> Title? {
+        let titles =
+            Title.all(nodes: nodes + joins, hasLeader: false) + Title.all(nodes: nodes, hasLeader: true) + [.newcomer]
+            + roles.map(Title.role)
+        return (titles + (ofMessage ? [.sender, .receiver] : [])).first { skip($0.word) }
     }
 
     /// Reads a type of message; nil stands for any.

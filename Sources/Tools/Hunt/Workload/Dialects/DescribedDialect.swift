@@ -16,6 +16,8 @@ struct DescribedDialect: Dialect {
         traits.readsKeys = read?.uses("key") == true
         traits.isAdjustable = true
         traits.portOfReads = read?.port
+        traits.rolesOfWrites = write?.roles
+        traits.rolesOfReads = read?.roles
         traits.mayElect = true
         return traits
     }

@@ -25,7 +25,8 @@ extension Exchange {
     /// Sends an HTTP request, follows its redirections within the cluster, and finishes with the last response.
     func send(_ request: HTTPCall, rules: AnswerRules, among nodes: RedirectionTargets, hops: Int = 0) {
         send(request) { response in
-            if let location = response.location, request.isRedirected(by: response.status, isRead: rules.role == .read)
+            if let location = response.location,
+                request.isRedirected(by: response.status, isRead: rules.purpose == .read)
             {
                 return self.follow(location, response.status, request, rules, nodes, hops)
             }
@@ -45,7 +46,7 @@ extension Exchange {
         _ hops: Int
     ) {
         // After 301 or 302 the node may have done the write, and only names a page to go to.
-        let isUndone = rules.role == .read || status == 307 || status == 308
+        let isUndone = rules.purpose == .read || status == 307 || status == 308
         func giveUp(_ reason: String) {
             finish(NodeAnswer(isUndone ? .refused : .unknown, "HTTP \(status) to \(location), \(reason)"))
         }

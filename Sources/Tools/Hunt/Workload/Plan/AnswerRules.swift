@@ -5,7 +5,7 @@ import Posix
 
 /// Decides what a node's answer means. In doubt it is `unknown`, which accuses nobody.
 struct AnswerRules {
-    enum Role: String, CaseIterable { case write, read, cas }
+    enum Purpose: String, CaseIterable { case write, read, cas }
 
     /// What an answer holds, unless `each` says where to find it.
     enum Content {
@@ -19,7 +19,7 @@ struct AnswerRules {
         case id
     }
 
-    var role = Role.write
+    var purpose = Purpose.write
     var content = Content.nothing
     var yes: AnswerPattern?
     var no: AnswerPattern?
@@ -44,7 +44,7 @@ struct AnswerRules {
             case 400..<500: .refused
             default: .unknown
             }
-        let isUsualNotFound = role == .read && status == 404 || role == .cas && status == 412
+        let isUsualNotFound = purpose == .read && status == 404 || purpose == .cas && status == 412
         if isUsualNotFound, no?.matches(body, status: status) != true { return notFound(quote) }
         return answer(body, status: status, presuming: presumed, quote: quote)
     }
@@ -75,7 +75,7 @@ struct AnswerRules {
     }
 
     private func notFound(_ quote: String) -> NodeAnswer {
-        NodeAnswer(role == .read ? .acknowledged : .mismatch, quote)
+        NodeAnswer(purpose == .read ? .acknowledged : .mismatch, quote)
     }
 
     private func values(in text: AnswerText) -> [String]? {

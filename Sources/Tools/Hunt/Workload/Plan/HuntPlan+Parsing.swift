@@ -20,6 +20,9 @@ extension HuntPlan {
         ("from", "The old program, from which the nodes are upgraded."),
         ("never", "Expressions for lines that no node may log, and {crash: true} to forbid crashes."),
     ]
+    private static let fromKeys: ConfigKeys = [
+        ("role", "The role whose nodes are upgraded."), ("command", "Their old program and its arguments."),
+    ]
     private static let oneSenderKeys: ConfigKeys = [
         ("type", "The type of the messages, such as APPEND."),
         ("per", "The member that has one sender for each of its values, such as term."),
@@ -30,7 +33,7 @@ extension HuntPlan {
         let schema = ConfigSchema(allowsVariables: false)
         let requests = RequestSection.samples.map { "{keep: unique, write: \($0), read: \($0), cas: \($0)}" }
         let others = "{keep: [a], one_sender: {type: a, per: a}, faults: [], from: [a], never: [a, {}]}"
-        schema.read(samples: requests + [others]) {
+        schema.read(samples: requests + [others, "{from: {command: [a]}}"]) {
             root,
             problems in
             var plan = HuntPlan()
@@ -66,8 +69,12 @@ extension HuntPlan {
     }
 
     /// Reads the words of `--from` like the key `from`, so that variables and placeholders mean the same in both.
-    package static func oldCommand(of words: [String], for cluster: ClusterPlan) throws(ConfigErrors) -> [String] {
-        let document: JSONValue = ["from": .strings(words)]
+    package static func oldCommand(of words: [String], role: String?, for cluster: ClusterPlan) throws(ConfigErrors)
+        -> [String]
+    {
+        let document: JSONValue = [
+            "from": role.map { ["role": .string($0), "command": .strings(words)] } ?? .strings(words)
+        ]
         return try parse(document.bytes(), file: "--from", for: cluster, variables: CurrentProcess.environment())
             .oldCommand ?? words
     }
@@ -104,16 +111,40 @@ extension HuntPlan {
             }
         }
         readFaults(section)
-        oldCommand = cluster.workerCommand("from", in: section, variables: variables)
+        readOldVersion(section, variables: variables)
+    }
+
+    /// Reads `from`, which is a command, or a mapping with a role and a command.
+    private mutating func readOldVersion(_ file: ConfigSection, variables: [String: String]) {
+        guard case .mapping = file.node("from")?.content else {
+            return oldCommand = cluster.workerCommand("from", in: file, of: nil, variables: variables)
+        }
+        let section = file.section("from", keys: Self.fromKeys)
+        if ["role", "command"].map({ section.requiredKey(among: [$0]) }).contains(nil) {
+            file.report("from", "needs both keys, as in {role: peer, command: [../old]}")
+        }
+        oldRole = section.value("role", as: .role(among: cluster.roleNames))
+        oldCommand = cluster.workerCommand(
+            "command",
+            in: section,
+            of: cluster.role(named: oldRole),
+            variables: variables
+        )
     }
 
     private mutating func readRequests(_ file: ConfigSection) -> DescribedDialect {
-        let (node, writes) = (cluster.node(1), keep.needs.writes)
-        let write = RequestSection(.write, holding: writes == .identify ? .id : .nothing, in: file, node: node)?
+        let writes = keep.needs.writes
+        let write = RequestSection(.write, holding: writes == .identify ? .id : .nothing, in: file, of: cluster)?
             .request()
-        let read = RequestSection(.read, holding: writes == .count ? .numbers : .distinctValues, in: file, node: node)?
-            .request()
-        let cas = RequestSection(.cas, holding: .nothing, in: file, node: node)?.request()
+        let read = RequestSection(
+            .read,
+            holding: writes == .count ? .numbers : .distinctValues,
+            in: file,
+            of: cluster,
+            at: write?.roles
+        )?
+        .request()
+        let cas = RequestSection(.cas, holding: .nothing, in: file, of: cluster, at: write?.roles)?.request()
         let described = DescribedDialect(write: write, read: read, cas: cas)
         if described.traits.writesKeys {
             keys = file.value("keys", as: .integer(WorkloadLimits.keys), default: Self.defaultKeys)
@@ -146,7 +177,14 @@ extension HuntPlan {
         if writes == .replace || writes == .count, keys > 1, read?.uses("key") == false {
             file.report("read", "lacks {key}, which write contains")
         }
+        for (key, request) in [("write", write), ("read", read)] {
+            guard let roles = request?.roles, file.node(key)?["role"] == nil,
+                !cluster.roles.contains(where: { $0.nodes > 0 && roles.contains($0.name ?? "") })
+            else { continue }
+            file.report(key, "names ports that no node has; correct them, or name its `role`")
+        }
         guard let cas = described.cas else { return }
+        if cas.roles != write?.roles { file.report("cas", "has to go to the same role as write") }
         if writes != .replace { file.report("cas", "is only checked with `keep: register`") }
         for name in ["from", "value"] + (described.traits.writesKeys ? ["key"] : []) where !cas.uses(name) {
             file.report("cas", "lacks {\(name)}; it changes a key from the value {from} to {value}")
@@ -187,8 +225,15 @@ extension HuntPlan {
         guard file.has("faults") else { return }
         let names = Fault.Kind.words
         let aliases = Fault.Kind.formerNames.values.sorted()
-        let name = ConfigValueKind.word("one of \(names.joined(separator: ", "))", among: names, aliases: aliases)
-        faults = Fault.Kind.named(file.list("faults", of: name, example: "[kill, cut]", default: []))
+        let withRoles = cluster.roleNames.isEmpty ? "" : ", or such as join:\(cluster.largestRole.name ?? "")"
+        let schema = ConfigSchema.Scalar.words(names, aliases: aliases + ["(join|leave)[: ].+"])
+        let name = ConfigValueKind.string("one of \(names.joined(separator: ", "))\(withRoles)", schema: schema) {
+            [cluster] word in
+            Fault.Kind.isWord(word) || Fault.Kind.withRole(word).map { cluster.roleNames.contains($0.role) } == true
+        }
+        let words = file.list("faults", of: name, example: "[kill, cut]", default: [])
+        faults = Fault.Kind.named(words)
+        rolesOfFaults = Fault.Kind.roles(in: words)
     }
 }
 

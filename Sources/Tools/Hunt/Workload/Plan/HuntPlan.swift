@@ -32,8 +32,12 @@ package struct HuntPlan {
     package var life: Duration?
     /// The kinds of fault to use; nil for the default ones.
     package var faults: [Fault.Kind]?
+    /// The roles to which `faults` limits joins and leaves.
+    package var rolesOfFaults: [Fault.Kind: [String]] = [:]
     /// The old program, from which the nodes are upgraded. Its variables are replaced, but not its placeholders.
     package var oldCommand: [String]?
+    /// The role whose command it replaces; nil for `worker.command`.
+    package var oldRole: String?
     /// What is valid in the file, but may be a mistake; each with line and column.
     package var warnings: [String] = []
     /// The lines and crashes that break a promise; nil if there are none.

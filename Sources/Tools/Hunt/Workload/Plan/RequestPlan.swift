@@ -10,6 +10,8 @@ struct RequestPlan {
     var form: Form
     /// The name of a port in `worker.ports`; nil for the node's first port.
     var port: String?
+    /// The roles whose nodes take the request; nil for all.
+    var roles: Set<String>?
     var timeout: Duration
     var rules: AnswerRules
 

@@ -15,6 +15,7 @@ struct RequestSection {
         ("body", "The body of the HTTP request."),
         ("path", "The path of the WebSocket."),
         ("port", "A name from worker.ports, instead of the node's first port."),
+        ("role", "The role whose nodes take the request; by default that of write."),
         ("yes", "An expression that a successful answer matches."),
         ("no", "An expression, or statuses, for answers after which the request certainly has no effect."),
         ("timeout", "How long to wait for the answer."),
@@ -23,7 +24,7 @@ struct RequestSection {
         ("each", "An expression whose first group, or whole match, is a value."),
         ("decode", "Decodes what `each` finds."),
     ]
-    private static let notFoundKeys: [AnswerRules.Role: ConfigKeys.Element] = [
+    private static let notFoundKeys: [AnswerRules.Purpose: ConfigKeys.Element] = [
         .read: ("missing", "An expression, or statuses, for a read that finds no value."),
         .cas: ("mismatch", "An expression, or statuses, for a compare-and-set that finds another value."),
     ]
@@ -36,20 +37,36 @@ struct RequestSection {
     ]
 
     private let section: ConfigSection
-    private let role: AnswerRules.Role
+    private let purpose: AnswerRules.Purpose
     private let content: AnswerRules.Content
-    private let ports: [String]
+    /// The first node of each role that may take the request.
+    private let nodes: [NodeSettings]
+    private let roleCount: Int
     private let placeholders: [String]
 
     /// Returns nil if the file lacks the section.
-    init?(_ role: AnswerRules.Role, holding content: AnswerRules.Content, in file: ConfigSection, node: NodeSettings) {
-        (self.role, self.content) = (role, content)
-        let own = [Self.notFoundKeys[role]].compactMap(\.self) + (content == .nothing ? [] : Self.contentKeys)
-        section = file.section(role.rawValue, keys: Self.keys + own)
-        guard file.node(role.rawValue)?.entries != nil else { return nil }
-        ports = node.namedPorts.map(\.name)
-        let operation: ClientOperation = role == .cas ? .cas(from: "", to: "") : .read
-        placeholders = RequestText.values(of: operation, key: "", node: node, port: node.port).keys.sorted()
+    ///
+    /// - Parameter usual: the roles that take the request unless it names one; nil for all.
+    init?(
+        _ purpose: AnswerRules.Purpose,
+        holding content: AnswerRules.Content,
+        in file: ConfigSection,
+        of cluster: ClusterPlan,
+        at usual: Set<String>? = nil
+    ) {
+        (self.purpose, self.content) = (purpose, content)
+        let own = [Self.notFoundKeys[purpose]].compactMap(\.self) + (content == .nothing ? [] : Self.contentKeys)
+        section = file.section(purpose.rawValue, keys: Self.keys + own)
+        guard file.node(purpose.rawValue)?.entries != nil else { return nil }
+        let named = section.value("role", as: .role(among: cluster.roleNames)).map { [$0] } ?? usual
+        nodes = cluster.allRoles.filter { named?.contains($0.name ?? "") ?? true }.map(cluster.sample)
+        roleCount = cluster.allRoles.count
+        if let role = cluster.roles.first(where: { $0.nodes == 0 && named == [$0.name ?? ""] }), section.has("role") {
+            section.report("role", "is \(role.name ?? ""), which has no nodes; raise its `nodes` in cluster.yaml")
+        }
+        let operation: ClientOperation = purpose == .cas ? .cas(from: "", to: "") : .read
+        let names = nodes.map { Set(RequestText.values(of: operation, key: "", node: $0, port: $0.port).keys) }
+        placeholders = names.reduce(Set()) { $0.union($1) }.sorted()
     }
 
     /// Returns nil after it has reported an error.
@@ -60,6 +77,7 @@ struct RequestSection {
         for key in ["line", "websocket"] where section.has(key) && !section.has("yes") {
             section.report(key, "needs 'yes' to tell success from an error; add an expression, such as yes: ^OK")
         }
+        let ports = nodes.flatMap(\.worker.ports)
         let known = ports.isEmpty ? "which has none" : "such as \(ports[0])"
         let port = section.text(
             "port",
@@ -67,15 +85,22 @@ struct RequestSection {
         )
         let timeout = section.value("timeout", as: .duration(ConfigLimits.period), default: WorkloadLimits.requestTime)
         let rules = AnswerRules(
-            role: role,
+            purpose: purpose,
             content: content,
             yes: pattern("yes"),
             no: pattern("no"),
-            notFound: Self.notFoundKeys[role].flatMap { pattern($0.key) },
+            notFound: Self.notFoundKeys[purpose].flatMap { pattern($0.key) },
             each: expression("each"),
             decodesBase64: section.text("decode", as: .word("base64", among: ["base64"])) != nil
         )
-        return form().map { RequestPlan(form: $0, port: port, timeout: timeout, rules: rules) }
+        guard var request = form().map({ RequestPlan(form: $0, port: port, timeout: timeout, rules: rules) }) else {
+            return nil
+        }
+        // A role that lacks a port of the request cannot be meant.
+        let needed = ports.filter { $0 == port || request.uses("port.\($0)") }
+        let roles = nodes.filter { needed.allSatisfy($0.worker.ports.contains) }.compactMap(\.role?.name)
+        if roleCount > 1, roles.count < roleCount { request.roles = Set(roles) }
+        return request
     }
 
     private func form() -> RequestPlan.Form? {

@@ -26,11 +26,13 @@ final class ClusterSimulation {
     /// What has happened, for checking that the simulation gets everywhere.
     private(set) var reached: Set<String> = []
 
-    init(seed: UInt64, _ loop: EventLoop) throws {
+    init(seed: UInt64, hasRoles: Bool, _ loop: EventLoop) throws {
         var random = SeededGenerator(seed: seed)
-        hooks = ["init", "ready", "adding", "added", "removed"].filter { _ in Bool.random(using: &random) }
+        hooks = (["init", "ready", "adding", "added", "removed"] + (hasRoles ? ["setup"] : []))
+            .filter { _ in Bool.random(using: &random) }
+        let hub = hasRoles && Bool.random(using: &random) ? "hooks: {ready: [found]}" : ""
         settings = """
-            nodes: 2
+            \(hasRoles ? "roles: {peer: {nodes: 2, after: [hub]}, hub: {\(hub)}}" : "nodes: 2")
             mesh: {start: \(Bool.random(using: &random) ? "in turn" : "together")}
             restart: {backoff: {jitter: 0%}, limit: {count: 3, within: 1m}}
             hooks: {\(hooks.map { "\($0): [\($0)]" }.joined(separator: ", "))}
@@ -77,7 +79,7 @@ final class ClusterSimulation {
         let signal = pick(["TERM", "INT"])
         let plan = try ClusterPlan.parse("\(settings)\nstop: {signal: \(signal)}", file: "cluster.yaml", variables: [:])
         note(machine.groups.keys.contains(where: machine.runs) ? "takeover" : "new daemon", signal)
-        machine.plan.lifecycle = plan.lifecycle
+        machine.plan.changeLifecycles { $0 = plan.lifecycle }
         let parts = SharedParts(machine.plan, Layout(directory: "/nonexistent/cluster"), loop)
         let cluster = Cluster(parts, SimulatedPlatform(machine), machine, bootID: "boot")
         cluster.ended = { [unowned self] keepsState in
@@ -95,9 +97,13 @@ final class ClusterSimulation {
         let kind = pick(["env", "base_port", "restart", "the program", "the template"])
         note("edit", kind)
         switch kind {
+        case "env" where !machine.plan.roles.isEmpty:
+            machine.plan.roles[pick([0, 1])].worker.environment["A"] = "\(machine.nextSerial())"
         case "env": machine.plan.worker.environment["A"] = "\(machine.nextSerial())"
         case "base_port": machine.plan.basePort += 1
-        case "restart": machine.plan.lifecycle.limit = IntensityLimit(count: pick([2, 3]), within: .seconds(60))
+        case "restart":
+            let limit = IntensityLimit(count: pick([2, 3]), within: .seconds(60))
+            machine.plan.changeLifecycles { $0.limit = limit }
         case "the program": machine.versions.program += 1
         default: machine.versions.file += 1
         }
@@ -169,9 +175,15 @@ final class ClusterSimulation {
 
     private func add(_ amount: AddNodes.Amount, updates: Bool = false) {
         let answer = ask(updates ? "update" : "add", "\(amount)")
-        if amount != .present { stopped = [:] }
+        // A stop leaves a failed node failed, and an update of the present nodes tries those again.
+        stopped = stopped.filter { stop in
+            amount == .present && !nodes.contains { $0.number == stop.key && $0.state == .failed }
+        }
         if updates { machine.appliedSignals.insert(machine.plan.lifecycle.stop.signal) }
-        cluster?.adding.begin(AddNodes(amount), updates: updates) { answer($0.isSuccess) }
+        let role = machine.plan.roleNames.randomElement(using: &random)
+        cluster?.adding.begin(AddNodes(amount, role: amount.isMore ? role : nil), updates: updates) {
+            answer($0.isSuccess)
+        }
     }
 
     private func change(_ node: Node, _ operation: Route.Operation) {
@@ -301,6 +313,8 @@ final class ClusterSimulation {
     private func calmDown() throws {
         note("all is calm")
         machine.refusesSpawns = false
+        // A role that lacks a node may need the foreign folder's number.
+        machine.foreign = []
         settle()
         if cluster == nil { try startDaemon() }
         for node in nodes where node.state == .paused { change(node, .resume) }
@@ -312,7 +326,7 @@ final class ClusterSimulation {
         settle()
         machine.require(groups.map(\.pid) == pids, "a second update restarts a node")
         for node in nodes {
-            let (group, wanted) = (machine.groups[node.number], machine.plan.node(node.number))
+            let (group, wanted) = (machine.groups[node.number], machine.plan.node(node.number, as: node.planned.role))
             machine.require(
                 group?.settings.worker == wanted.worker && group?.settings.port == wanted.port,
                 "\(node.name) keeps its old settings"
@@ -341,4 +355,8 @@ final class ClusterSimulation {
 
 extension Result {
     fileprivate var isSuccess: Bool { if case .success = self { true } else { false } }
+}
+
+extension AddNodes.Amount {
+    fileprivate var isMore: Bool { if case .more = self { true } else { false } }
 }

@@ -2,13 +2,13 @@ import EventLoop
 import Testing
 
 @Suite struct ClusterSimulationTests {
-    @Test(arguments: [0, 500, 1_000, 1_500] as [UInt64]) func everyInvariantHoldsInRandomRuns(from first: UInt64) throws
-    {
+    @Test(arguments: [0, 500, 1_000] as [UInt64], [false, true])
+    func everyInvariantHoldsInRandomRuns(from first: UInt64, hasRoles: Bool) throws {
         let loop = try EventLoop()
         var reached: Set<String> = []
         var breaches: [String] = []
         for seed in first..<first + 500 {
-            let simulation = try ClusterSimulation(seed: seed, loop)
+            let simulation = try ClusterSimulation(seed: seed, hasRoles: hasRoles, loop)
             if let breach = try simulation.run(steps: 60) { breaches.append("\(breach)\nseed \(seed)") }
             reached.formUnion(simulation.reached)
         }
@@ -19,7 +19,9 @@ import Testing
         let requests = ["add", "update", "remove", "start", "stop", "restart", "reset"].flatMap {
             ["\($0) succeeds", "\($0) fails"]
         }
-        let hooks = ["init", "ready", "adding", "added", "removed"].map { "the hook \($0) fails" }
+        let hooks = (["init", "ready", "adding", "added", "removed"] + (hasRoles ? ["setup", "found"] : [])).map {
+            "the hook \($0) fails"
+        }
         #expect(
             Set(requests + hooks + ["takeover", "crash without a daemon", "children exit"]).subtracting(reached) == []
         )

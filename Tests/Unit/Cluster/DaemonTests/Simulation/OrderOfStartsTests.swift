@@ -12,12 +12,12 @@ import Testing
     private var crashing: Set<Int> = []
     private var steps: [String] = []
 
-    private func up(_ nodes: Int, _ yaml: String) throws -> Cluster {
+    private func up(_ nodes: Int? = nil, _ yaml: String) throws -> Cluster {
         let plan = try ClusterPlan.parse(yaml, file: "cluster.yaml", variables: [:])
         machine.plan = plan
         let parts = SharedParts(plan, Layout(directory: "/nonexistent/cluster"), try EventLoop())
         let cluster = Cluster(parts, SimulatedPlatform(machine), machine, bootID: "boot")
-        add(.upTo(nodes), to: cluster)
+        add(nodes.map { .upTo($0) } ?? .configured, to: cluster)
         return cluster
     }
 
@@ -53,6 +53,47 @@ import Testing
     @Test func nodesStartTogetherOnceTheirKnownPeerIsReady() throws {
         _ = try up(3, "nodes: 3")
         #expect(steps == ["start [1]", "start [2, 3]"])
+    }
+
+    private let roles = """
+        mesh: {known_peers: [4]}
+        hooks: {setup: [setup], ready: [ready]}
+        roles:
+          router: {after: [shard]}
+          shard: {nodes: 2, after: [config], hooks: {ready: [shards]}}
+          config: {hooks: {ready: [configs]}}
+        """
+
+    @Test func aRoleStartsAfterTheHooksOfEarlierOnes() throws {
+        _ = try up(nil, roles)
+        #expect(steps == ["setup 1", "start [4]", "configs 4", "start [2, 3]", "shards 2", "start [1]", "ready 1"])
+        #expect(machine.breach == nil)
+    }
+
+    @Test func aLaterRestartNeitherWaitsNorCascades() throws {
+        let cluster = try up(nil, roles)
+        steps = []
+        for (number, operation) in [("4", Route.Operation.stop), ("1", .restart)] {
+            try cluster.requests.change(try #require(cluster.parts.nodes[number]), operation, updates: false) { _ in }
+            settle(cluster)
+        }
+        #expect(steps == ["start [1]"])
+    }
+
+    @Test func downStopsTheRolesInReverseOrder() throws {
+        let cluster = try up(nil, roles)
+        cluster.shutdown.request(keepingData: true) { _ in }
+        var rounds: [[Int]] = []
+        for _ in 1...3 {
+            cluster.turnEnded()
+            let stopping = machine.groups.filter { $1.wasAskedToStop && $1.status == nil }
+            rounds.append(stopping.keys.sorted())
+            for group in stopping.values {
+                group.status = .code(0)
+                group.spawner?.groupChanged()
+            }
+        }
+        #expect(rounds == [[1], [2, 3], [4]])
     }
 
     /// The others know of a node that was announced to them, even if it never got ready.

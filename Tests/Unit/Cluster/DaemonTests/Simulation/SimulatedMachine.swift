@@ -39,6 +39,7 @@ final class SimulatedMachine {
 
     struct Folder {
         let identity: FolderIdentity
+        var role: NodeRole?
         var isKept = false
         var id: String?
         var isComplete = false
@@ -72,6 +73,9 @@ final class SimulatedMachine {
     /// Whether the cluster had members at the end of the last turn, and none can have left since.
     var isFounded = false
     var isGoingDown = false
+    /// Whether the hook `setup` has succeeded, and whether the state file says so.
+    var hasRunSetup = false
+    var isSetUp: Bool { stateFile?.isSetUp == true }
     private(set) var breach: String?
     private var serial: Int32 = 1
 
@@ -93,6 +97,8 @@ final class SimulatedMachine {
         require(stateFile?.nodes.contains { $0.number == node.number } == true, "\(node.name) starts unrecorded")
         require(!node.hooks.givesIDs || node.id == .known(folder?.id ?? ""), "\(node.name) starts without its id")
         require(!isGoingDown, "\(node.name) starts while the cluster goes down")
+        require(node.hooks.commands[.setup] == nil || hasRunSetup, "\(node.name) starts before the hook `setup`")
+        require(folder?.role == node.role, "\(node.name) has changed its role")
         let holder = groups.values.first { !$0.isEmpty && $0.settings.port == node.port && !$0.isGuessed }
         require(holder == nil || !checksPorts, "\(node.name) starts while another node holds its port")
         let group = Group(node, id, pid: nextSerial())
@@ -128,6 +134,7 @@ extension SimulatedMachine: NodeStore {
         for (number, folder) in folders where !known.contains(number) {
             require(folder.isKept, "the folder of node-\(number) belongs to nobody")
             survey.entries[number] = .kept(folder.identity)
+            survey.keptRoles[number] = folder.role
         }
         return survey
     }
@@ -152,7 +159,13 @@ extension SimulatedMachine: NodeStore {
         for node in new {
             let number = node.settings.number
             let kept = folders[number]
-            folders[number] = Folder(identity: node.folder, id: kept?.id, isComplete: kept?.isComplete == true)
+            let role = kept?.role ?? node.settings.role
+            folders[number] = Folder(
+                identity: node.folder,
+                role: role,
+                id: kept?.id,
+                isComplete: kept?.isComplete == true
+            )
             folders[number]?.file = kept?.file ?? versions.file
             toKeep.remove(number)
         }
@@ -170,7 +183,11 @@ extension SimulatedMachine: NodeStore {
     func renew(_ node: StoredNode, among all: [NodeSettings]) {
         require(!runs(node.settings.number), "the folder of \(node.name) is renewed under its processes")
         isFounded = false
-        folders[node.settings.number] = Folder(identity: node.folder, id: folders[node.settings.number]?.id)
+        folders[node.settings.number] = Folder(
+            identity: node.folder,
+            role: node.settings.role,
+            id: folders[node.settings.number]?.id
+        )
     }
 
     func save(_ record: ClusterRecord) { stateFile = record }
@@ -209,6 +226,8 @@ extension SimulatedMachine: IDStore {
         folders[node.number]?.id = id
         return nil
     }
+
+    func keepSetup(of nodes: [StoredNode]) { hasRunSetup = true }
 
     func noteOnWithheldFiles(of node: NodeSettings, among all: [NodeSettings]) -> String { "" }
 

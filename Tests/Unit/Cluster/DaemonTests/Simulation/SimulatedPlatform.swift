@@ -37,7 +37,7 @@ final class SimulatedPlatform: Platform {
     func forgetLog(of node: Node) {}
     func check(_ changes: Changes, in configuration: Configuration, isInUse: Bool) {}
     func follow(_ plan: ClusterPlan) {}
-    func check(_ program: NodeProgram) {}
+    func check(_ program: NodeProgram, in node: NodeSettings) {}
     func killRemains(of record: ClusterRecord, withoutFolder: [String]) {}
     func killStrays() -> Bool { true }
     func stopWatchingLogs(areToBeDeleted: Bool) {}
@@ -74,7 +74,12 @@ final class SimulatedSpawner: Spawner {
         if machine.refusesSpawns { throw .transient("fork: Resource temporarily unavailable") }
         let needsHook = node.settings.hooks.commands[.adding] != nil && machine.isFounded
         let mayStart = !needsHook || machine.folders[node.number].map { $0.isAnnounced || $0.hasRun } == true
-        machine.require(mayStart || node.membership == .member, "\(node.name) starts before the hook `adding`")
+        // The first nodes of a role run its hook `ready` in place of `adding`.
+        let isFirst = node.settings.hooks.commands[.readyOfRole] != nil
+        machine.require(
+            mayStart || isFirst || node.membership == .member,
+            "\(node.name) starts before the hook `adding`"
+        )
         watch(machine.spawn(node.settings, id), isLost: false)
     }
 
@@ -145,6 +150,11 @@ final class SimulatedSpawner: Spawner {
         }
         machine.hook = SimulatedMachine.Hook(name: name, node: node.number, done: done)
         return { [machine] in machine.hook = nil }
+    }
+
+    func setUp(_ command: [String], timeout: Duration, done: @escaping (NodeCommand.Result) -> Void) -> () -> Void {
+        machine.require(!machine.isSetUp, "the hook `setup` runs again")
+        return run(command, timeout: timeout, splitsOutput: false, done: done)
     }
 
     func becameReady() {}

@@ -125,7 +125,7 @@ import Testing
         profile.firstWriteDelay = .seconds(7)
         let attempts = (0..<40).map { _ in generator.next(for: profile, within: .seconds(60)) }
         let faults = attempts.filter { $0.strategies == [.absences] }.flatMap(\.story.faults)
-        #expect(faults.map(\.roles) == [[.node(1)], [.node(2)], [.node(3)]])
+        #expect(faults.map(\.titles) == [[.node(1)], [.node(2)], [.node(3)]])
         #expect(faults.allSatisfy { $0.kind.isOutage && $0.length > 7_000 })
     }
 

@@ -8,7 +8,7 @@ import Testing
 @Suite struct MembersTests {
     private func profile(nodes: Int = 3, hasHook: Bool = false) -> Profile {
         var profile = Profile(nodes: nodes, settle: .seconds(5))
-        profile.announcesLeaves = hasHook
+        profile.cast.announcingLeaves = hasHook ? [nil] : []
         profile.oldVersion = OldVersion(["old"], typed: "old '#1'", exceptions: [])
         return profile
     }

@@ -8,7 +8,7 @@ import Testing
         var history = history([
             call(0...1, write: "v1"), call(1...2, write: "v2"), call(50...51, write: "v3", .unknown),
         ])
-        let kill = Fault(kind: .kill, at: 0, length: 20, roles: [.receiver], trigger: .init())
+        let kill = Fault(kind: .kill, at: 0, length: 20, titles: [.receiver], trigger: .init())
         let active = ActiveFault(kill, leader: 1, message: HeldMessage(from: 1, to: 3, name: "COPY"))
         history.faults = [PastFault(active, time: .milliseconds(5) ... .milliseconds(25), hadEffect: true)]
         history.crashes = [30, 40].map { History.Crash(of: "node-3", at: .milliseconds($0), reason: "KeyError") }

@@ -47,7 +47,7 @@ func observation(
 
 func fault(_ kind: Fault.Kind, _ time: ClosedRange<Int>, hadEffect: Bool = true) -> PastFault {
     PastFault(
-        ActiveFault(Fault(kind: kind, at: 0, length: time.count - 1, roles: [.leader, .follower(1)]), leader: 1),
+        ActiveFault(Fault(kind: kind, at: 0, length: time.count - 1, titles: [.leader, .follower(1)]), leader: 1),
         time: .milliseconds(time.lowerBound) ... .milliseconds(time.upperBound),
         hadEffect: hadEffect
     )

@@ -16,7 +16,7 @@ import Testing
         init(_ words: String, datagrams: Bool = false) throws {
             var fault = ActiveFault(try Story(parsing: "nodes 5\n0ms race \(words)").faults[0], leader: 5)
             fault.traffic = datagrams ? .datagrams : .connections
-            director = RaceDirector(try #require(fault.fault.race), of: fault, leader: 5, nodes: 5)
+            director = RaceDirector(try #require(fault.fault.race), of: fault, leader: 5, nodes: Array(1...5))
             perform(director.begin(at: now))
         }
 

@@ -9,7 +9,7 @@ import Testing
     private let story = Story(
         nodes: 3,
         requests: (1...40).map { ClientRequest(at: $0, value: "v\($0)", node: .leader) },
-        faults: [.cut, .kill, .pause].map { Fault(kind: $0, at: 0, length: 500, roles: [.leader]) }
+        faults: [.cut, .kill, .pause].map { Fault(kind: $0, at: 0, length: 500, titles: [.leader]) }
     )
 
     /// Plays a whole shrinking with four clusters.

@@ -44,7 +44,7 @@ import Testing
         }
         for story in drawn { #expect(try Story(parsing: story.text(comments: ["one\ntwo"])) == story) }
         #expect(Set(drawn.flatMap(\.faults).map(\.kind)) == Set(kinds))
-        #expect(drawn.flatMap(\.faults).allSatisfy { $0.kind != .rebind || $0.roles == [.node(2)] })
+        #expect(drawn.flatMap(\.faults).allSatisfy { $0.kind != .rebind || $0.titles == [.node(2)] })
     }
 
     @Test func theSeedDecidesAndSingleFaultsComeFirst() {
@@ -157,8 +157,8 @@ import Testing
         ).prefix(16) {
             let cut = story.faults[0]
             let during = story.requests.filter { (cut.at...cut.at + cut.length).contains($0.at) }
-            #expect(during.contains { $0.value != nil && !cut.roles.contains($0.node) })
-            #expect(during.contains { $0.value == nil && cut.roles.contains($0.node) })
+            #expect(during.contains { $0.value != nil && !cut.titles.contains($0.node) })
+            #expect(during.contains { $0.value == nil && cut.titles.contains($0.node) })
         }
     }
 

@@ -292,7 +292,7 @@ private struct Script {
         )
         #expect(
             zip(story.faults, story.faults.dropFirst()).allSatisfy {
-                $0.at + $0.length < $1.at && (1...2).contains($0.roles.count)
+                $0.at + $0.length < $1.at && (1...2).contains($0.titles.count)
             }
         )
         #expect(nemesis.story(nodes: 1, until: .seconds(20), seed: seed).faults.isEmpty)

@@ -199,7 +199,7 @@ struct HuntPlanTests {
     }
 
     @Test func decodesBase64() throws {
-        let rules = AnswerRules(role: .read, each: try RegularExpression(perlStyle: #"\S+"#), decodesBase64: true)
+        let rules = AnswerRules(purpose: .read, each: try RegularExpression(perlStyle: #"\S+"#), decodesBase64: true)
         #expect(rules.answer(toStatus: 200, body: AnswerText("djE=".utf8)).values == ["v1"])
         #expect(rules.answer(toStatus: 200, body: AnswerText("djE= ?".utf8)).outcome == .unknown)
     }

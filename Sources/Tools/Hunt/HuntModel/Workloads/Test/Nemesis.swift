@@ -41,7 +41,7 @@ package struct Nemesis: Sendable {
         using random: inout SeededGenerator
     ) -> Fault {
         let size = kind == .partition ? max(1, [1, nodes / 3, nodes / 2][Int.random(in: 0...2, using: &random)]) : 1
-        let roles = (1...nodes).shuffled(using: &random).prefix(size).sorted().map(Role.node)
-        return Fault(kind: kind.fault, at: time, length: length, roles: roles)
+        let titles = (1...nodes).shuffled(using: &random).prefix(size).sorted().map(Title.node)
+        return Fault(kind: kind.fault, at: time, length: length, titles: titles)
     }
 }

@@ -1,0 +1,3 @@
+write: {role: peer, http: "POST /", body: "{value}"}
+read: {role: peer, http: "GET /"}
+keep: acknowledged

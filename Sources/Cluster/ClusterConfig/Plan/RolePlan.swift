@@ -1,0 +1,117 @@
+import Supervision
+
+/// One kind of node. It has the keys of its entry in `roles`, and the cluster's values for those that the entry omits.
+package struct RolePlan: Equatable, Sendable {
+    /// Nil for the only role of a cluster without `roles`.
+    package var name: String?
+    /// How many nodes `up` starts, 0 to 1000.
+    package var nodes: Int
+    package var template: String
+    package var worker: WorkerPlan
+    package var lifecycle: LifecyclePolicy
+    package var readiness: [String]?
+    package var hooks: HookPlan
+    /// The nodes' place in the network, unless `overrides` gives them another.
+    package var network = NodeOverride()
+    /// The roles that `after` names.
+    package var after: [String] = []
+    /// Those roles, and all that they come after.
+    package var prerequisites: Set<String> = []
+
+    /// The commands that run in its nodes in addition to their program, each with its key in cluster.yaml.
+    package var commands: [(key: String, command: [String])] {
+        let check = readiness.map { [("health.ready", $0)] } ?? []
+        return check
+            + hooks.commands(
+                named: name == nil ? HookPlan.Name.ofCluster.filter { $0 != .setup } : HookPlan.Name.ofRole
+            )
+    }
+}
+
+/// The role that a node has for life.
+package struct NodeRole: Hashable, Sendable {
+    package let name: String
+    /// The node's number within the role, from 1.
+    package let index: Int
+
+    package init(_ name: String, index: Int) {
+        self.name = name
+        self.index = index
+    }
+}
+
+/// The rule for the names of roles. A name stands where commands and stories take nodes.
+package enum RoleName {
+    static let expectation = "up to 32 letters a-z, digits, '-' and '_', beginning with a letter"
+    static let pattern = "[a-z][a-z0-9_-]{0,31}"
+    private static let reserved: Set<String> = [
+        "all", "leader", "former-leader", "newcomer", "sender", "receiver", "for", "over", "by", "on",
+    ]
+
+    package static func isValid(_ name: String) -> Bool { isWellFormed(name) && !isReserved(name) }
+
+    static func isWellFormed(_ name: String) -> Bool {
+        name.first?.isLetter == true && name.count <= 32
+            && name.allSatisfy { $0.isASCII && ($0.isLowercase || $0.isNumber || $0 == "-" || $0 == "_") }
+    }
+
+    static func isReserved(_ name: String) -> Bool {
+        reserved.contains(name)
+            || ["node-", "follower-"].contains {
+                name.hasPrefix($0) && name.dropFirst($0.count).first?.isNumber == true
+            }
+    }
+}
+
+extension ClusterPlan {
+    /// The keys outside of `roles`, which each role inherits.
+    package var unnamedRole: RolePlan {
+        RolePlan(
+            nodes: nodes,
+            template: template,
+            worker: worker,
+            lifecycle: lifecycle,
+            readiness: readiness,
+            hooks: hooks
+        )
+    }
+
+    /// The roles of cluster.yaml, or the unnamed one.
+    package var allRoles: [RolePlan] { roles.isEmpty ? [unnamedRole] : roles }
+    package var roleNames: [String] { roles.compactMap(\.name) }
+    /// The role with the most nodes; of several, the first.
+    package var largestRole: RolePlan { roles.max { $0.nodes < $1.nodes } ?? unnamedRole }
+
+    /// The folders from which nodes are made, each once.
+    package var templates: [String] { Set(allRoles.map(\.template)).sorted() }
+
+    /// Returns nil if cluster.yaml does not have this role.
+    package func role(named name: String?) -> RolePlan? { allRoles.first { $0.name == name } }
+
+    /// Returns the role in ``cast``, or else the one that a new cluster gives a node: the roles get their numbers in the
+    /// order of the file, and the largest gets those after them.
+    package func role(of number: Int) -> NodeRole? {
+        guard !roles.isEmpty else { return nil }
+        if let known = cast[number] { return known }
+        var index = number
+        for role in roles {
+            if index <= role.nodes { return role.name.map { NodeRole($0, index: index) } }
+            index -= role.nodes
+        }
+        return largestRole.name.map { NodeRole($0, index: largestRole.nodes + index) }
+    }
+
+    /// Sets the number of nodes. Returns false if that would leave open which of several roles is meant.
+    package mutating func resize(to count: Int) -> Bool {
+        guard roles.count < 2 else { return count == nodes }
+        nodes = count
+        if !roles.isEmpty { roles[0].nodes = count }
+        return true
+    }
+
+    /// Changes the sections `restart`, `stop` and `health` of all nodes.
+    package mutating func changeLifecycles(_ change: (inout LifecyclePolicy) -> Void) {
+        change(&lifecycle)
+        for index in roles.indices { change(&roles[index].lifecycle) }
+    }
+}

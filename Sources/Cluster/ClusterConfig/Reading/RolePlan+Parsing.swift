@@ -1,0 +1,107 @@
+import Supervision
+import YAML
+
+extension RolePlan {
+    private static let keys: ConfigKeys =
+        [
+            ("nodes", "How many nodes of this role `up` starts."),
+            ("after", "The roles whose nodes have to be ready before this one first starts."),
+            ("template", "The folder that each node's folder is copied from, or none."),
+            ("restart", "What happens when a process ends by itself."),
+            ("stop", "How a node is stopped."),
+            ("health", "When a node is ready, and when it hangs."),
+            ("hooks", "Commands that run in the nodes of this role."),
+        ] + WorkerPlan.keys + NodeOverride.networkKeys
+
+    /// Reads the section `roles`.
+    ///
+    /// - Parameter defaults: the keys outside of it.
+    static func all(in file: ConfigSection, defaults: RolePlan) -> [RolePlan] {
+        let entries = file.mapping("roles", keys: RoleName.pattern, example: "peer: {nodes: 3}") ?? []
+        for entry in entries where !RoleName.isValid(entry.key) {
+            let problem =
+                RoleName.isWellFormed(entry.key)
+                ? "has a meaning of its own in commands or stories; choose another name"
+                : "is not a name; expected \(RoleName.expectation)"
+            file.problems.report("'\(entry.key.abridged)' in roles \(problem)", at: entry.keyPosition)
+        }
+        var roles = entries.map { RolePlan($0, among: entries.map(\.key), defaults: defaults, file.problems) }
+        let after = Dictionary(zip(entries.map(\.key), roles.map(\.after))) { first, _ in first }
+        var inCycles: Set<String> = []
+        for (index, entry) in entries.enumerated() {
+            let paths = paths(from: entry.key, along: after)
+            roles[index].prerequisites = Set(paths.keys)
+            guard let cycle = paths[entry.key], !inCycles.contains(entry.key) else { continue }
+            inCycles.formUnion(cycle)
+            file.problems.report(
+                "the roles wait for each other: \(cycle.joined(separator: " after ")); delete one of these from `after`",
+                at: entry.value["after"]?.position ?? entry.keyPosition
+            )
+        }
+        return roles
+    }
+
+    /// Returns the shortest path to each role that one comes after.
+    private static func paths(from start: String, along after: [String: [String]]) -> [String: [String]] {
+        var paths: [String: [String]] = [:]
+        var queue = [(role: start, path: [start])][...]
+        while let (role, path) = queue.popFirst() {
+            for next in after[role] ?? [] where paths[next] == nil {
+                paths[next] = path + [next]
+                queue.append((next, path + [next]))
+            }
+        }
+        return paths
+    }
+
+    private init(_ entry: YAMLEntry, among names: [String], defaults: RolePlan, _ problems: ConfigProblems) {
+        self = defaults
+        let section = ConfigSection(
+            entry.value,
+            path: "roles.\(entry.key.abridged)",
+            keys: Self.keys,
+            problems: problems
+        )
+        name = entry.key
+        nodes = section.value("nodes", as: .integer(0...ConfigLimits.nodes), default: 1)
+        let role = ConfigValueKind.role(among: names)
+        after = section.oneOrMore("after").compactMap { role.read($0, path: section.path(of: "after"), problems) }
+        template = section.value("template", as: .folder, default: template)
+        worker = WorkerPlan(in: section, defaults: worker)
+        let health = section.section("health", keys: HealthPolicy.keys)
+        lifecycle = LifecyclePolicy(in: section, health: health, defaults: lifecycle)
+        readiness = health.command("ready", example: "[etcdctl, endpoint, health]") ?? readiness
+        hooks = HookPlan(inRole: section, defaults: hooks)
+        network = NodeOverride(networkIn: section, default: true)
+    }
+}
+
+extension ClusterPlan {
+    /// Takes the number of nodes from the roles, and reports what cannot go with roles.
+    mutating func countNodes(ofRolesIn file: ConfigSection) {
+        guard !roles.isEmpty else { return }
+        if file.node("nodes") != nil {
+            let message = "nodes cannot go with roles, which have their own `nodes`; delete this line"
+            file.problems.report(message, at: file.position(of: "nodes"))
+        }
+        let total = roles.reduce(0) { $0 + $1.nodes }
+        nodes = max(1, min(total, ConfigLimits.nodes))
+        if nodes != total {
+            let message = "the roles have \(total) nodes together; expected 1 to \(ConfigLimits.nodes)"
+            file.problems.report(message, at: file.position(of: "roles"))
+        }
+        if ([template] + templates).contains(where: Self.isOriginal) {
+            let message = "node-1 cannot be a template for roles; move it to a folder such as templates/node"
+            file.problems.report(message, at: file.position(of: "roles"))
+        }
+    }
+}
+
+extension ConfigValueKind<String> {
+    package static func role(among names: [String]) -> Self {
+        let expectation =
+            names.isEmpty
+            ? "a role, but cluster.yaml has no `roles`" : "one of the roles \(names.joined(separator: ", "))"
+        return string(expectation, schema: .string(pattern: RoleName.pattern), where: names.contains)
+    }
+}

@@ -1,0 +1,43 @@
+import ClusterConfig
+import Supervision
+
+/// Says what nodes and hooks wait for.
+extension Admission {
+    /// Returns why a node that should start has no process yet; nil if neither `setup` nor an earlier role is the reason.
+    func reasonToWait(of node: Node) -> String? {
+        guard node.state == .starting, !node.hasProcess, !node.planned.awaitsID else { return nil }
+        if awaitsSetup(node) { return "waits for the hook `setup`" }
+        let awaited = awaited(by: node)
+        // The earliest role holds up the others.
+        guard
+            let role = awaited.min(by: { $0.planned.prerequisites.count < $1.planned.prerequisites.count })?.planned
+                .role
+        else { return nil }
+        let late = awaited.filter { $0.planned.role?.name == role.name && $0.state != .ready }
+        if late.isEmpty { return "waits for the hook `ready` of \(role.name)" }
+        let halted = late.first { !$0.isWanted }
+        let state = halted.map {
+            "\($0.planned.name) \($0.state == .failed ? "has failed" : "is \($0.state.rawValue)")"
+        }
+        return "waits for \(role.name) (\(state ?? NodeName.text(of: late.map(\.planned.name))))"
+    }
+
+    /// A sentence for each hook that has not run although nodes do, which may be what they lack.
+    var notesOnPendingHooks: [String] {
+        guard let first = nodes.first else { return [] }
+        if first.planned.hooks.commands[.setup] != nil, !isSetUp, hasMembers {
+            return ["the hook `setup` has not run, because the cluster is older. It runs after: supervisor down"]
+        }
+        let late = nodes.filter { $0.hasRun && $0.state != .ready && $0.membership != .member }
+        let ofRole = late.first(where: awaitsHookOfRole)
+        guard ofRole != nil || !late.isEmpty && !hasMembers && first.planned.hooks.commands[.ready] != nil else {
+            return []
+        }
+        let role = ofRole?.planned.role?.name
+        let names = NodeName.text(of: late.filter { role == nil || $0.planned.role?.name == role }.map(\.planned.name))
+        return [
+            "the hook `ready`\(role.map { " of \($0)" } ?? "") has not run, because it waits for \(names). "
+                + "A node that needs the hook belongs in a role that comes `after` the hook's role"
+        ]
+    }
+}

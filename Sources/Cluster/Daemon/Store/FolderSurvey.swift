@@ -1,0 +1,20 @@
+import ClusterConfig
+import ClusterFiles
+
+/// The files and folders with a node's name that belong to no node of the cluster, by number.
+struct FolderSurvey {
+    enum Entry {
+        /// `remove --keep` has left it.
+        case kept(FolderIdentity)
+        /// The user has copied it from their node-1.
+        case clone
+        /// `obstacle` says why it cannot run as a clone.
+        case foreign(isUsers: Bool, obstacle: String? = nil)
+    }
+
+    var entries: [Int: Entry] = [:]
+    /// The roles of the nodes whose folders were kept.
+    var keptRoles: [Int: NodeRole] = [:]
+    /// How the user could run a foreign node-1.
+    var advice: String?
+}

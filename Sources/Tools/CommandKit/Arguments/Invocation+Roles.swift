@@ -1,0 +1,69 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+
+/// Lets the name of a role stand for its nodes. The state file has the roles, so this needs no daemon.
+extension Invocation {
+    private static let separators: Set<Character> = [",", " ", "|", "/"]
+
+    /// Replaces each role in these texts by a list of its nodes, such as `node-2,node-3`.
+    package func expandingRoles(in texts: [String]) throws(Failure) -> [String] {
+        let roles = try roles(in: texts)
+        if roles.isEmpty { return texts }
+        return texts.map { text in
+            let words = text.split(omittingEmptySubsequences: false, whereSeparator: Self.separators.contains)
+            let ends = text.filter(Self.separators.contains).map(String.init) + [""]
+            return zip(words, ends).map { (roles[String($0)]?.joined(separator: ",") ?? String($0)) + $1 }.joined()
+        }
+    }
+
+    /// Returns the nodes of each role that these texts name. Without roles in the cluster, any word is left to the caller.
+    ///
+    /// - Throws: if a word is neither a node nor a role with nodes.
+    package func roles(in texts: [String]) throws(Failure) -> [String: [String]] {
+        let words = texts.flatMap { $0.split(whereSeparator: Self.separators.contains) }.map(String.init).filter(
+            RoleName.isValid
+        )
+        // The verb itself reports a cluster that cannot be found or read.
+        guard !words.isEmpty, let layout = try? layout() else { return [:] }
+        let nodes = (try? StateFile.load(layout))?.nodes ?? []
+        var roles: [String: [String]] = [:]
+        for word in words {
+            roles[word] = nodes.filter { $0.role?.name == word }.map(\.name)
+            guard roles[word] == [] else { continue }
+            let configured = (try? layout.loadPlan())?.roleNames ?? []
+            let known = Set(nodes.compactMap(\.role?.name) + configured).sorted()
+            if known.isEmpty { return [:] }
+            guard configured.contains(word) else {
+                throw .usage("\"\(word)\" is neither a node nor a role" + NearestName.advice(word, in: known), of: verb)
+            }
+            if nodes.isEmpty { throw .noCluster(in: layout.directory) }
+            throw Failure(.failed, "the role \(word) has no nodes", advice: "Add one with: supervisor add \(word)")
+        }
+        return roles
+    }
+
+    /// Returns the full name of a node, typed as `node-3`, as `3`, or as a role that has no other.
+    package func node(named text: String) throws(Failure) -> String {
+        guard let nodes = try roles(in: [text])[text] else { return try NodeSelection.name(text, of: verb) }
+        guard nodes.count == 1 else {
+            throw .usage("\(text) is the role of \(NodeName.text(of: nodes)); name one of them", of: verb)
+        }
+        return nodes[0]
+    }
+}
+
+extension ClusterPlan {
+    /// Sets the number of nodes of a copy.
+    ///
+    /// - Parameter source: where the number comes from, such as `--nodes`.
+    package mutating func setNodes(_ count: Int?, from source: String) throws(Failure) {
+        guard let count, !resize(to: count) else { return }
+        throw Failure(
+            .configuration,
+            "\(source) asks for \(ReadableText.count(count, "node")), but the roles \(ReadableText.list(roleNames)) have \(nodes)",
+            advice:
+                "Set `nodes` of each role in cluster.yaml; a variable such as ${PEERS:-3} lets you choose it for one command"
+        )
+    }
+}

@@ -1,0 +1,33 @@
+import ClusterConfig
+
+/// Which role each node has, and what a hunt may do with each role. It is empty for a cluster without roles.
+package struct Cast: Sendable {
+    package var ofNode: [Int: NodeRole] = [:]
+    /// The roles at which clients write and read; nil for all.
+    package var ofWrites: Set<String>?
+    package var ofReads: Set<String>?
+    /// The roles whose hook `removed` tells the others that a node leaves.
+    package var announcingLeaves: Set<String?> = []
+    /// The role of a newcomer, unless a story names another.
+    package var usualNewcomer: String?
+    /// The roles to which the user has limited a kind of fault.
+    package var chosen: [Fault.Kind: [String]] = [:]
+
+    package init() {}
+
+    package func role(of node: Int) -> String? { ofNode[node]?.name }
+
+    package func nodes(in roles: Set<String>?, among nodes: some Sequence<Int>) -> [Int] {
+        nodes.filter { node in roles.map { $0.contains(role(of: node) ?? "") } ?? true }
+    }
+
+    /// Returns the roles among which a search chooses the node for a fault; nil for all.
+    package func roles(for kind: Fault.Kind) -> [String]? {
+        guard let usualNewcomer else { return nil }
+        if let roles = chosen[kind] { return roles }
+        if kind == .join { return [usualNewcomer] }
+        guard kind == .leave || kind == .wipe else { return nil }
+        let sizes = Dictionary(grouping: ofNode.values, by: \.name).mapValues(\.count)
+        return sizes.filter { kind.obstacle(among: $0.value) == nil }.keys.sorted()
+    }
+}

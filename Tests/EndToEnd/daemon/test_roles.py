@@ -1,0 +1,253 @@
+"""Several kinds of node in one cluster, and the hook `setup`."""
+
+import json
+import os
+import shutil
+import signal
+import subprocess
+
+import pytest
+import yaml
+
+from cluster import REPOSITORY
+
+#: Notes its start and its stop beside cluster.yaml, with its arguments.
+SERVER = """
+import os, signal, socket, sys
+
+def note(word):
+    with open("../notes", "a") as notes:
+        print(word, os.environ["NODE_ID"], *sys.argv[1:], file=notes)
+
+signal.signal(signal.SIGTERM, lambda *_: sys.exit(note("stop")))
+note("start")
+listener = socket.create_server(("127.0.0.1", int(os.environ["PORT"])))
+while True:
+    listener.accept()[0].close()
+"""
+
+
+def server(*arguments, **keys):
+    return {"command": ["python3", "../server.py", *arguments], **keys}
+
+
+def shell(script):
+    return ["sh", "-c", script]
+
+
+def configure(cluster, **keys):
+    (cluster.directory / "server.py").write_text(SERVER)
+    common = {"base_port": cluster.base_port, "template": "none", "mesh": {"links": "none"}}
+    (cluster.directory / "cluster.yaml").write_text(json.dumps(common | keys))
+
+
+def swarm(**peer):
+    return {"tracker": server("tracker"), "peer": server("peer", "{{index}}", nodes=2, after=["tracker"]) | peer}
+
+
+def notes(cluster):
+    return (cluster.directory / "notes").read_text().splitlines()
+
+
+def roles(cluster):
+    return [(node["number"], node["role"], node["index"]) for node in cluster.status()["nodes"]]
+
+
+def refusal(cluster, *arguments):
+    result = cluster.run(*arguments)
+    assert result.returncode != 0
+    return result.stderr
+
+
+def api(cluster, path, *options):
+    command = ["curl", "-s", "--unix-socket", ".supervisor/control.sock", f"http://localhost{path}", *options]
+    return subprocess.run(command, cwd=cluster.directory, capture_output=True, text=True, check=True).stdout
+
+
+@pytest.fixture
+def running(cluster):
+    configure(cluster, roles=swarm())
+    cluster.do("up")
+    return cluster
+
+
+def test_roles_start_in_order_and_stop_in_reverse(running):
+    assert running.do("status").split()[:2] == ["NODE", "ROLE"]
+    running.do("down")
+    said = notes(running)
+    assert (said[0], said[-1]) == ("start node-1 tracker", "stop node-1 tracker")
+    assert sorted(said[1:3]) == ["start node-2 peer 1", "start node-3 peer 2"]
+
+
+def test_a_cluster_without_roles_shows_none(cluster):
+    assert "ROLE" not in cluster.do("up", 1)
+    assert not {"role", "index", "waits_for"} & set(cluster.node(1))
+    assert "role=" not in api(cluster, "/metrics")
+
+
+def test_a_node_keeps_its_role_for_life(running):
+    running.do("add", "tracker")
+    running.do("add", "peer", 2)
+    running.do("remove", "node-2")
+    running.do("add", "tracker")
+    expected = [(1, "tracker", 1), (2, "tracker", 3), (3, "peer", 2), (4, "tracker", 2), (5, "peer", 3), (6, "peer", 4)]
+    assert roles(running) == expected
+    os.kill(running.status()["supervisor"]["pid"], signal.SIGKILL)
+    running.do("up")
+    assert roles(running) == expected
+    running.do("down", "--keep")
+    running.do("up")
+    assert roles(running) == expected
+
+
+def test_commands_without_a_role_say_what_to_type(running):
+    assert "supervisor add peer" in refusal(running, "add")
+    assert "supervisor add peer" in refusal(running, "up", 5)
+    assert "did you mean peer?" in refusal(running, "add", "peers")
+    assert "supervisor remove node-3" in refusal(running, "remove", "peer")
+    assert "by its name" in api(running, "/v1/nodes/peer", "-X", "DELETE")
+    assert len(roles(running)) == 3
+
+
+def test_a_role_stands_for_its_nodes(running):
+    running.do("stop", "peer")
+    assert [node["state"] for node in running.status()["nodes"]] == ["ready", "stopped", "stopped"]
+    started = json.loads(api(running, "/v1/nodes/peer/start", "-X", "POST"))
+    assert [node["name"] for node in started["nodes"]] == ["node-2", "node-3"]
+    assert "1 | 2,3" in running.run("partition", "tracker", "peer").stderr
+    assert json.loads(api(running, "/v1/nodes", "-d", '{"role":"peer"}'))["nodes"] == ["node-4"]
+    assert 'role="tracker"' in api(running, "/metrics")
+
+
+def test_a_role_waits_for_the_hook_of_an_earlier_one(cluster):
+    both = swarm()
+    both["tracker"]["hooks"] = {"ready": shell("test -e ../mended && echo hook >> ../notes")}
+    configure(cluster, roles=both)
+    assert "ready" in refusal(cluster, "up")
+    assert cluster.node(2)["waits_for"] == ["node-1"] and "waits for" in cluster.do("status")
+    (cluster.directory / "mended").touch()
+    cluster.do("up")
+    assert notes(cluster)[:2] == ["start node-1 tracker", "hook"]
+    cluster.do("stop", "tracker")
+    cluster.do("restart", "peer")
+    assert notes(cluster).count("hook") == 1
+
+
+def test_an_edit_restarts_only_its_role_and_deletes_nothing(running):
+    before = running.pids()
+    configure(running, roles=swarm(env={"A": "b"}) | {"relay": server("relay")})
+    running.do("up", "--update")
+    after = running.pids()
+    assert after[0] == before[0] and not set(after[1:]) & set(before)
+    assert roles(running)[3] == (4, "relay", 1)
+    configure(running, roles=swarm(env={"A": "b"}) | {"proxy": server("relay")})
+    assert "supervisor remove node-4" in running.run("up", "--update").stderr
+    assert running.pids()[:4] == after and roles(running)[4] == (5, "proxy", 1)
+
+
+def test_kept_nodes_get_the_roles_of_their_programs(cluster):
+    configure(cluster, worker=server("peer"), overrides={"node-2": server("tracker")})
+    cluster.do("up")
+    (cluster.folder(2) / "data").touch()
+    cluster.do("down", "--keep")
+    configure(cluster, roles={"a": {"command": ["sleep", "1"]}, "b": {"command": ["sleep", "2"]}})
+    assert "nothing was changed" in refusal(cluster, "up")
+    configure(cluster, roles=swarm())
+    cluster.do("up")
+    assert roles(cluster) == [(1, "peer", 1), (2, "tracker", 1), (3, "peer", 2)]
+    assert (cluster.folder(2) / "data").exists()
+
+
+class TestSetup:
+    @pytest.fixture
+    def project(self, cluster):
+        hooks = {
+            "init": shell("echo id-$NODE_ID"),
+            "setup": shell("test ! -e broken && echo setup {{list.ids}} >> notes && touch node-1/key genesis"),
+        }
+        configure(cluster, nodes=2, worker=server(), hooks=hooks, lists={"ids": {"each": "{{id}}", "join": ","}})
+        return cluster
+
+    def test_it_runs_once_with_the_ids_and_its_files_stay(self, project):
+        project.do("up")
+        project.do("add")
+        project.do("down", "--keep")
+        project.do("up")
+        project.do("down")
+        assert [line for line in notes(project) if "setup" in line] == [notes(project)[0]] == ["setup id-node-1,id-node-2"]
+        assert (project.directory / "genesis").exists()
+
+    def test_no_node_starts_until_it_has_succeeded(self, project):
+        (project.directory / "broken").touch()
+        assert "setup" in refusal(project, "up")
+        assert not (project.directory / "notes").exists()
+        (project.directory / "broken").unlink()
+        project.do("up")
+        assert len(notes(project)) == 3
+
+    def test_a_copy_runs_it_too_and_a_reset_keeps_its_files(self, project):
+        reset = "curl -sf --unix-socket .supervisor/control.sock -X POST http://localhost/v1/reset"
+        script = f'cd "$SUPERVISOR_CLUSTER" && {reset} && ls node-1/key genesis && grep -c setup notes'
+        assert project.do("run", "--", *shell(script)).endswith("genesis\nnode-1/key\n1\n")
+        assert not (project.directory / "genesis").exists()
+
+
+@pytest.fixture
+def example(cluster):
+    shutil.copytree(REPOSITORY / "Examples/tracker", cluster.directory, dirs_exist_ok=True)
+    with (cluster.directory / "cluster.yaml").open("a") as file:
+        file.write(f"base_port: {cluster.base_port}\n")
+    return cluster
+
+
+class TestHunt:
+    def again(self, cluster, *steps):
+        (cluster.directory / "a.story").write_text("\n".join(["nodes 4", *steps, ""]))
+        return json.loads(cluster.run("hunt", "again", cluster.directory / "a.story", "--times", 1, "--json", timeout=120).stdout)
+
+    def test_requests_go_to_their_role_while_another_has_faults(self, example):
+        report = self.again(example, "0ms join peer", "10ms kill tracker for 100ms", "20ms write v1 at newcomer and wait")
+        assert report["verdict"] == "not_broken" and report["stories"][0]["writes"] >= 1
+
+    def test_a_finding_names_the_roles(self, example):
+        peer = example.directory / "peer.py"
+        peer.write_text(peer.read_text().replace('open("values.txt", "a+")', 'open("values.txt", "w+")'))
+        (example.directory / "hunt.yaml").write_text((REPOSITORY / "Examples/tracker/hunt.yaml").read_text() + "settle: 1s\n")
+        kills = [f"10ms kill node-{number} for 100ms" for number in (2, 3, 4)]
+        report = self.again(example, "0ms write v1 at peer and wait", *kills)
+        assert report["verdict"] == "broken" and "(peer)" in " ".join(report["stories"][0]["steps"])
+
+
+class TestExport:
+    IMAGE = "--image", "swarm:1"
+
+    def test_compose_names_the_nodes_after_their_roles(self, example):
+        services = yaml.safe_load(example.do("export", "compose", *self.IMAGE))["services"]
+        assert list(services) == ["tracker-1", "peer-1", "peer-2", "peer-3"]
+        assert services["peer-2"]["entrypoint"][2:] == ["peer-2", str(example.port(3)), f"tracker-1:{example.port(1)}"]
+        assert list(services["peer-2"]["depends_on"]) == ["tracker-1"]
+
+    def test_kubernetes_has_a_workload_for_each_role(self, cluster):
+        lists = {"trackers": {"role": "the_tracker", "each": "{{host}}:{{port}}", "join": ","}}
+        peer = server("{{index}}", "{{list.trackers}}", nodes=3, stop={"timeout": "9s"})
+        configure(cluster, lists=lists, roles={"the_tracker": server(), "peer": peer})
+        objects = list(yaml.safe_load_all(cluster.do("export", "kubernetes", *self.IMAGE)))
+        sets = {item["metadata"]["name"]: item["spec"] for item in objects if item["kind"] == "StatefulSet"}
+        assert {name: (spec["ordinals"]["start"], spec["replicas"]) for name, spec in sets.items()} == {
+            "the-tracker": (1, 1),
+            "peer": (1, 3),
+        }
+        pod = sets["peer"]["template"]["spec"]
+        assert pod["containers"][0]["command"][2:] == ["$(POD_INDEX)", f"the-tracker-1.mesh:{cluster.base_port}"]
+        assert pod["terminationGracePeriodSeconds"] == 9
+        (service,) = (item["spec"] for item in objects if item["kind"] == "Service" and item["metadata"]["name"] == "peer")
+        labels = {name: spec["template"]["metadata"]["labels"].items() for name, spec in sets.items()}
+        assert [name for name in sets if service["selector"].items() <= labels[name]] == ["peer"]
+
+    def test_systemd_says_that_it_has_no_order(self, example):
+        result = example.run("export", "systemd")
+        assert "# swarm-peer-3.service" in result.stdout and "after: not exported" in result.stderr
+
+    def test_a_name_that_would_be_used_twice_is_refused(self, cluster):
+        configure(cluster, roles={"a_b": server(), "a-b": server()})
+        assert "the role a-b cannot be exported" in refusal(cluster, "export", "compose", *self.IMAGE)

@@ -38,6 +38,7 @@ class Node:
     port: int
     ports: dict[str, int]
     directory: Path
+    role: str | None = None
 
     @property
     def address(self) -> str:
@@ -157,7 +158,7 @@ class Cluster:
     @property
     def nodes(self) -> list[Node]:
         return [
-            Node(node["number"], node["name"], node["host"], node["port"], node["ports"], Path(node["directory"]))
+            Node(node["number"], node["name"], node["host"], node["port"], node["ports"], Path(node["directory"]), node.get("role"))
             for node in self.status()["nodes"]
         ]
 
@@ -167,27 +168,27 @@ class Cluster:
             raise LookupError(f"there is no node {number!r}; the nodes have the numbers {list(nodes)}")
         return nodes[number]
 
-    def partition(self, *groups: Iterable[int]) -> None:
-        """Cuts the links between the groups; a single group is cut off from all other nodes."""
-        self.command("partition", *(",".join(map(str, group)) for group in groups))
+    def partition(self, *groups: Iterable[int] | str) -> None:
+        """Cuts the links between the groups or roles; a single group is cut off from all other nodes."""
+        self.command("partition", *(group if isinstance(group, str) else ",".join(map(str, group)) for group in groups))
 
     def heal(self) -> None:
         self.command("heal")
 
-    def kill(self, *nodes: int | Node) -> None:
+    def kill(self, *nodes: int | str | Node) -> None:
         """Crashes the nodes. cluster.yaml decides whether they are restarted."""
         self.command("kill", *nodes)
 
-    def stop(self, *nodes: int | Node) -> None:
+    def stop(self, *nodes: int | str | Node) -> None:
         self.command("stop", *nodes)
 
-    def start(self, *nodes: int | Node) -> None:
+    def start(self, *nodes: int | str | Node) -> None:
         self.command("start", *nodes)
 
-    def pause(self, *nodes: int | Node) -> None:
+    def pause(self, *nodes: int | str | Node) -> None:
         self.command("pause", *nodes)
 
-    def resume(self, *nodes: int | Node) -> None:
+    def resume(self, *nodes: int | str | Node) -> None:
         self.command("resume", *nodes)
 
     def wait(self) -> None:

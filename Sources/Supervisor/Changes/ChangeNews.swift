@@ -87,7 +87,7 @@ struct ChangeNews {
                     ? comparison.configuredNodes : comparison.roles.first(where: { $0.name == role })?.nodes
             else {
                 return "\(comparison.file) no longer has the role \(role ?? "") of \(NodeName.text(of: nodes)); "
-                    + "`up` removes no node. To delete \(nodes.count == 1 ? "it" : "them"): \(remove(0))"
+                    + "`up` removes no node. Put the role back, or delete \(nodes.count == 1 ? "it" : "them"): \(remove(0))"
             }
             let wanted = count ?? configured
             guard nodes.count > wanted else { return nil }

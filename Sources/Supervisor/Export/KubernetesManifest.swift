@@ -53,6 +53,14 @@ struct KubernetesManifest {
         }
         deployment = try Deployment(pods.plan, templates, at: place)
         sets = NodeSet.all(of: deployment.nodes, main: pods.main)
+        var names: Set<String> = []
+        if let twice = sets.first(where: { !names.insert($0.name).inserted }) {
+            throw Failure(
+                .configuration,
+                "two StatefulSets would be called \(twice.name), because the nodes of a role differ and need several",
+                advice: "Rename the role \(twice.name) in cluster.yaml"
+            )
+        }
         self.images = images
         self.namespace = namespace
         common = deployment.nodes.dropFirst().reduce(deployment.nodes[0].variables) { common, node in

@@ -197,6 +197,12 @@ struct NodeExporter {
     ///   - listens: whether the text is an address to listen on.
     private mutating func placed(_ text: String, label: String, listens: Bool, of node: NodeSettings) -> String {
         let (result, lacksHost) = replacingPorts(in: text, of: node.number, keepsOwnHost: listens)
+        if !plan.roles.isEmpty, text.contains("node-"),
+            let named = (1...plan.nodes).last(where: { text.contains(NodeName.name(of: $0)) })
+        {
+            let names = "\(NodeName.name(of: named)), which is now called \(plan.exportedName(of: named))"
+            note("\(label) contains \(names); write a list of its role instead")
+        }
         if lacksHost, place.host != nil {
             let host = plan.hosts == .separate ? "{{host}}" : "127.0.0.1"
             note("\(label) has ports of other nodes without their hosts; write \(host):{{port}} to get both")

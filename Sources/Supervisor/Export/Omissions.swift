@@ -12,6 +12,9 @@ extension NodeExporter {
         if plan.roles.isEmpty { return [] }
         let last = "\(NodeName.name(of: plan.nodes)) is \(plan.exportedName(of: plan.nodes))"
         return ["the nodes are named after their roles, so that each keeps its data when another role grows: \(last)"]
+            + plan.roles.filter { $0.nodes == 0 }.map {
+                "roles.\($0.name ?? ""): not exported, because it has no nodes"
+            }
     }
 
     private func programs() -> [String] {
@@ -77,7 +80,7 @@ extension NodeExporter {
             case .removed: "before you remove a node"
             }
         let note = "\(role.map { "roles.\($0)." } ?? "")hooks.\(hook.key): run its command yourself \(time)"
-        // Only the node of the hook `ready` is known now.
+        // Only `ready` runs in a known node, so only its command can be filled in.
         guard [.ready, .readyOfRole].contains(hook),
             let first = (1...plan.nodes).first(where: { role == nil || plan.role(of: $0)?.name == role })
         else { return note }

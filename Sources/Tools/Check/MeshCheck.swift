@@ -42,15 +42,19 @@ struct MeshCheck {
 
     private func startNodes(_ count: Int) throws(Failure) {
         _ = try client.addNodes(AddNodes(.upTo(count)))
-        guard mesh.plan.hooks.givesIDs else { return }
-        // The check waits for the hook `init` first, so that a slow or failed hook does not count as a broken rule.
-        let limit = MonotonicClock.now() + mesh.plan.hooks.timeout * (count + 1)
+        let (givesIDs, setsUp) = (mesh.plan.hooks.givesIDs, mesh.plan.hooks.commands[.setup] != nil)
+        guard givesIDs || setsUp else { return }
+        // The check waits for these hooks first, so that a slow or failed hook does not count as a broken rule.
+        let limit = MonotonicClock.now() + mesh.plan.hooks.timeout * (count + 2)
         let (isDone, _) = try ClusterWatch(client).look(until: deadline ?? limit) { status throws(Failure) in
-            guard let node = status.nodes.first(where: { $0.id == nil }) else { return true }
+            let waiting = status.nodes.first {
+                givesIDs && $0.id == nil || setsUp && $0.pid == nil && $0.lastExit == nil
+            }
+            guard let node = waiting else { return true }
             if node.state == .failed { throw Failure(.failed, node.reason ?? node.stateText) }
             return false
         }
-        if !isDone { throw Failure(.timedOut, "timed out: the hook `init` is still running") }
+        if !isDone { throw Failure(.timedOut, "timed out: the hook `\(givesIDs ? "init" : "setup")` is still running") }
     }
 
     private func examine(_ count: Int, _ rules: [Rule], _ verdicts: inout [Verdict]) throws(Failure) {

@@ -148,15 +148,20 @@ struct MessageFilter {
     {
         ends = arguments.operands.isEmpty ? nil : try NodeSelection(expand(arguments.operands), of: verb).typedNames
         type = arguments[Messages.type]?.lowercased()
-        link = try arguments[Messages.link].map { text throws(Failure) in try Self.link(expand([text])[0], of: verb) }
+        link = try arguments[Messages.link].map { text throws(Failure) in
+            try Self.link(text, of: verb, expanding: expand)
+        }
         expression = try arguments.expression(Messages.grep, of: verb)
     }
 
-    /// Reads `1-2` or `node-1-node-2`.
-    private static func link(_ text: String, of verb: Verb) throws(Failure) -> NodePair {
+    /// Reads `1-2`, `node-1-node-2`, or `tracker-2` for a role with one node.
+    private static func link(_ text: String, of verb: Verb, expanding expand: ([String]) throws(Failure) -> [String])
+        throws(Failure) -> NodePair
+    {
+        func number(_ end: String) -> Int? { (try? expand([end]).first).flatMap(NodeName.number(in:)) }
         for dash in text.indices where text[dash] == "-" {
             let (one, other) = (String(text[..<dash]), String(text[text.index(after: dash)...]))
-            guard let first = NodeName.number(in: one), let second = NodeName.number(in: other) else { continue }
+            guard let first = number(one), let second = number(other) else { continue }
             if first == second { throw .usage("\(NodeName.name(of: first)) has no link to itself", of: verb) }
             return NodePair(NodeName.name(of: first), NodeName.name(of: second))
         }

@@ -119,6 +119,11 @@ def test_a_role_stands_for_its_nodes(running):
     assert 'role="tracker"' in api(running, "/metrics")
 
 
+def test_a_link_may_end_at_a_role_of_one_node(running):
+    running.do("messages", "--link", "tracker-2")
+    assert '"peer-1"' in refusal(running, "messages", "--link", "peer-1")
+
+
 def test_a_role_waits_for_the_hook_of_an_earlier_one(cluster):
     both = swarm()
     both["tracker"]["hooks"] = {"ready": shell("test -e ../mended && echo hook >> ../notes")}
@@ -150,12 +155,37 @@ def test_kept_nodes_get_the_roles_of_their_programs(cluster):
     cluster.do("up")
     (cluster.folder(2) / "data").touch()
     cluster.do("down", "--keep")
-    configure(cluster, roles={"a": {"command": ["sleep", "1"]}, "b": {"command": ["sleep", "2"]}})
-    assert "nothing was changed" in refusal(cluster, "up")
+    other = {"command": ["python3", "../other.py"], "nodes": 3}
+    for wrong in {"a": other}, {"a": other, "b": {"command": ["env", *server("peer")["command"]]}}:
+        configure(cluster, roles=wrong)
+        assert "nothing was changed" in refusal(cluster, "up")
     configure(cluster, roles=swarm())
     cluster.do("up")
     assert roles(cluster) == [(1, "peer", 1), (2, "tracker", 1), (3, "peer", 2)]
     assert (cluster.folder(2) / "data").exists()
+
+
+def test_the_hook_init_of_a_role_concerns_only_its_nodes(running):
+    init = {"hooks": {"init": shell("echo key")}}
+    running.do("down", "--keep")
+    configure(running, roles=swarm() | {"signer": server(**init)})
+    running.do("up")
+    assert [node["id"] for node in running.status()["nodes"]] == ["node-1", "node-2", "node-3", "key"]
+    configure(running, roles=swarm(**init) | {"signer": server(**init)})
+    assert "whether the role peer has a hook `init`" in refusal(running, "up", "--update")
+    running.do("down", "--keep")
+    advice = refusal(running, "up").partition("let the hook run in them with: ")[2].splitlines()[0]
+    subprocess.run(shell(advice), cwd=running.directory, check=True)
+    running.do("up")
+    assert [node["id"] for node in running.status()["nodes"]] == ["node-1", "key", "key", "key"]
+
+
+def test_setup_does_not_allow_a_later_init_to_overwrite_keys(cluster):
+    configure(cluster, nodes=1, worker=server(), hooks={"setup": ["true"]})
+    cluster.do("up")
+    cluster.do("down", "--keep")
+    configure(cluster, nodes=1, worker=server(), hooks={"setup": ["true"], "init": shell("echo key")})
+    assert "older than the hook `init`" in refusal(cluster, "up")
 
 
 class TestSetup:
@@ -172,6 +202,8 @@ class TestSetup:
         project.do("up")
         project.do("add")
         project.do("down", "--keep")
+        project.do("up")
+        project.do("remove", "all", "--keep")
         project.do("up")
         project.do("down")
         assert [line for line in notes(project) if "setup" in line] == [notes(project)[0]] == ["setup id-node-1,id-node-2"]
@@ -208,6 +240,9 @@ class TestHunt:
     def test_requests_go_to_their_role_while_another_has_faults(self, example):
         report = self.again(example, "0ms join peer", "10ms kill tracker for 100ms", "20ms write v1 at newcomer and wait")
         assert report["verdict"] == "not_broken" and report["stories"][0]["writes"] >= 1
+
+    def test_a_leave_that_no_life_could_have_is_refused(self, example):
+        assert "too few nodes in tracker" in refusal(example, "hunt", "--faults", "leave:tracker", "--seconds", 1)
 
     def test_a_finding_names_the_roles(self, example):
         peer = example.directory / "peer.py"
@@ -248,6 +283,12 @@ class TestExport:
         result = example.run("export", "systemd")
         assert "# swarm-peer-3.service" in result.stdout and "after: not exported" in result.stderr
 
+    def test_a_typed_node_name_gets_a_note(self, cluster):
+        configure(cluster, roles={"hub": server(), "peer": server("node-1:80")})
+        assert "node-1, which is now called hub-1" in cluster.run("export", "compose", *self.IMAGE).stderr
+
     def test_a_name_that_would_be_used_twice_is_refused(self, cluster):
         configure(cluster, roles={"a_b": server(), "a-b": server()})
         assert "the role a-b cannot be exported" in refusal(cluster, "export", "compose", *self.IMAGE)
+        configure(cluster, roles={"a": server("{{number}}", nodes=2), "a-b": server()})
+        assert "two StatefulSets" in refusal(cluster, "export", "kubernetes", *self.IMAGE)

@@ -1,4 +1,4 @@
-"""Regions, NATs and the wave of a polled value on the page, and the page that `bench broadcast` saves."""
+"""Roles, regions, NATs and the wave of a polled value on the page, and the page that `bench broadcast` saves."""
 
 import json
 import re
@@ -69,6 +69,18 @@ def page(tmp_path):
     with tab(tmp_path / "profile") as opened:
         yield opened
         assert opened.problems == []
+
+
+def test_the_page_shows_roles_and_adds_to_the_selected_one(new_cluster, page):
+    cluster = new_cluster("roles: {hub: {}, peer: {nodes: 2}}")
+    cluster.do("up")
+    shown = "[...document.querySelectorAll('.node .role')].map((role) => role.textContent).join()"
+    page.open(cluster.do("ui").strip())
+    page.wait(f"{shown} === 'hub,peer,peer' && byId('add').textContent === 'Add peer'")
+    page.click("[data-node=node-1]")
+    page.wait("byId('add').textContent === 'Add hub'")
+    page.click("#add")
+    page.wait(f"{shown} === 'hub,peer,peer,hub'")
 
 
 def test_the_live_page_shows_the_network_and_a_value(world, page):

@@ -9,7 +9,9 @@ extension ClusterPlan {
     /// Names the first difference between two plans that needs a new daemon, or returns nil. The daemon sets up its
     /// processes and addresses from these settings only once. The caller begins its error message with the result.
     package func fixedSetting(differingFrom other: ClusterPlan) -> String? {
-        zip(fixedSettings, other.fixedSettings).first { $0.value != $1.value }?.0.name
+        let role = roles.first { other.role(named: $0.name)?.hooks.givesIDs == !$0.hooks.givesIDs }?.name
+        return zip(fixedSettings, other.fixedSettings).first { $0.value != $1.value }?.0.name
+            ?? role.map { "whether the role \($0) has a hook `init`" }
     }
 
     private var fixedSettings: [(name: String, value: JSONValue?)] {

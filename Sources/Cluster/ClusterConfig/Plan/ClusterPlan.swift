@@ -23,7 +23,7 @@ package struct ClusterPlan: Equatable, Sendable {
     package var worker = WorkerPlan()
     /// The entries of `roles`, in the order of the file.
     package var roles: [RolePlan] = []
-    /// The roles of nodes that were added or renumbered. This is no key: a command learns them from the running cluster.
+    /// The roles of existing nodes, by number. This is no key: a command learns them from the running cluster.
     package var cast: [Int: NodeRole] = [:]
     /// Nil unless the nodes speak Maelstrom's protocol.
     package var maelstrom: MaelstromPlan?

@@ -74,7 +74,7 @@ package final class ConfigProblems {
     }
 
     package func report(_ message: String, at position: YAMLPosition) {
-        // Each role that inherits a value finds its error again.
+        // Drops duplicates, because each role that inherits a value finds its error again.
         if !found.suffix(Self.limit).contains(where: { $0 == (position, message) }) {
             found.append((position, message))
         }

@@ -198,7 +198,7 @@ package struct TemplateValues: Equatable, Sendable {
             case .known: knownNodes.filter { $0.number != own }
             case .earlier: nodes.filter { $0.number < own ?? .max }
             }
-        // A list may be older or newer than a role, whose nodes then lack a port that it names.
+        // The list skips members that lack one of its ports. That happens while nodes run with different files.
         let ports =
             node.role == nil
             ? [] : TemplateRenderer.placeholders(in: list.each, values: self).filter { $0.hasPrefix("port.") }

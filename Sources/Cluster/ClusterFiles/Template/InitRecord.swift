@@ -14,6 +14,14 @@ package struct InitRecord {
         case complete = "id"
     }
 
+    /// An empty file in the record.
+    package enum Mark: String, Sendable {
+        /// The node's role has had no hook `init`.
+        case withoutInit = "without-init"
+        /// The hook `setup` has succeeded, so a folder that is taken back belongs to no new cluster.
+        case setUp = "set-up"
+    }
+
     /// The record of a new node. Its presence allows the hook to run.
     package static let empty = NodeFile(path: NodeTemplate.initRecord, contents: [], kind: .folder, mode: 0o700)
 
@@ -26,6 +34,20 @@ package struct InitRecord {
     }
 
     package func exists() throws(SystemCallError) -> Bool { try FileInfo.ifExists(at: path) != nil }
+
+    /// Whether the node has started without the hook `init`, and so may have keys that the hook would overwrite.
+    package func isOlderThanHook() throws(SystemCallError) -> Bool {
+        if try exists() { try has(.withoutInit) } else { true }
+    }
+
+    package func has(_ mark: Mark) throws(SystemCallError) -> Bool {
+        try FileInfo.ifExists(at: "\(path)/\(mark.rawValue)") != nil
+    }
+
+    package func set(_ mark: Mark) throws(SystemCallError) {
+        if try !exists() { try Self.empty.create(in: folder) }
+        try File.replace("\(path)/\(mark.rawValue)", with: [], isDurable: false)
+    }
 
     /// Returns nil until the hook has succeeded.
     package func read() throws(SystemCallError) -> (id: String, stage: Stage)? {
@@ -44,7 +66,6 @@ package struct InitRecord {
 
     /// Copies the node's files that are not as the template has made them.
     package func saveFiles(besides template: [NodeFile]) throws(SystemCallError) {
-        if try !exists() { try Self.empty.create(in: folder) }
         let originals = Dictionary(template.map { ($0.path, $0) }) { first, _ in first }
         let own = [NodeTemplate.idFile, NodeTemplate.filesRecord, NodeTemplate.initRecord]
         try Tree.deleteAny(copies)

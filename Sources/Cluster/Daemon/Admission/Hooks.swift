@@ -91,15 +91,20 @@ final class Hooks {
 
     private func setUp() {
         guard let first = nodes.all.first(where: nodes.admission.awaitsSetup) else { return }
-        run(.setup, in: first) { [unowned self] problem in
-            guard let problem else {
-                nodes.isSetUp = true
-                saver.changed()
-                saver.saveChanges()
-                return gate.releaseWaiting()
-            }
+        // Folders that `remove --keep` has left may contain keys, which a second run would overwrite.
+        if nodes.all.map(\.stored).contains(where: ids.isSetUp) { return setupEnded(nil) }
+        run(.setup, in: first) { [unowned self] in setupEnded($0) }
+    }
+
+    private func setupEnded(_ problem: String?) {
+        if let problem {
             if gate.isOpen { for node in nodes.all { gate.refuse(node, problem) } }
+            return
         }
+        nodes.isSetUp = true
+        saver.changed()
+        saver.saveChanges()
+        gate.releaseWaiting()
     }
 
     /// Saves the files of the hook `setup`. Returns what went wrong, or nil.

@@ -74,7 +74,7 @@ final class Adding {
             $0.role.map { nodes.members(ofRole: $0.name).isEmpty } == true
         }
         if !founders.isEmpty, !drifts.isEmpty {
-            // An edit may show only in a list of the new roles, which is empty so far.
+            // Compares again with the new roles' nodes, because the lists of those roles were empty the first time.
             drifts = try comparer.compare(covered, with: latest, joinedBy: founders)
             changes = try reconcile(request, latest, folders, drifts, updates: updates)
         }
@@ -103,7 +103,7 @@ final class Adding {
         } else {
             try update.keepSettings(of: waiting)
         }
-        // A node that starts after its earlier roles sees that they are on their way.
+        // Earlier roles start first, so that later ones find them starting and wait.
         for node in (waiting + new).sorted(on: \.planned.prerequisites.count) {
             if changes.restart.contains(node.number) { node.restart() } else { node.start() }
         }

@@ -21,7 +21,8 @@ struct Reset: Operation {
     }
 
     enum Step {
-        /// A hunt resets its copy right after it has made it. The hooks `init` and `setup` are to run once, so they are not interrupted.
+        /// A hunt resets its copy right after it has made it. The hooks `init` and `setup` are to run once, so they
+        /// are not interrupted.
         case initialising
         case stopping, killingStrays
         case healing(sync: Int)
@@ -142,7 +143,8 @@ struct Reset: Operation {
         if let size = request.size {
             // Restore the original members: delete the added nodes, and reuse the folders of removed ones, which hold
             // their ids.
-            for node in nodes where node.number > size { node.remove() }
+            let hasOtherRole = { (node: Node) in parts.copy != nil && node.planned.role != plan.role(of: node.number) }
+            for node in nodes where node.number > size || hasOtherRole(node) { node.remove() }
             for (number, folder) in try onDisk(store.reclaimFolders(upTo: size, besides: Set(nodes.map(\.number)))) {
                 parts.nodes.add(StoredNode(settings: plan.node(number), folder: folder), from: parts.applied.current)
             }

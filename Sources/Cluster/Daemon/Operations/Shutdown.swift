@@ -1,6 +1,7 @@
 import ControlAPI
 
-/// Takes the cluster down: stops every node before those that it comes after, ends what they have left, and deletes the folders unless they are kept.
+/// Takes the cluster down: stops every node before those that it comes after, ends what they have left, and deletes
+/// the folders unless they are kept.
 final class Shutdown: Operation {
     enum Step {
         case stoppingNodes, killingStrays
@@ -58,7 +59,7 @@ final class Shutdown: Operation {
         waiters.once({ true }) { [self] in run(from: .stoppingNodes, waiters) }
     }
 
-    /// The nodes that may stop now. One without a process serves nobody.
+    /// The nodes that may stop now. A node without a process stops at once.
     private var unneeded: [Node] {
         if needed.isEmpty { return [] }
         let roles = nodes.filter { !$0.lifecycle.isAtRest }.reduce(Set<String>()) {

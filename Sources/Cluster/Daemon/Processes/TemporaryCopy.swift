@@ -55,7 +55,8 @@ final class TemporaryCopy {
         (held, asked, foreign) = ([], [], SharedMemory.all())
     }
 
-    /// Keeps the files that the hooks `init` and `setup` have written outside the nodes' folders, such as a certificate, for all lives.
+    /// Keeps the files that the hooks `init` and `setup` have written outside the nodes' folders, such as a
+    /// certificate, for all lives.
     func keepChanges() throws(SystemCallError) {
         try baseline?.keepChanges(copyingTo: "\(root.path)/initialised")
     }

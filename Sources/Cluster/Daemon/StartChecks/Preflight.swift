@@ -30,7 +30,8 @@ struct Preflight {
         // The programs of hooks and of the readiness check run only after the folders are made.
         for role in plan.allRoles {
             guard var node = selected.first(where: { $0.role?.name == role.name }) else { continue }
-            for (key, command) in role.commands {
+            let ready = role.name != nil && node.number == changes.all.first?.number ? plan.hooks.commands[.ready] : nil
+            for (key, command) in role.commands + (ready.map { [("hooks.ready", $0)] } ?? []) {
                 node.program = NodeProgram(command: command, key: key + (role.name.map { " of the role \($0)" } ?? ""))
                 try WorkerProgram.require(filled([node], among: changes.all), in: templates, environment: environment)
             }

@@ -10,8 +10,15 @@ extension DiskStore: IDStore {
 
     func id(of node: NodeSettings) -> String? {
         var id: String?
-        DaemonLog.noting { id = try initRecord(of: node.name).read().flatMap { $0.stage == .complete ? $0.id : nil } }
+        DaemonLog.noting {
+            if try isOlderThanHook(node) { return }
+            id = try initRecord(of: node.name).read().flatMap { $0.stage == .complete ? $0.id : nil }
+        }
         return id
+    }
+
+    private func isOlderThanHook(_ node: NodeSettings) throws(SystemCallError) -> Bool {
+        if node.hooks.givesIDs { try initRecord(of: node.name).isOlderThanHook() } else { false }
     }
 
     func firstUninitialised(among pending: [StoredNode]) throws(APIError) -> Int? {
@@ -23,14 +30,17 @@ extension DiskStore: IDStore {
                     "the hook `init` cannot run, because the folder of \(node.name) is gone; \(advice)"
                 )
             }
-            if try onDisk(node, initRecord(of: node.name).read()) != nil { continue }
-            if try onDisk(node, initRecord(of: node.name).exists()) { return index }
-            let older = pending.map { initRecord(of: $0.name) }.filter { (try? $0.exists()) == false }
+            guard try onDisk(node, isOlderThanHook(node.settings)) else {
+                if try onDisk(node, initRecord(of: node.name).read()) != nil { continue }
+                return index
+            }
+            let older = pending.filter { (try? isOlderThanHook($0.settings)) == true }.map { initRecord(of: $0.name) }
+            let paths = older.map { ReadableText.forShell($0.path) }.joined(separator: " ")
+            let removal = older.contains { (try? $0.exists()) == true } ? "rm -rf \(paths) && " : ""
             throw APIError(
                 .conflict,
                 "\(node.name) has no id: it is older than the hook `init`, which might overwrite its keys. Delete the nodes "
-                    + "with `supervisor down`, or let the hook run in them with: mkdir "
-                    + older.map { ReadableText.forShell($0.path) }.joined(separator: " ")
+                    + "with `supervisor down`, or let the hook run in them with: \(removal)mkdir \(paths)"
             )
         }
         return nil
@@ -39,6 +49,7 @@ extension DiskStore: IDStore {
     func save(_ id: String, of node: NodeSettings, among all: [NodeSettings]) -> String? {
         do {
             try reloadTemplate(node.template, for: .edits)
+            if !node.hooks.givesIDs { try initRecord(of: node.name).set(.withoutInit) }
             try initRecord(of: node.name).save(id: id, template: try templates.files(of: node, among: all))
             return nil
         } catch {
@@ -85,11 +96,20 @@ extension DiskStore: IDStore {
         return found.map { ($0.id, $0.stage == .printed) }
     }
 
+    func isSetUp(_ node: StoredNode) -> Bool {
+        var isSetUp = false
+        DaemonLog.noting { isSetUp = try initRecord(of: node.name).has(.setUp) }
+        return isSetUp
+    }
+
     func keepSetup(of nodes: [StoredNode]) throws(APIError) {
         let all = nodes.map(\.settings)
         for node in nodes where node.folder != .original {
             let files = try templates.files(of: node.settings, among: all)
-            try onDisk(node, initRecord(of: node.name).saveFiles(besides: files))
+            let record = initRecord(of: node.name)
+            if !node.settings.hooks.givesIDs { try onDisk(node, record.set(.withoutInit)) }
+            try onDisk(node, record.saveFiles(besides: files))
+            try onDisk(node, record.set(.setUp))
         }
         try withAPIError(.internalError, "cannot keep the files of the hook `setup`") { try copy?.keepChanges() }
         bringToDisk(all.map(\.name))

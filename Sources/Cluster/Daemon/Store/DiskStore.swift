@@ -228,7 +228,8 @@ final class DiskStore: NodeStore {
                 try folders.renew(node.name, files) { $0 == NodeTemplate.initRecord }
                 return try record.restoreFiles()
             }
-            // A node with an id is only marked here, and `complete` renews its folder. So a killed daemon leaves no id without keys.
+            // A node with an id is only marked here, and `complete` renews its folder. So a killed daemon leaves no
+            // id without keys.
             try record.read() == nil ? folders.renew(node.name, files + [InitRecord.empty]) : record.move(to: .reset)
         }
         bringToDisk([node.name])

@@ -86,8 +86,8 @@ extension NodeStore {
     }
 }
 
-/// Keeps what the hooks `init` and `setup` have made. Only the store knows how far each node has come, so the next daemon continues
-/// where a killed one has stopped.
+/// Keeps what the hooks `init` and `setup` have made. Only the store knows how far each node has come, so the next daemon
+/// continues where a killed one has stopped.
 protocol IDStore: AnyObject {
     /// Returns the id of a node whose folder is complete.
     func id(of node: NodeSettings) -> String?
@@ -97,8 +97,10 @@ protocol IDStore: AnyObject {
     func save(_ id: String, of node: NodeSettings, among all: [NodeSettings]) -> String?
     /// Returns what to add to the complaint about a failed hook, which may have needed a file that comes only later.
     func noteOnWithheldFiles(of node: NodeSettings, among all: [NodeSettings]) -> String
-    /// Saves the files of the hook `setup`, so that they outlast a reset.
+    /// Saves the files of the hook `setup` in the nodes' folders, so that they outlast a reset.
     func keepSetup(of nodes: [StoredNode]) throws(APIError)
+    /// Whether the node's folder has been through the hook `setup`.
+    func isSetUp(_ node: StoredNode) -> Bool
     /// Gives the folders the template's files that contain ids. Returns each id, and whether it was just printed.
     ///
     /// - Parameter isFirst: whether the cluster has no members yet.

@@ -19,9 +19,9 @@ extension ClusterRecord {
             }
             let command = earlier[text]?.node(node).worker.command ?? []
             if plan.roles.isEmpty {
-                if command == plan.node(node.number).worker.command { nodes[place].role = nil }
-            } else if let role = plan.role(fitting: command, of: node.number) {
-                nodes[place].role = NodeRole(role, index: 1 + nodes.count { $0.role?.name == role })
+                if command.program == plan.node(node.number).worker.command.program { nodes[place].role = nil }
+            } else if let role = plan.role(fitting: command, of: node.number, beside: nodes.compactMap(\.role)) {
+                nodes[place].role = role
             } else {
                 throw Self.refusal(of: node, startedWith: command, in: layout)
             }
@@ -46,15 +46,32 @@ extension ClusterRecord {
 }
 
 extension ClusterPlan {
-    /// Returns the role whose command begins most like a node's earlier one; nil if that leaves a doubt.
-    fileprivate func role(fitting command: [String], of number: Int) -> String? {
-        if roles.count == 1 { return roles[0].name }
-        let likeness = roleNames.map { name in
-            let new = node(number, as: NodeRole(name, index: 1)).worker.command
-            return new == command ? Int.max : zip(new, command).prefix { $0 == $1 }.count
+    /// Returns the role that runs a node's earlier program with the most similar command; nil if that leaves a doubt.
+    ///
+    /// - Parameter given: the roles that other nodes have got.
+    fileprivate func role(fitting command: [String], of number: Int, beside given: [NodeRole]) -> NodeRole? {
+        let fitting: [(role: NodeRole, likeness: Int)] = zip(roleNames, roles).compactMap { name, planned in
+            let role = NodeRole(name, index: 1 + given.count { $0.name == name })
+            let new = node(number, as: role).worker.command
+            if new == command || command.isEmpty && roles.count == 1 { return (role, .max) }
+            // A role with room for fewer nodes was probably not meant for this one.
+            guard new.program == command.program, role.index <= planned.nodes || roles.count == 1 else { return nil }
+            return (role, zip(new, command).prefix { $0 == $1 }.count)
         }
-        let best = zip(roleNames, likeness).filter { $1 > 0 && $1 == likeness.max() }.map(\.0)
-        if best.count == 1 { return best[0] }
-        return number <= nodes && likeness.contains(.max) ? best.first { $0 == role(of: number)?.name } : nil
+        let best = fitting.filter { $0.likeness == fitting.map(\.likeness).max() }
+        if best.count == 1 { return best[0].role }
+        return best.first { number <= nodes && $0.likeness == .max && $0.role.name == role(of: number)?.name }?.role
+    }
+}
+
+extension [String] {
+    /// The words of a command that say which program it runs: those before the first option or placeholder, and scripts.
+    fileprivate var program: [String] {
+        let start = prefix { !$0.hasPrefix("-") && !$0.contains("{{") }
+        let scripts = zip(self, dropFirst()).dropFirst(Swift.max(0, start.count - 1)).filter { previous, word in
+            let isFile = word.contains(".") && word.last?.isLetter == true && !word.contains { ":={".contains($0) }
+            return isFile || ["-c", "-ec", "-e", "-m"].contains(previous)
+        }
+        return start + scripts.map(\.1)
     }
 }

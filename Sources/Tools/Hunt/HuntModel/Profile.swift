@@ -192,7 +192,8 @@ package struct Profile: FaultProfile {
 
     private func reason(against kind: Fault.Kind) -> String? {
         if kind != .join, let roles = cast.roles(for: kind), titles(in: Set(roles)).isEmpty {
-            return "no role has enough nodes"
+            return cast.chosen[kind].map { "there are too few nodes in \($0.joined(separator: " and "))" }
+                ?? "no role has enough nodes"
         }
         if kind.needs.contains(.nat), nodesBehindNAT.isEmpty { return "no node has a `nat` in cluster.yaml" }
         return kind.needsDatagrams && !traffic.hasSingleMessages ? "the nodes have sent no datagrams" : obstacles[kind]

@@ -45,7 +45,8 @@ struct HuntSetup {
         try cluster.setNodes(arguments.number(Hunt.nodes, in: Story.nodeCounts, of: verb), from: "--nodes")
         guard Story.nodeCounts.contains(cluster.nodes) else {
             let message = "a hunt takes at most \(Story.nodeCounts.upperBound) nodes, not \(cluster.nodes)"
-            throw Failure(.configuration, message, advice: "Few nodes show most bugs: supervisor hunt --nodes 5")
+            let way = cluster.roles.count > 1 ? "lower `nodes` of the roles" : "supervisor hunt --nodes 5"
+            throw Failure(.configuration, message, advice: "Few nodes show most bugs: \(way)")
         }
         for note in ClusterSearch(from: layout).misnamed("hunt.yaml") { invocation.console.note(note) }
         do {

@@ -93,9 +93,8 @@ final class StoryPlayer {
             if let loss = faults.loss.take() {
                 let others = faults.roster.readers.filter { nodeName($0) != loss.node }
                 // Nodes of another role cannot show how many copies a wipe has left.
-                let isTelling =
-                    !loss.isWipe || others.count < faults.roster.readers.count || faults.roster.cast.ofReads == nil
-                return removalReader.read(isTelling ? others : [], after: loss, done: stopClock())
+                let isNonReader = faults.roster.cast.ofReads != nil && others.count == faults.roster.readers.count
+                return removalReader.read(loss.isWipe && isNonReader ? [] : others, after: loss, done: stopClock())
             }
             guard awaited == nil, let (time, step) = agenda.first else { break }
             let due = clock.since + .milliseconds(time - clock.time)

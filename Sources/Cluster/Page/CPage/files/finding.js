@@ -102,7 +102,7 @@ class Finding {
     this.about = { name: run.name, start, promise, story, command, notes: run.notes };
     /** What the page calls the time in which clients ask. */
     this.occasion = command ? 'the test' : 'the story';
-    /** @type {{keep: string, habits: string[], earlier: string[], initial: string | null, healed: number | null, version?: 'old' | 'new', excused?: string[]}} */
+    /** @type {{keep: string, habits: string[], earlier: string[], initial: string | null, healed: number | null, version?: 'old' | 'new', excused?: string[], roles?: Record<string, string>}} */
     this.history = history;
     /** @type {{promise: string, text: string, values: string[], messages?: {cursor: number}[]}} */
     this.breach = history.breach;

@@ -23,7 +23,7 @@ function holdingCards(finding) {
     const rows = own.slice(0, CARD_LIMITS.keys).map((read) => holdingRow(read, finding));
     if (own.length > rows.length) rows.push(element('p', { class: 'soft' }, `and ${count(own.length - rows.length, 'more key')}`));
     const isChanging = finding.faults.some((fault) => changesMembers(fault) && !fault.met && fault.nodes.includes(node));
-    if (!own.length) rows.push(element('p', { class: 'soft' }, `unknown: ${isChanging ? 'it was not read' : 'its reads were redirected'}`));
+    if (!own.length) rows.push(element('p', { class: 'soft' }, `unknown: ${isChanging || finding.history.roles ? 'it was not read' : 'its reads were redirected'}`));
     const title = element('h3', {}, element('span', { class: 'unseen' }, `${node} `), 'at the last read');
     return element('div', { class: own.some(({ witness }) => witness) ? 'card witness' : 'card', 'data-node': node }, title, ...rows);
   });

@@ -24,10 +24,8 @@ package struct Cast: Sendable {
     /// Returns the roles among which a search chooses the node for a fault; nil for all.
     package func roles(for kind: Fault.Kind) -> [String]? {
         guard let usualNewcomer else { return nil }
-        if let roles = chosen[kind] { return roles }
-        if kind == .join { return [usualNewcomer] }
-        guard kind == .leave || kind == .wipe else { return nil }
+        guard kind == .leave || kind == .wipe else { return chosen[kind] ?? (kind == .join ? [usualNewcomer] : nil) }
         let sizes = Dictionary(grouping: ofNode.values, by: \.name).mapValues(\.count)
-        return sizes.filter { kind.obstacle(among: $0.value) == nil }.keys.sorted()
+        return (chosen[kind] ?? sizes.keys.sorted()).filter { kind.obstacle(among: sizes[$0] ?? 0) == nil }
     }
 }

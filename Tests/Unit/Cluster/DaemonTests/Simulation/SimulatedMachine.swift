@@ -73,9 +73,8 @@ final class SimulatedMachine {
     /// Whether the cluster had members at the end of the last turn, and none can have left since.
     var isFounded = false
     var isGoingDown = false
-    /// Whether the hook `setup` has succeeded, and whether the state file says so.
+    /// Whether the hook `setup` has succeeded.
     var hasRunSetup = false
-    var isSetUp: Bool { stateFile?.isSetUp == true }
     private(set) var breach: String?
     private var serial: Int32 = 1
 
@@ -227,6 +226,7 @@ extension SimulatedMachine: IDStore {
         return nil
     }
 
+    func isSetUp(_ node: StoredNode) -> Bool { false }
     func keepSetup(of nodes: [StoredNode]) { hasRunSetup = true }
 
     func noteOnWithheldFiles(of node: NodeSettings, among all: [NodeSettings]) -> String { "" }

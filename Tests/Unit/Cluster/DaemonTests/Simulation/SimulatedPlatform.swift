@@ -153,7 +153,7 @@ final class SimulatedSpawner: Spawner {
     }
 
     func setUp(_ command: [String], timeout: Duration, done: @escaping (NodeCommand.Result) -> Void) -> () -> Void {
-        machine.require(!machine.isSetUp, "the hook `setup` runs again")
+        machine.require(machine.stateFile?.isSetUp != true, "the hook `setup` runs again")
         return run(command, timeout: timeout, splitsOutput: false, done: done)
     }
 

@@ -22,6 +22,8 @@ final class Watch {
     private var loop = RestartLoop()
     /// What was out of date at the latest comparison.
     private var lastStale: Set<String> = []
+    /// The programs that were missing then.
+    private var lastMissing: Set<String> = []
     private var dataFolders: Set<String> = []
     private var lastBuild: Build?
     /// How many nodes cluster.yaml asked for at the last save, by role.
@@ -136,17 +138,18 @@ final class Watch {
             noteData(among: change.sources.subtracting(change.created))
         }
         guard change != nil || !saves.isEmpty || isDue, var before = try compare(client) else { return false }
-        if change == nil, saves.isEmpty { try yieldToOtherShell(&before, client) }
+        if !saves.union(change?.sources ?? []).contains(layout.path(of: before.file)) {
+            try yieldToOtherShell(&before, client)
+        }
         try follow(before)
         // The daemon also finds changes in files that are not watched yet, such as a newly created module.
         let stale = Set(before.nodes.flatMap(\.outOfDate))
         let isNews = exchange(&lastStale, with: stale) != stale && !stale.isEmpty
+        // A program that is gone, as after `make clean`, calls for a build.
+        let missing = Set(before.paths.filter { stale.contains(name(of: $0)) && (try? FileInfo(at: $0)) == nil })
+        if exchange(&lastMissing, with: missing) != missing, before.build != nil { saves.formUnion(missing) }
         guard change != nil || !saves.isEmpty || isNews else { return false }
         if saves.isEmpty, loop.isCaused(by: stale) { return false }
-        // A program that is gone, as after `make clean`, calls for a build.
-        if isNews {
-            saves.formUnion(before.paths.filter { (try? FileInfo(at: $0)) == nil && stale.contains(name(of: $0)) })
-        }
         unbuilt.formUnion(saves)
         if let build = Build(before), !unbuilt.isEmpty || build != lastBuild {
             // After a failed build, only a save is a reason to try again.
@@ -168,7 +171,7 @@ final class Watch {
         try client.compare(isExact: true, inOwnShell: usesOwnShell)
     }
 
-    /// Gives up this shell's variables if nodes have become out of date by them alone, although no file has changed.
+    /// Gives up this shell's variables if nodes have become out of date by them alone, although cluster.yaml is the same.
     private func yieldToOtherShell(_ comparison: inout Comparison, _ client: ControlClient) throws(Failure) {
         let stale = Set(comparison.nodes.flatMap(\.outOfDate))
         guard usesOwnShell, !stale.isEmpty, stale != lastStale,

@@ -126,7 +126,10 @@ struct NodeAction: Sendable {
         let outcomes = { (status: ClusterStatus) -> [(String, Outcome)] in
             let now = Self.byName(status)
             return accepted.map { name in
-                (name, now[name].map { outcome(before[name], $0) } ?? .failed("\(name) was removed"))
+                if startsNodes, status.mesh.blocked > 0, let node = now[name], !node.waitsFor.isEmpty {
+                    return (name, .failed(node.stateText))
+                }
+                return (name, now[name].map { outcome(before[name], $0) } ?? .failed("\(name) was removed"))
             }
         }
         let (_, status) = try watch.look(until: deadline) { status in
@@ -134,7 +137,8 @@ struct NodeAction: Sendable {
         }
         if startsNodes { report.status = status }
         for (name, outcome) in outcomes(status) {
-            let advice = "Find out why with: supervisor logs \(name)"
+            let isWaiting = Self.byName(status)[name]?.waitsFor.isEmpty == false
+            let advice = "Find out why with: supervisor \(isWaiting ? "status" : "logs \(name)")"
             switch outcome {
             case .done: continue
             case .failed(let reason): report.fail(name, Failure(.failed, reason, advice: advice))

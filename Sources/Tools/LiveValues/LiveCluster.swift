@@ -148,8 +148,11 @@ extension ClusterStatus {
     package func writers(_ names: [String]?, by plan: HuntPlan) throws(Failure) -> [Int] {
         let missing = (names ?? []).filter { name in !nodes.contains { $0.name == name } }
         guard missing.isEmpty else { throw .noNodes(missing) }
-        let chosen = nodes.filter {
-            names?.contains($0.name) ?? plan.traits.rolesOfWrites?.contains($0.role ?? "") ?? true
+        let takesWrites = { (node: NodeStatus) in plan.traits.rolesOfWrites?.contains(node.role ?? "") ?? true }
+        let chosen = nodes.filter { names?.contains($0.name) ?? takesWrites($0) }
+        if let other = chosen.first(where: { !takesWrites($0) }) {
+            let roles = ReadableText.list(plan.traits.rolesOfWrites?.sorted() ?? [])
+            throw Failure(.usage, "\(other.name) takes no writes: hunt.yaml sends them only to \(roles)")
         }
         let ready = chosen.filter { $0.state == .ready }
         guard ready.isEmpty else { return ready.map(\.number) }

@@ -128,7 +128,8 @@ def test_a_role_waits_for_the_hook_of_an_earlier_one(cluster):
     both = swarm()
     both["tracker"]["hooks"] = {"ready": shell("test -e ../mended && echo hook >> ../notes")}
     configure(cluster, roles=both)
-    assert "ready" in refusal(cluster, "up")
+    assert "the hook `ready` failed" in refusal(cluster, "up", "--timeout", "1h")
+    assert "waits for the hook `ready` of tracker" in refusal(cluster, "restart", "peer", "--timeout", "1h")
     assert cluster.node(2)["waits_for"] == ["node-1"] and "waits for" in cluster.do("status")
     (cluster.directory / "mended").touch()
     cluster.do("up")
@@ -232,6 +233,26 @@ def example(cluster):
     return cluster
 
 
+def test_a_value_is_sent_only_to_a_role_that_takes_writes(example):
+    example.do("up")
+    assert "only to peer" in refusal(example, "send", "--node", "tracker")
+
+
+def test_a_test_that_reads_the_files_of_setup_does_not_reach_the_users_cluster(cluster):
+    (cluster.directory / "ask.py").write_text(
+        "import sys, urllib.request\nprint(urllib.request.urlopen(f'http://{sys.argv[1]}/home').read().decode())"
+    )
+    worker = {"command": shell("pwd > home && exec python3 -m http.server 8080"), "port": 8080}
+    hooks = {"setup": shell("echo {{list.all}} > address")}
+    configure(cluster, nodes=1, hosts="separate", worker=worker, hooks=hooks, lists={"all": {"each": "{{host}}:8080", "join": ""}})
+    cluster.do("up")
+    ask = ["python3", cluster.directory / "ask.py", (cluster.directory / "address").read_text().strip()]
+    own = str(cluster.folder(1))
+    assert subprocess.run(ask, capture_output=True, text=True, check=True).stdout.strip() == own
+    answer = cluster.do("run", "--", *ask).strip()
+    assert answer.endswith("/node-1") and answer != own
+
+
 class TestHunt:
     def again(self, cluster, *steps):
         (cluster.directory / "a.story").write_text("\n".join(["nodes 4", *steps, ""]))
@@ -240,6 +261,17 @@ class TestHunt:
     def test_requests_go_to_their_role_while_another_has_faults(self, example):
         report = self.again(example, "0ms join peer", "10ms kill tracker for 100ms", "20ms write v1 at newcomer and wait")
         assert report["verdict"] == "not_broken" and report["stories"][0]["writes"] >= 1
+
+    @pytest.mark.parametrize("is_typed", [True, False])
+    def test_only_the_named_role_is_upgraded(self, example, is_typed):
+        script = example.directory / "tracker.py"
+        (example.directory / "old.py").write_text(script.read_text().replace("new peer", "old tracker"))
+        words = ["python3", "../old.py", "{{port}}"]
+        with (example.directory / "hunt.yaml").open("a") as file:
+            file.write("never: old tracker\n" + ("" if is_typed else f"from: {json.dumps(words)}\nfrom_role: tracker\n"))
+        typed = ["--from", f"tracker: {' '.join(words)}"] if is_typed else []
+        said = example.run("hunt", "--seconds", 5, *typed, timeout=120).stdout
+        assert "node-1 (tracker)" in said and "old tracker localhost" in said
 
     def test_a_leave_that_no_life_could_have_is_refused(self, example):
         assert "too few nodes in tracker" in refusal(example, "hunt", "--faults", "leave:tracker", "--seconds", 1)

@@ -84,7 +84,7 @@ def test_each_fault_of_the_table_can_be_made(type_command):
 
 @pytest.mark.parametrize(("hosts", "form"), [("shared", "http"), ("shared", "line"), ("separate", "http"), ("separate", "command")])
 def test_the_files_of_the_guide_show_a_bug_in_the_readers_program(cluster, type_command, hosts, form):
-    shared, separate, health = blocks(PROGRAM, "yaml")
+    shared, _, separate, health = blocks(PROGRAM, "yaml")
     (requests,) = (text for text in blocks(FIND, "yaml") if text.startswith(f"write: {{{form}:"))
     files = {
         "cluster.yaml": {"shared": shared, "separate": separate}[hosts] + health,

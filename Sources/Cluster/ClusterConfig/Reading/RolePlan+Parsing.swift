@@ -26,6 +26,15 @@ extension RolePlan {
             file.problems.report("'\(entry.key.abridged)' in roles \(problem)", at: entry.keyPosition)
         }
         var roles = entries.map { RolePlan($0, among: entries.map(\.key), defaults: defaults, file.problems) }
+        let isBuiltIn = { (role: RolePlan) in role.worker.command == NodeProgram.builtIn }
+        for (entry, role) in zip(entries, roles)
+        where isBuiltIn(role) && !roles.allSatisfy(isBuiltIn) && entry.value["command"] == nil {
+            let advice = "if you mean that, write `command: [\(NodeProgram.builtInName)]`"
+            file.problems.warn(
+                "the role \(entry.key) has no command, so it runs the built-in node; \(advice)",
+                at: entry.keyPosition
+            )
+        }
         let after = Dictionary(zip(entries.map(\.key), roles.map(\.after))) { first, _ in first }
         var inCycles: Set<String> = []
         for (index, entry) in entries.enumerated() {

@@ -45,10 +45,10 @@ struct TemplateWalk {
         let info = try reading { () throws(SystemCallError) in try FileInfo.ifExists(at: root, followingLinks: true) }
         guard info?.kind == .folder else {
             let what = info == nil ? "no such folder" : "not a folder"
-            throw APIError(
-                .configuration,
-                "cannot read the template \(name): \(what) at \(root); create one with: supervisor init"
-            )
+            let advice =
+                name == ClusterPlan().template
+                ? "create one with: supervisor init" : "correct `template` in cluster.yaml"
+            throw APIError(.configuration, "cannot read the template \(name): \(what) at \(root); \(advice)")
         }
         try list(folder: "", level: 0)
     }

@@ -156,6 +156,7 @@ package struct MeshProgress: Equatable, Sendable {
         ]
         document["degree"] = mesh.degree.map(JSONValue.integer)
         if mesh.isSparse { document["sparse"] = true }
+        if mesh.blocked > 0 { document["blocked"] = .integer(mesh.blocked) }
         document["hook"] = mesh.hook.map(JSONValue.string)
         return .object(document)
     }

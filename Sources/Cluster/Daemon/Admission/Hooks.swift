@@ -52,13 +52,12 @@ final class Hooks {
             + nodes.admission.notesOnPendingHooks
     }
 
-    /// The number of nodes that wait for a node which will not get ready by itself, or for a hook that has failed.
-    var blockedCount: Int {
-        let admission = nodes.admission
-        return nodes.all.count { node in
-            !node.planned.prerequisites.isEmpty && node.state == .starting
-                && admission.awaited(by: node).contains { !$0.isWanted || failures[$0.name] != nil }
-        }
+    var blockedCount: Int { nodes.all.count(where: isBlocked) }
+
+    /// Whether a node waits for another that will not get ready by itself, or for a hook that has failed.
+    func isBlocked(_ node: Node) -> Bool {
+        !node.planned.prerequisites.isEmpty && node.state == .starting
+            && nodes.admission.awaited(by: node).contains { !$0.isWanted || failures[$0.name] != nil }
     }
 
     /// Why a node has not joined; nil if no hook has failed.

@@ -48,7 +48,13 @@ struct NodeRequests {
             }
         }
         if let refusal { throw refusal.error(node.name, operation) }
-        let finish = { answer(done) { Self.outcome(of: operation, on: node, before) } }
+        let finish = {
+            answer(done) {
+                // The status of a blocked node says what it waits for.
+                Self.outcome(of: operation, on: node, before)
+                    ?? (operation != .stop && hooks.isBlocked(node) ? .success(node.status().json) : nil)
+            }
+        }
         guard let timeToReady else { return finish() }
         waiters.once({ ![.stopping, .starting].contains(node.state) }, orAfter: timeToReady, then: finish)
     }

@@ -34,7 +34,7 @@ extension HuntSetup {
                 .configuration,
                 "no node would run the old version: it replaces worker.command, but each role has a command of its own",
                 advice:
-                    "Name the role, as in --from '\(cluster.largestRole.name ?? ""): ../old', or with `from: {role: …, command: […]}`"
+                    "Name the role, as in --from '\(cluster.largestRole.name ?? ""): ../old', or with `from_role` in hunt.yaml"
             )
         }
         let key = name.map { "roles.\($0).command" } ?? "worker.command"

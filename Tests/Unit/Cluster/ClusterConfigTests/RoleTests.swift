@@ -42,6 +42,13 @@ import Testing
         #expect(try plan(written.yaml) == written)
     }
 
+    @Test func aForgottenCommandGetsAWarning() throws {
+        #expect(
+            try plan("roles: {a: {command: [p]}, b: {}}").warnings.map { $0.contains("b has no command") } == [true]
+        )
+        #expect(try plan("roles: {a: {command: [p]}, b: {command: [node-worker]}}").warnings.isEmpty)
+    }
+
     @Test(arguments: [
         ("roles: {a: {after: b}, b: {after: c}, c: {after: a}}", "a after b after c after a"),
         ("roles: {a: {after: a}}", "a after a"),

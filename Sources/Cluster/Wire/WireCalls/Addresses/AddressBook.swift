@@ -1,3 +1,4 @@
+import ClusterConfig
 import Posix
 import Supervision
 
@@ -36,6 +37,8 @@ package final class AddressBook {
     private static let maxOthers = 65_536
 
     package private(set) var loopback: Loopback
+    /// The separate hosts of the user's own cluster, if the programs are tests. Each leads to that node of the copy.
+    var replacedHosts: HostBlock?
     package private(set) var remarks: [Remark] = []
     /// The nodes whose place in the network is not the usual one.
     package private(set) var places: [Int: NetworkPlace] = [:]
@@ -107,6 +110,9 @@ package final class AddressBook {
     package func destination(_ dialled: SocketAddress, _ transport: IPProtocol, from caller: Int?) -> Destination {
         let port = dialled.port ?? 0
         var wanted = dialled.asPeer
+        if case .ipv4(let number, _) = wanted, let node = replacedHosts?.node(at: number) {
+            wanted = loopback.address(of: node, port: port)
+        }
         if let node = node(behind: wanted) { return Destination(node: node, address: wanted, binding: nil) }
         if let caller, loopback.hosts != nil, wanted.isLocalhost {
             let own = loopback.address(of: caller, port: port)

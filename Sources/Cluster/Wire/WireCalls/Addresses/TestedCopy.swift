@@ -1,3 +1,4 @@
+import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import JSON
@@ -39,7 +40,12 @@ package struct TestedCopy {
     var sharesPortsWithRunningCluster: Bool { translatesPorts && Layout(directory: original).runningDaemon != nil }
 
     /// Whether the user has a cluster, running or kept, that a hard-coded or translated address would lead to.
-    var hasOriginalAtSamePorts: Bool { loopback.copy != nil && Layout(directory: original).hasRecord }
+    var hasOriginalAtSamePorts: Bool { !loopback.isPlain && Layout(directory: original).hasRecord }
+
+    /// The separate hosts of the user's cluster. A test may find them in a file that a hook has written there.
+    var originalHosts: HostBlock? {
+        loopback.hosts == nil ? nil : (try? StateFile.load(Layout(directory: original)))?.hosts
+    }
 
     /// Returns whether the kernel has a socket of this copy at an address.
     func has(actual address: SocketAddress) -> Bool {

@@ -156,6 +156,7 @@ package final class TestCalls {
             return client.sockets
         }
         let book = AddressBook(copy.loopback)
+        book.replacedHosts = copy.originalHosts
         book.changed = { [unowned client] change in
             // The command of a copy may have exited. The book limits the remarks, so they fit into the socket.
             if case .remark(let remark) = change { try? client.service.send(Array(remark.text.utf8)) }

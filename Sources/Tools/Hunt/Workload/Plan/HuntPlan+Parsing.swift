@@ -18,10 +18,8 @@ extension HuntPlan {
         ("faults", "The faults to try."),
         ("one_sender", "Election safety: messages that only one node may send in each term."),
         ("from", "The old program, from which the nodes are upgraded."),
+        ("from_role", "The role whose nodes are upgraded."),
         ("never", "Expressions for lines that no node may log, and {crash: true} to forbid crashes."),
-    ]
-    private static let fromKeys: ConfigKeys = [
-        ("role", "The role whose nodes are upgraded."), ("command", "Their old program and its arguments."),
     ]
     private static let oneSenderKeys: ConfigKeys = [
         ("type", "The type of the messages, such as APPEND."),
@@ -33,7 +31,7 @@ extension HuntPlan {
         let schema = ConfigSchema(allowsVariables: false)
         let requests = RequestSection.samples.map { "{keep: unique, write: \($0), read: \($0), cas: \($0)}" }
         let others = "{keep: [a], one_sender: {type: a, per: a}, faults: [], from: [a], never: [a, {}]}"
-        schema.read(samples: requests + [others, "{from: {command: [a]}}"]) {
+        schema.read(samples: requests + [others]) {
             root,
             problems in
             var plan = HuntPlan()
@@ -72,11 +70,15 @@ extension HuntPlan {
     package static func oldCommand(of words: [String], role: String?, for cluster: ClusterPlan) throws(ConfigErrors)
         -> [String]
     {
-        let document: JSONValue = [
-            "from": role.map { ["role": .string($0), "command": .strings(words)] } ?? .strings(words)
-        ]
-        return try parse(document.bytes(), file: "--from", for: cluster, variables: CurrentProcess.environment())
-            .oldCommand ?? words
+        var document: JSONObject = ["from": .strings(words)]
+        document["from_role"] = role.map(JSONValue.string)
+        return try parse(
+            JSONValue.object(document).bytes(),
+            file: "--from",
+            for: cluster,
+            variables: CurrentProcess.environment()
+        )
+        .oldCommand ?? words
     }
 
     static func parse(_ bytes: [UInt8], file: String, for cluster: ClusterPlan, variables: [String: String] = [:])
@@ -111,23 +113,11 @@ extension HuntPlan {
             }
         }
         readFaults(section)
-        readOldVersion(section, variables: variables)
-    }
-
-    /// Reads `from`, which is a command, or a mapping with a role and a command.
-    private mutating func readOldVersion(_ file: ConfigSection, variables: [String: String]) {
-        guard case .mapping = file.node("from")?.content else {
-            return oldCommand = cluster.workerCommand("from", in: file, of: nil, variables: variables)
-        }
-        let section = file.section("from", keys: Self.fromKeys)
-        if ["role", "command"].map({ section.requiredKey(among: [$0]) }).contains(nil) {
-            file.report("from", "needs both keys, as in {role: peer, command: [../old]}")
-        }
-        oldRole = section.value("role", as: .role(among: cluster.roleNames))
+        oldRole = section.value("from_role", as: .role(among: cluster.roleNames))
         oldCommand = cluster.workerCommand(
-            "command",
+            "from",
             in: section,
-            of: cluster.role(named: oldRole),
+            of: oldRole.flatMap(cluster.role(named:)),
             variables: variables
         )
     }

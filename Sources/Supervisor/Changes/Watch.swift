@@ -148,7 +148,9 @@ final class Watch {
         // A program that is gone, as after `make clean`, calls for a build.
         let missing = Set(before.paths.filter { stale.contains(name(of: $0)) && (try? FileInfo(at: $0)) == nil })
         if exchange(&lastMissing, with: missing) != missing, before.build != nil { saves.formUnion(missing) }
-        guard change != nil || !saves.isEmpty || isNews else { return false }
+        // A needless update could undo that of another shell.
+        let mayMatter = change.map { !$0.sources.isEmpty || !stale.isEmpty || before.problem != nil } ?? false
+        guard mayMatter || !saves.isEmpty || isNews else { return false }
         if saves.isEmpty, loop.isCaused(by: stale) { return false }
         unbuilt.formUnion(saves)
         if let build = Build(before), !unbuilt.isEmpty || build != lastBuild {

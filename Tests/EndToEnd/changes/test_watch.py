@@ -195,7 +195,7 @@ def test_it_keeps_the_variables_of_an_update_in_a_second_terminal(project, monke
 
 
 def test_a_new_file_that_git_tracks_is_no_data_and_a_deleted_program_is_built(project):
-    project.configure(hooks={"build": ["sh", "-c", "mkdir -p dist; cp server.py dist; cat words.py *.txt > dist/words.py"]})
+    project.configure(hooks={"build": ["sh", "-c", "mkdir -p dist; cp server.py dist/; cat words.py *.txt > dist/words.py"]})
     project.worker(command=["python3", "../dist/server.py"])
     project.write("empty.txt", "")
     project.write(".gitignore", "dist\n")
@@ -205,7 +205,7 @@ def test_a_new_file_that_git_tracks_is_no_data_and_a_deleted_program_is_built(pr
         project.write("new.txt", "")
         subprocess.run(["git", "add", "new.txt"], cwd=project.cluster.directory, check=True)
         eventually(lambda: project.write("new.txt", "WORD = 'new'\n") or project.seen("word") == ["new"] * 3, "it is built")
-        shutil.rmtree(project.path("dist"))
+        project.path("dist").rename(project.cluster.directory.parent / "cleaned")
         eventually(project.path("dist/words.py").exists, "the program is built again")
 
 

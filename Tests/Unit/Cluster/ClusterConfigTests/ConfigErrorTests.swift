@@ -65,7 +65,7 @@ struct ConfigErrorTests {
             ("health: {intervall: 1s}", "1:10", "unknown key 'intervall' in health; did you mean interval?"),
             (
                 "hooks: {begin: [a]}", "1:9",
-                "expected: build, build_timeout, init, ready, adding, added, removed, timeout"
+                "expected: build, build_timeout, setup, ready, init, adding, added, removed, timeout"
             ),
             ("health: {ready: [x, '{{nope}}']}", "1:21", "unknown placeholder {{nope}}"),
             ("mesh: {start: in order}", "1:15", "one of together, in turn, independent"),

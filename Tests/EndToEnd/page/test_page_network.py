@@ -76,9 +76,9 @@ def test_the_page_shows_roles_and_adds_to_the_selected_one(new_cluster, page):
     cluster.do("up")
     shown = "[...document.querySelectorAll('.node .role')].map((role) => role.textContent).join()"
     page.open(cluster.do("ui").strip())
-    page.wait(f"{shown} === 'hub,peer,peer' && byId('add').textContent === 'Add peer'")
+    page.wait(f"{shown} === 'hub,peer,peer'")
     page.click("[data-node=node-1]")
-    page.wait("byId('add').textContent === 'Add hub'")
+    page.wait("document.querySelector('[data-fact=role]')?.textContent.includes('hub')")
     page.click("#add")
     page.wait(f"{shown} === 'hub,peer,peer,hub'")
 

@@ -10,7 +10,7 @@ class Controls {
   constructor({ projector, mesh, film, player, view, source, story, lesson, act, select }) {
     Object.assign(this, { mesh, film, player, view, source, story, act, select });
     const commands = {
-      send: () => this.#send(), add: () => act('add', { role: this.#roleToAdd() }), heal: () => act('heal'),
+      send: () => this.#send(), add: () => act('add', mesh.sites.get(view.node)), heal: () => act('heal'),
       'slow-motion': () => act('slow-motion', { on: byId('slow-motion').ariaPressed !== 'true' }),
       'help-button': () => byId('help').showModal(),
       play: () => (source.isLive || player.playing ? player.toggle() : player.replay()),
@@ -38,9 +38,6 @@ class Controls {
     document.addEventListener('keydown', (event) => this.#press(event));
   }
 
-  // The role of the selected node, or else that of the newest.
-  #roleToAdd() { return (this.mesh.sites.get(this.view.node) ?? [...this.mesh.sites.values()].at(-1))?.role; }
-
   // A recorded mesh cannot be acted on.
   #leaveOutActions() {
     for (const id of ['send', 'add', 'slow-motion', 'heal', 'save', 'live']) byId(id).hidden = true;
@@ -66,7 +63,6 @@ class Controls {
     if (this.stepped && this.stepped !== position) this.stepped = this.view.pointed = null;
     const slowness = film.slownessAt(position);
     const precise = slowness > 2 ? `.${String(Math.floor((time % 1000) * 100)).padStart(5, '0')}` : '';
-    setText(byId('add'), `Add ${this.#roleToAdd() ?? 'node'}`);
     setText(byId('clock'), clockTime(time) + precise);
     setText(byId('pace'), slowness > 2 ? `slowed ${Math.round(slowness).toLocaleString('en')}×` : '');
     byId('play').querySelector('path').setAttribute('d', player.playing ? PAUSE : PLAY);

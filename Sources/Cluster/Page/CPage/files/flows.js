@@ -12,11 +12,11 @@
  * @typedef {{time: number, flows: Flow[]}} FlowSample The flows with the most bytes come first.
  */
 
-const FLOW_SAMPLE_MS = 1_000;            // events cause further statuses, and rates over shorter times would flicker
-const MOST_ARROWS = 120;                 // of more flows, the busiest are drawn
+const FLOW_SAMPLE_MS = 1_000;  // events cause further statuses, and rates over shorter times would flicker
+const MOST_ARROWS = 120;  // of more flows, the busiest are drawn
 const MOST_FLOW_LABELS = 12;
-const FLOW_GAP = 2.5;                    // between an arrow and its link, which shows the faults and the messages
-const FLOW_STEPS = 16;                   // straight pieces of a bent arrow
+const FLOW_GAP = 2.5;  // between an arrow and its link, which shows the faults and the messages
+const FLOW_STEPS = 16;  // straight pieces of a bent arrow
 const LABEL_PLACES = [0.5, 0.32, 0.68];  // shares of an arrow at which its label may stand, the best first
 
 /**

@@ -8,7 +8,6 @@ const RIPPLE_SECONDS = 0.9;
 const TRAIL_SECONDS = 1;                 // how long the way of a message stays in a large mesh
 const SHORTEST_FLIGHT_SECONDS = 0.4;     // faster messages are shown for this long
 const NODE_SIZE = 40;                    // radius of a node's drawing, scaled to the room there is
-const ROLE_LETTERS = 8;                  // what fits below a node's number
 const MOST_DASHES = 150;                 // of more messages than these, a sample is painted
 const BUNDLE_ENDS = { x: 7, y: 4 };      // how many places across and down bundles lead to
 const WIDEST_BUNDLE = 5;
@@ -202,7 +201,7 @@ class Graph {
       const node = this.nodeElements.get(name) ?? this.#createNode(name);
       node.dataset.state = state;
       node.setAttribute('aria-label', [name, role, state, WALLS[wall]?.text].filter(Boolean).join(', '));
-      setText(node.querySelector('.role'), role?.length > ROLE_LETTERS ? `${role.slice(0, ROLE_LETTERS - 1)}…` : role ?? '');
+      setText(node.lastChild, role ?? '');
       setAttribute(node.querySelector('.wall'), 'd', WALLS[wall]?.path ?? '');
       node.setAttribute('aria-pressed', name === selected);
       node.setAttribute('tabindex', name === selected || (!selected && node === this.nodes.firstChild) ? 0 : -1);
@@ -238,8 +237,8 @@ class Graph {
 
   #createNode(name) {
     const node = shape('g', { class: 'node', 'data-node': name, role: 'button' }, shape('path', { class: 'wall' }),
-      shape('circle', { r: NODE_SIZE }), shape('text', { dy: '.35em' }, String(nodeNumber(name))), shape('text', { class: 'role', y: 20 }),
-      shape('g', { class: 'mark', transform: 'translate(29 -29)' }, shape('circle', { r: 13 }), shape('path')));
+      shape('circle', { r: NODE_SIZE }), shape('text', { dy: '.35em' }, String(nodeNumber(name))),
+      shape('g', { class: 'mark', transform: 'translate(29 -29)' }, shape('circle', { r: 13 }), shape('path')), shape('text', { class: 'role', y: 26 }));
     this.nodes.append(node);
     this.nodeElements.set(name, node);
     return node;

@@ -1,7 +1,7 @@
 'use strict';
 
 const LONGEST_LABEL = 200;
-const SEEN_CHARACTERS = 18;              // of a label, before a narrow list cuts it off
+const SEEN_CHARACTERS = 18;  // of a label, before a narrow list cuts it off
 
 /**
  * Returns labels that differ where they can be seen. Of texts that begin alike, the common part is left out.
@@ -30,6 +30,6 @@ function plainText(text) {
     if (data === null || typeof data !== 'object' || Array.isArray(data)) return written(data);
     return Object.entries(data).map(([key, value]) => `${key} ${written(value)}`).join(', ') || '{}';
   } catch {
-    return text.replace(/^.*?"data":/s, '') || 'no text';       // longer than what the daemon keeps of it
+    return text.replace(/^.*?"data":/s, '') || 'no text';  // longer than what the daemon keeps of it
   }
 }

@@ -222,8 +222,8 @@ class Mesh {
     if (!last || known.some((name) => last[name] !== event[name])) insert(facts, event);
   }
 
-  #addSite({ node, role, region, wall }) {
-    this.sites.set(node, { role, region, wall });
+  #addSite({ node, ...site }) {
+    this.sites.set(node, site);
     this.siteRevision += 1;
     this.revision += 1;
   }

@@ -27,11 +27,11 @@ const REGIONS = {
   unknown: { name: 'Region unknown', wide: [0.42, 0.5], square: [0.45, 0.75] },
 };
 // These lengths are in radii of a node.
-const NODE_PITCH = 2.8;                  // from one node to the next, with room for the wall of a NAT
-const ROOMY_NODE_PITCH = 4.2;            // the same among few nodes, whose links have to be seen
-const SHORE = 1.7;                       // from the outer nodes to the edge of their island
+const NODE_PITCH = 2.8;  // from one node to the next, with room for the wall of a NAT
+const ROOMY_NODE_PITCH = 4.2;  // the same among few nodes, whose links have to be seen
+const SHORE = 1.7;  // from the outer nodes to the edge of their island
 const SEA = { wide: 1.1, square: 0.4 };  // stays free round an island; a square map is mostly a phone's
-const DETOURS = [0, 1, -1, 2, -2, 3, -3, 4, -4, 5, -5, 6, -6, 8, -8];      // how far a link may be pulled aside, the best first
+const DETOURS = [0, 1, -1, 2, -2, 3, -3, 4, -4, 5, -5, 6, -6, 8, -8];  // how far a link may be pulled aside, the best first
 
 /** @param {string} region */
 const regionName = (region) => REGIONS[region]?.name ?? region;

@@ -8,7 +8,7 @@
 //   node      node, state, reason
 //   facts     node, id, pid, host, port, listens, restarts, memoryBytes, transactions, sent, received, nat, gateway, uplink;
 //             null where unknown
-//   site      node, region, wall (nat, firewall or null)
+//   site      node, role, region, wall (nat, firewall or null)
 //   traffic   flows; see flows.js
 //   link      link ("node-1 node-2"), state (open, closed, cut), delayMs, loss, rate, duplicate, reorder
 //   message   id, from, to, type, bytes, text, transaction, latencyMs, lost, and if true: datagram, duplicated,

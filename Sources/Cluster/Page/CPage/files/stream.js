@@ -60,7 +60,7 @@ class Stream {
   // Asks for a change. Throws what the daemon says against it, and may return a remark.
   async act(verb, { node, link, ...details } = {}) {
     switch (verb) {
-      case 'add': await this.#ask('POST', '/v1/nodes', (details.up_to ?? details.role) && JSON.stringify(details)); break;
+      case 'add': await this.#ask('POST', '/v1/nodes', JSON.stringify(details, ['up_to', 'role'])); break;
       case 'kill': await this.#ask('POST', `/v1/nodes/${node}/kill${details.seconds ? `?for=${details.seconds}` : ''}`); break;
       case 'remove': await this.#ask('DELETE', `/v1/nodes/${node}`); break;
       case 'rebind': await this.#ask('POST', `/v1/nodes/${node}/rebind`); return `The NAT of ${node} has forgotten its mappings`;

@@ -69,7 +69,7 @@ enum Add {
     private static func operands(of invocation: Invocation) throws(Failure) -> (role: String?, count: Int) {
         var rest = invocation.arguments
         let place = rest.operands.firstIndex(where: RoleName.isValid)
-        // Without roles, a word is a mistaken count. A file with an error is left to the daemon.
+        // A word names a role only if cluster.yaml has roles. If the file is invalid, the daemon reports the error.
         let hasRoles = place != nil && (try? invocation.layout().loadPlan())?.roles.isEmpty != true
         let role = place.flatMap { hasRoles ? rest.operands.remove(at: $0) : nil }
         guard rest.operands.count < 2 else { throw .usage("add takes one role and one count", of: invocation.verb) }

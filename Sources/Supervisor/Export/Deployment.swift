@@ -110,8 +110,8 @@ struct Place: Sendable {
 extension ClusterPlan {
     func worker(of number: Int) -> WorkerPlan { roles.first { $0.name == role(of: number)?.name }?.worker ?? worker }
 
-    /// Returns `node-4`, or `peer-3` for a node with a role. Volumes are named after their nodes, and the number of a
-    /// node changes when an earlier role grows.
+    /// Returns a node's name in an export: `node-4`, or `peer-3` with roles. A volume takes this name, so the name must
+    /// stay the same when another role grows and shifts the node numbers.
     func exportedName(of number: Int) -> String {
         role(of: number).map { "\($0.name.asHostName)-\($0.index)" } ?? NodeName.name(of: number)
     }

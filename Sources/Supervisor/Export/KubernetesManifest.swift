@@ -99,7 +99,7 @@ struct KubernetesManifest {
         return place
     }
 
-    /// Returns the name of the Service for clients, or those of the roles' Services.
+    /// Names the Services that clients use: one for the cluster, or one for each role.
     private static func clientServices(of plan: ClusterPlan) -> [String] {
         plan.allRoles.map { $0.name?.asHostName ?? "\(plan.name)-client" }
     }
@@ -201,7 +201,7 @@ struct KubernetesManifest {
             }
     }
 
-    /// The headless Service. With roles it lists no ports, because two roles may give one port different names.
+    /// This Service gives each pod a DNS name. It omits the ports if there are roles, since their port names may clash.
     private var nameService: String {
         """
         # Gives each pod a name in the DNS, such as \(sets[0].pods[0]).\(name). Nodes need the names before they are ready.

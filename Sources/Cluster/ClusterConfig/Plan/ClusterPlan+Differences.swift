@@ -6,8 +6,8 @@ extension ClusterPlan {
     /// Returns the keys that have other values in another plan, such as `restart.policy`.
     package func keys(differingFrom other: ClusterPlan) -> [String] { json.paths(differingFrom: other.json) }
 
-    /// Names the first difference between two plans that needs a new daemon, or returns nil. The daemon sets up its
-    /// processes and addresses from these settings only once. The caller begins its error message with the result.
+    /// Names the first changed setting that needs a new daemon, for an error message, or returns nil. The daemon reads
+    /// these settings only when it starts.
     package func fixedSetting(differingFrom other: ClusterPlan) -> String? {
         let role = roles.first { other.role(named: $0.name)?.hooks.givesIDs == !$0.hooks.givesIDs }?.name
         return zip(fixedSettings, other.fixedSettings).first { $0.value != $1.value }?.0.name
@@ -35,7 +35,7 @@ extension NodeSettings {
         processKeys.paths(differingFrom: other.processKeys)
     }
 
-    /// Returns true if the earlier settings have an address or a port that these settings no longer use.
+    /// Whether the node gives up an address or a port when it changes from the earlier settings to these.
     package func leavesPorts(of earlier: NodeSettings) -> Bool {
         host != earlier.host || port != earlier.port || !earlier.namedPorts.allSatisfy(namedPorts.contains)
     }

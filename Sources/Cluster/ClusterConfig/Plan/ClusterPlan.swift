@@ -248,7 +248,7 @@ package struct NodeOverride: Equatable, Sendable {
 
     package var canBeDialled: Bool { isPublic != false && nat == nil }
 
-    /// Returns these settings, with those of a role's network for the ones that are nil.
+    /// Fills each unset network setting with the role's value.
     func completed(by role: NodeOverride) -> NodeOverride {
         var complete = self
         complete.isPublic = isPublic ?? role.isPublic

@@ -88,8 +88,8 @@ extension ClusterPlan {
     /// Returns nil if cluster.yaml does not have this role.
     package func role(named name: String?) -> RolePlan? { allRoles.first { $0.name == name } }
 
-    /// Returns the role in ``cast``, or else the one that a new cluster gives a node: the roles get their numbers in the
-    /// order of the file, and the largest gets those after them.
+    /// Returns a node's role. ``cast`` has the roles of existing nodes. Other nodes fill the roles in the order of
+    /// cluster.yaml, and any extra node joins the largest role.
     package func role(of number: Int) -> NodeRole? {
         guard !roles.isEmpty else { return nil }
         if let known = cast[number] { return known }

@@ -3,8 +3,8 @@
 /// With the same roster, a template renders differently only if somebody has edited it or cluster.yaml. That tells an edit
 /// from an `add` or a `remove`.
 package struct NodeRoster: Equatable, Sendable {
-    /// Entries separated by tabs: `1-3` for a run of nodes, `4p` for a private one, `5=ID` for one with an id, and
-    /// `2-4@peer:1` for nodes of a role whose numbers are their indices plus 1.
+    /// The text lists the nodes, separated by tabs. `1-3` means node-1 to node-3, `4p` a private node, and `5=ID` a node
+    /// with an id. `2-4@peer:1` means nodes of the role `peer`; each node's index is its number minus 1.
     package let text: String
 
     package init(text: String) {

@@ -54,7 +54,7 @@ package struct SourceTree {
         while folders.insert(folder).inserted, folder.isBelow(directory) { folder = File.split(folder).folder }
     }
 
-    /// - Parameter isNode: true for `template: node-1`. That node runs in the folder, so most files may be its data.
+    /// - Parameter isNode: true if node-1 runs in the template's folder, and so may write its data there.
     package mutating func addTemplate(at root: String, isNode: Bool, below directory: String) {
         add(root, below: directory)
         files[root] = nil

@@ -132,7 +132,7 @@ package struct NodeRecord: Equatable, Sendable {
     /// The text of the cluster.yaml with which its latest process was started, with defaults and variables filled in;
     /// nil in records of earlier releases.
     package var configuration: String?
-    /// The node's latest process started with these files and variables. Earlier releases did not record them.
+    /// The files and variables that the node's latest process started with; nil in the state of earlier releases.
     package var inputs: [String: Fingerprint]?
 
     package init(

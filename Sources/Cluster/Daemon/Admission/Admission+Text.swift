@@ -22,11 +22,11 @@ extension Admission {
         return "waits for \(role.name) (\(state ?? NodeName.text(of: late.map(\.planned.name))))"
     }
 
-    /// A sentence for each hook that has not run although nodes do, which may be what they lack.
+    /// Names a hook that has not run yet, because the running nodes may need it.
     var notesOnPendingHooks: [String] {
         guard let first = nodes.first else { return [] }
         if first.planned.hooks.commands[.setup] != nil, !isSetUp, hasMembers {
-            return ["the hook `setup` has not run, because the cluster is older. It runs after: supervisor down"]
+            return ["the hook `setup` has not run: it runs only in a new cluster, and this one started without it"]
         }
         let late = nodes.filter { $0.hasRun && $0.state != .ready && $0.membership != .member }
         let ofRole = late.first(where: awaitsHookOfRole)

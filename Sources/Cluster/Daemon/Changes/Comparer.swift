@@ -9,7 +9,7 @@ struct Drift {
     let node: Node
     /// The files now give the node these settings.
     let wanted: NodeSettings
-    /// These keys of cluster.yaml have changed since the node's latest start, and need a restart.
+    /// The keys of cluster.yaml that have changed since the node started. The node needs a restart to apply them.
     var keys: [String] = []
     /// These programs, files and variables have changed since that start.
     var inputs: [String] = []

@@ -252,7 +252,7 @@ final class Node {
         outOfDate = []
     }
 
-    /// Earlier releases recorded no inputs. This method counts a file as changed if it is newer than the process.
+    /// Treats files newer than the process as changed, because earlier releases did not record a process's files.
     private func guessInputs(ofStartAt start: Timestamp) {
         let inputs = services.platform.inputs(of: settings, environment: environment)
         let since = start.milliseconds + 1...max(start.milliseconds + 1, Timestamp.now().milliseconds)

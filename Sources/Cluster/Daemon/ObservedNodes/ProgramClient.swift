@@ -8,7 +8,7 @@ import Submitting
 import Transport
 import WebSocket
 
-/// Queues transactions for a program of the user's own, and decides when it has received each.
+/// Queues transactions for the user's program, and detects when the program has received each one.
 ///
 /// Over WebSocket, a ping follows the transactions. Its pong shows that the program's end of the connection has received
 /// them. Some programs also answer with SUCCESS or ERROR, which may come later. The first transaction on a

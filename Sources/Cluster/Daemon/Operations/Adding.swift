@@ -184,7 +184,7 @@ final class Adding {
 }
 
 extension Node {
-    /// Returns true if the request may change this node's settings. It skips paused nodes, since a stop would resume them.
+    /// Whether the request may change this node's settings. A paused node keeps them, because stopping it would resume it.
     fileprivate func isCovered(by amount: AddNodes.Amount, updates: Bool) -> Bool {
         if case .more = amount { return false }
         return switch state {

@@ -107,8 +107,8 @@ final class Orphans {
 extension Signal {
     /// SIGCONT and then this stop signal, so that a suspended process takes it too.
     ///
-    /// SIGCONT must not come second, because it discards a pending SIGSTOP. LeakSanitizer sends one to each thread of a
-    /// program that exits, and would wait for ever.
+    /// SIGCONT comes first, because it cancels a pending SIGSTOP. LeakSanitizer stops each thread of an exiting program
+    /// with SIGSTOP, and hangs if a later SIGCONT cancels that signal.
     var afterResuming: [Signal] { [.resume, self] }
 }
 

@@ -86,8 +86,8 @@ extension FileChanges {
         }
     }
 
-    /// Returns true if the node's copy lacks the template's execute permission, or gives more users access. Other
-    /// differences do not count, because a program may restrict access to its own copy.
+    /// Whether the node's file has lost its execute permission, or is open to more users than the template's file.
+    /// Stricter permissions do not count, because a program may protect its own files.
     private static func lacksMode(of file: NodeFile, in folder: String) throws(SystemCallError) -> Bool {
         guard file.mode != NodeFile.ordinaryMode, let info = try FileInfo.ifExists(at: "\(folder)/\(file.path)"),
             info.kind == .regular

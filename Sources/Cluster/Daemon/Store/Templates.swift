@@ -6,7 +6,7 @@ import ControlAPI
 final class Templates {
     private let layout: Layout
     private var loaded: [String: TemplateFolder] = [:]
-    /// Counts the changes of their files, so that what derives from them can be cached.
+    /// Increases whenever a template's files change, so that caches can tell when they are stale.
     private(set) var revision = 0
 
     init(_ templates: [TemplateFolder], _ layout: Layout) {

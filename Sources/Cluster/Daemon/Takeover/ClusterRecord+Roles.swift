@@ -65,7 +65,7 @@ extension ClusterPlan {
 }
 
 extension [String] {
-    /// The words of a command that say which program it runs: those before the first option or placeholder, and scripts.
+    /// Identifies the program of a command: keeps the words before the first option or placeholder, and any script.
     fileprivate var program: [String] {
         let start = prefix { !$0.hasPrefix("-") && !$0.contains("{{") }
         let scripts = zip(self, dropFirst()).dropFirst(Swift.max(0, start.count - 1)).filter { previous, word in

@@ -37,7 +37,7 @@ package final class AddressBook {
     private static let maxOthers = 65_536
 
     package private(set) var loopback: Loopback
-    /// The separate hosts of the user's own cluster, if the programs are tests. Each leads to that node of the copy.
+    /// The addresses of the user's own cluster. A test that dials one reaches the same node in the copy instead.
     var replacedHosts: HostBlock?
     package private(set) var remarks: [Remark] = []
     /// The nodes whose place in the network is not the usual one.

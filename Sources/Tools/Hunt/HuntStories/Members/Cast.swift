@@ -1,6 +1,6 @@
 import ClusterConfig
 
-/// Which role each node has, and what a hunt may do with each role. It is empty for a cluster without roles.
+/// Maps nodes to roles, and limits a hunt's requests and faults to roles. A cluster without roles leaves it empty.
 package struct Cast: Sendable {
     package var ofNode: [Int: NodeRole] = [:]
     /// The roles at which clients write and read; nil for all.

@@ -14,7 +14,7 @@ struct BuildOutputs {
 
     /// The files whose changes cause no build.
     private(set) var data: Set<String> = []
-    /// Those of them that only look like data, because they are new.
+    /// The files in ``data`` that are there only because they are new.
     private var guessed: Set<String> = []
     /// The files that were given up as outputs, for the user to be told.
     var givenUp: [String] = []

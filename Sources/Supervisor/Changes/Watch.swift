@@ -22,7 +22,7 @@ final class Watch {
     private var loop = RestartLoop()
     /// What was out of date at the latest comparison.
     private var lastStale: Set<String> = []
-    /// The programs that were missing then.
+    /// The programs that were missing at the latest comparison.
     private var lastMissing: Set<String> = []
     private var dataFolders: Set<String> = []
     private var lastBuild: Build?

@@ -22,7 +22,7 @@ package struct InitRecord {
         case setUp = "set-up"
     }
 
-    /// The record of a new node. Its presence allows the hook to run.
+    /// The record of a new node. It allows the hook `init` to run, unless it gets ``Mark/withoutInit``.
     package static let empty = NodeFile(path: NodeTemplate.initRecord, contents: [], kind: .folder, mode: 0o700)
 
     private let folder: String

@@ -7,11 +7,11 @@ import Posix
 /// How a node differs from what the files say.
 struct Drift {
     let node: Node
-    /// The files now give the node these settings.
+    /// The settings that the files now give the node.
     let wanted: NodeSettings
     /// The keys of cluster.yaml that have changed since the node started. The node needs a restart to apply them.
     var keys: [String] = []
-    /// These programs, files and variables have changed since that start.
+    /// The programs, files and variables that have changed since the node started.
     var inputs: [String] = []
     /// The node needs these programs to start, but they no longer exist.
     var missing: [String] = []

@@ -87,7 +87,7 @@ final class Node {
 
     private(set) var stopPurpose = StopPurpose.request
     var history = ExitHistory()
-    /// Whether it has had a process under this daemon, since the latest reset.
+    /// Whether the node has had a process under this daemon since the latest reset.
     private(set) var hasRun = false
     /// How many power cuts are in progress. Until they have put its files back, the node gets no process.
     var powerCuts = 0

@@ -235,7 +235,7 @@ final class Cluster {
     private func handle(_ event: Shutdown.Event) {
         switch event {
         case .began:
-            parts.events.record(.supervisor, message: "the cluster is going down")
+            parts.events.record(.supervisor, message: ClusterEvent.shutdownMessage)
             parts.mode.current = .goingDown
             gate.isOpen = false
             parts.network.willStop()

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import Posix
 
 extension Verb {
@@ -35,8 +36,20 @@ enum Config {
                 "\(layout.file ?? "cluster.yaml") was read as UTF-16; save it as UTF-8, so that git and grep can read it, too"
             )
         }
-        for warning in plan.warnings { invocation.console.note(warning) }
+        for warning in plan.warnings + problemsOfTemplates(plan, layout) { invocation.console.note(warning) }
         if invocation.wantsJSON { return try invocation.console.print(plan.json) }
         try invocation.console.write(plan.yaml.utf8)
+    }
+
+    /// Returns what `up` would refuse in each template. These are only warnings, because a build may yet make the files.
+    private static func problemsOfTemplates(_ plan: ClusterPlan, _ layout: Layout) -> [String] {
+        let nodes = (1...plan.nodes).map(plan.node)
+        return nodes.filter { $0.role?.index ?? $0.number == 1 }.reduce(into: []) { problems, node in
+            do throws(APIError) {
+                _ = try TemplateFolder.load(node.template, layout).render(node.values(among: nodes))
+            } catch {
+                if !problems.contains(error.message) { problems.append(error.message) }
+            }
+        }
     }
 }

@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from cluster import REPOSITORY
+from eventually import eventually
 
 #: Notes its start and its stop beside cluster.yaml, with its arguments.
 SERVER = """
@@ -324,3 +325,34 @@ class TestExport:
         assert "the role a-b cannot be exported" in refusal(cluster, "export", "compose", *self.IMAGE)
         configure(cluster, roles={"a": server("{{number}}", nodes=2), "a-b": server()})
         assert "two StatefulSets" in refusal(cluster, "export", "kubernetes", *self.IMAGE)
+
+
+class TestFirstAttempts:
+    def test_up_names_the_failed_centre_of_a_star_without_waiting_for_links(self, cluster):
+        hub = SERVER.replace("listener.accept()[0].close()", "held.append(listener.accept())")
+        spoke = SERVER.replace("while True:", f"link = socket.create_connection(('127.0.0.1', {cluster.port(1)}))\nwhile True:")
+        configure(cluster, mesh={}, roles={
+            "hub": {"command": ["python3", "-c", "import os; assert not os.path.exists('../broken'); held = []" + hub]},
+            "spoke": {"command": ["python3", "-c", spoke], "nodes": 2, "after": ["hub"]},
+        })
+        cluster.do("up")
+        (cluster.directory / "broken").touch()
+        cluster.do("kill", "hub")
+        eventually(lambda: cluster.status()["nodes"][0]["state"] == "failed", "the hub has failed")
+        message = refusal(cluster, "up", "--timeout", "1h")
+        assert "node-1 failed" in message and "supervisor start node-1" in message
+
+    def test_a_program_without_a_port_gets_advice(self, cluster):
+        configure(cluster, roles={"server": server(), "logger": {"command": ["sleep", "1000"]}})
+        assert "listens on no port, give it `health: {check: none}`" in refusal(cluster, "up", "--timeout", "2s")
+
+    def test_a_mistyped_port_in_a_list_gets_a_suggestion(self, cluster):
+        configure(cluster, roles={"hub": server(ports=["chunk"])}, lists={"hubs": {"role": "hub", "each": "{{port.chunks}}"}})
+        assert "did you mean port.chunk?" in refusal(cluster, "config")
+
+    def test_config_warns_of_a_mistake_in_the_template_of_a_role(self, cluster):
+        configure(cluster, roles=swarm(template="peer"))
+        (cluster.directory / "peer").mkdir()
+        (cluster.directory / "peer/settings.template").write_text("{{dir}}")
+        result = cluster.run("config")
+        assert result.returncode == 0 and "peer/settings.template:1" in result.stderr

@@ -166,9 +166,10 @@ package struct TemplateValues: Equatable, Sendable {
         if name == "index" { return node.role?.index }
         guard name.hasPrefix("port.") else { return nil }
         if let named = node.namedPorts.first(where: { "port.\($0.name)" == name }) { return named.port }
-        let advice = NearestName.advice(name, in: node.namedPorts.map { "port.\($0.name)" })
+        let ports = node.namedPorts.map { "port.\($0.name)" }
         let owner = node.role.map { "of the role \($0.name)" } ?? "in worker.ports"
-        let remedy = node.role != nil && place == .list ? "; limit the list to another with `role`" : advice
+        let suitsOtherRole = node.role != nil && place == .list && NearestName.find(name, in: ports) == nil
+        let remedy = suitsOtherRole ? "; limit the list to another with `role`" : NearestName.advice(name, in: ports)
         throw TemplateError("{{\(name.abridged)}} is not a port \(owner)" + remedy)
     }
 

@@ -23,6 +23,9 @@ package struct ClusterEvent: Equatable, Sendable {
         case value
     }
 
+    /// The message of the event that begins a shutdown. Daemons of earlier releases send the same words.
+    package static let shutdownMessage = "the cluster is going down"
+
     /// The number of the event, for `Last-Event-ID` and `--since`.
     package var cursor: Int
     /// RFC 3339.

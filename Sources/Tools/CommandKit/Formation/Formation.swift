@@ -20,6 +20,8 @@ package struct Formation {
     private let start = MonotonicClock.now()
     /// How long a restarted node must stay up to count as ready, once others have failed.
     private static let minStableUptime: Duration = .seconds(3)
+    /// How long to wait for the next link, if a failed node may be the only one that joins the others.
+    private static let maxLinkDelay: Duration = .seconds(3)
 
     /// Subscribes to events; create it before starting nodes, so that no event is missed.
     package init(_ client: ControlClient, _ console: Console) throws(Failure) {
@@ -44,7 +46,13 @@ package struct Formation {
         var isLate = false
         defer { line.clear() }
         while !isLate {
-            if !progress.isSettled {
+            if progress.mayBeCutApart {
+                isLate = try !take(
+                    next: &progress,
+                    &line,
+                    until: min(deadline, MonotonicClock.now() + Self.maxLinkDelay)
+                )
+            } else if !progress.isSettled {
                 isLate = try !take(next: &progress, &line, until: deadline)
             } else {
                 let stableAt = min(deadline, MonotonicClock.now() + Self.minStableUptime)
@@ -65,7 +73,10 @@ package struct Formation {
         if let problem = progress.hookFailure {
             throw Failure(.failed, problem, advice: "Fix this, then type: supervisor up")
         }
-        if isLate && !progress.isSettled { throw Shortfall(cluster.status).timeout() }
+        if isLate && !progress.isSettled {
+            let shortfall = Shortfall(cluster.status)
+            throw (progress.mayBeCutApart ? shortfall.failedNodes : nil) ?? shortfall.timeout()
+        }
         if !progress.failures.isEmpty { throw failure(progress.failures, added, cluster.status) }
         if let failure = failure(halted: halted, added, cluster.status) { throw failure }
         if let node = cluster.status.nodes.first(where: { !$0.waitsFor.isEmpty && added?.contains($0.name) ?? true }) {
@@ -247,16 +258,23 @@ package struct FormationProgress: Equatable, Sendable {
         awaited.formUnion(status.nodes.filter(\.state.isMeantToRun).map(\.name))
         progress = status.progress
         failures = [:]
+        failedBefore = []
         for node in status.nodes where node.state == .failed { failures[node.name] = node.reason ?? "see its log" }
     }
 
     /// Whether every node is ready or has failed, and the ready ones are linked.
-    var isSettled: Bool {
+    var isSettled: Bool { areNodesSettled && progress?.mesh.isAsFormedAsCanBe != false }
+
+    /// Whether only links are missing, which may have led through a failed node, such as the centre of a star.
+    var mayBeCutApart: Bool {
+        areNodesSettled && !isSettled && progress?.mesh.isSparse == true && failures.count + failedBefore.count > 0
+    }
+
+    private var areNodesSettled: Bool {
         // If all nodes fail again, the mesh stays as it was, and no event describes it.
         guard let progress else { return failures.count + halted.count >= wanted }
         return progress.nodes + halted.count >= wanted
             && progress.isSettled(failed: failures.count + failedBefore.count + progress.mesh.blocked)
-            && progress.mesh.isAsFormedAsCanBe
     }
 
     /// Whether a restarted node may soon fail like others have, probably for the same reason.
@@ -277,7 +295,7 @@ package struct FormationProgress: Equatable, Sendable {
 }
 
 extension ClusterEvent {
-    package var announcesShutdown: Bool { kind == .supervisor && message.hasSuffix("going down") }
+    package var announcesShutdown: Bool { kind == .supervisor && message == Self.shutdownMessage }
 }
 
 extension ClusterStatus {

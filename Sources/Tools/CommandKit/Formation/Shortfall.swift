@@ -77,7 +77,9 @@ package struct Shortfall {
                 + (waiting.host == "localhost" ? "\nA program finds the port of its node in the variable PORT" : "")
         }
         let mayLinkOnDemand = !isStarting && !status.mesh.isFormed && readyNodes.contains { $0.transactions == nil }
+        let mayLackPort = status.nodes.contains { $0.state == .starting && $0.pid != nil && ($0.listens ?? []).isEmpty }
         return "Wait longer with: supervisor wait \(includingPools ? "--converged " : "")--timeout 2m"
+            + (mayLackPort ? "\nIf a program listens on no port, give it `health: {check: none}` in cluster.yaml" : "")
             + (mayLinkOnDemand
                 ? "\nIf your nodes connect only on demand, add `mesh: {links: none}` to cluster.yaml" : "")
     }

@@ -45,7 +45,7 @@ package final class LiveCluster {
         if case .ipv4(let address, _) = status.nodes.first.flatMap({ SocketAddress(literal: $0.host, port: 0) }) {
             plan.cluster.hostBlock = HostBlock(base: address)
         }
-        plan.cluster.cast = status.roles
+        plan.cluster.rolesOfNodes = status.roles
         let enclosure = try reporting(TemporaryRoot(around: layout)).map { root throws(Failure) in
             try reporting(Enclosure(describedIn: root.path))
         }
@@ -148,7 +148,7 @@ extension ClusterStatus {
     package func writers(_ names: [String]?, by plan: HuntPlan) throws(Failure) -> [Int] {
         let missing = (names ?? []).filter { name in !nodes.contains { $0.name == name } }
         guard missing.isEmpty else { throw .noNodes(missing) }
-        let takesWrites = { (node: NodeStatus) in plan.traits.rolesOfWrites?.contains(node.role ?? "") ?? true }
+        let takesWrites = { (node: NodeStatus) in RoleName.isChosen(node.role, by: plan.traits.rolesOfWrites) }
         let chosen = nodes.filter { names?.contains($0.name) ?? takesWrites($0) }
         if let other = chosen.first(where: { !takesWrites($0) }) {
             let roles = ReadableText.list(plan.traits.rolesOfWrites?.sorted() ?? [])

@@ -24,7 +24,7 @@ package struct ClusterPlan: Equatable, Sendable {
     /// The entries of `roles`, in the order of the file.
     package var roles: [RolePlan] = []
     /// The roles of existing nodes, by number. This is no key: a command learns them from the running cluster.
-    package var cast: [Int: NodeRole] = [:]
+    package var rolesOfNodes: [Int: NodeRole] = [:]
     /// Nil unless the nodes speak Maelstrom's protocol.
     package var maelstrom: MaelstromPlan?
     /// Lists of the cluster's nodes, by the name that a placeholder such as `{{list.members}}` contains.

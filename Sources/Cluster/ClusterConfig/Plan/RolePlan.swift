@@ -50,6 +50,11 @@ package enum RoleName {
 
     package static func isValid(_ name: String) -> Bool { isWellFormed(name) && !isReserved(name) }
 
+    /// Whether a role is among the chosen ones; nil chooses all.
+    package static func isChosen(_ name: String?, by roles: Set<String>?) -> Bool {
+        roles?.contains(name ?? "") ?? true
+    }
+
     static func isWellFormed(_ name: String) -> Bool {
         name.first?.isLetter == true && name.count <= 32
             && name.allSatisfy { $0.isASCII && ($0.isLowercase || $0.isNumber || $0 == "-" || $0 == "_") }
@@ -88,11 +93,11 @@ extension ClusterPlan {
     /// Returns nil if cluster.yaml does not have this role.
     package func role(named name: String?) -> RolePlan? { allRoles.first { $0.name == name } }
 
-    /// Returns a node's role. ``cast`` has the roles of existing nodes. Other nodes fill the roles in the order of
+    /// Returns a node's role. ``rolesOfNodes`` has the roles of existing nodes. Other nodes fill the roles in the order of
     /// cluster.yaml, and any extra node joins the largest role.
     package func role(of number: Int) -> NodeRole? {
         guard !roles.isEmpty else { return nil }
-        if let known = cast[number] { return known }
+        if let known = rolesOfNodes[number] { return known }
         var index = number
         for role in roles {
             if index <= role.nodes { return role.name.map { NodeRole($0, index: index) } }

@@ -80,7 +80,7 @@ package final class WorkloadClient {
     }
 
     private func serves(_ roles: Set<String>?, _ node: Int) -> Bool {
-        roles?.contains(cluster.role(of: node)?.name ?? "") ?? true
+        RoleName.isChosen(cluster.role(of: node)?.name, by: roles)
     }
 
     /// Takes over who is in the cluster, and reads the ids that the hook `init` has printed since the last call.
@@ -99,7 +99,7 @@ package final class WorkloadClient {
 
     /// Takes over the nodes that a cluster has, with their ids.
     package func follow(members: [Int], roles: [Int: NodeRole] = [:]) throws(SystemCallError) {
-        cluster.cast.merge(roles) { _, new in new }
+        cluster.rolesOfNodes.merge(roles) { _, new in new }
         self.members = members
         for node in Set(members).subtracting(nodes.map(\.number)).sorted().map(cluster.node) {
             nodes.append(node)

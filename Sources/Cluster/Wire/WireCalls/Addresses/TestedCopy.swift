@@ -40,7 +40,7 @@ package struct TestedCopy {
     var sharesPortsWithRunningCluster: Bool { translatesPorts && Layout(directory: original).runningDaemon != nil }
 
     /// Whether the user has a cluster, running or kept, that a hard-coded or translated address would lead to.
-    var hasOriginalAtSamePorts: Bool { !loopback.isPlain && Layout(directory: original).hasRecord }
+    var mayReachOriginal: Bool { !loopback.isPlain && Layout(directory: original).hasRecord }
 
     /// The separate hosts of the user's cluster. A test may find them in a file that a hook has written there.
     var originalHosts: HostBlock? {

@@ -87,7 +87,7 @@ package final class TestCalls {
 
     private func read(from client: Client) throws(SystemCallError) {
         guard let (packet, descriptor) = try client.service.receive() else {
-            if client.copy?.hasOriginalAtSamePorts == true { former = client }
+            if client.copy?.mayReachOriginal == true { former = client }
             return clients.removeAll { $0 === client }
         }
         if let descriptor {

@@ -22,8 +22,8 @@ extension StoryDraw {
         if kind.targets == .race { return race(within: span) }
         var fault = Fault(kind: kind, at: number(in: 0...span / 3), length: number(in: 1 + span / 5...1 + span))
         let roles = profile.cast.roles(for: kind)
-        var cast = profile.titles(in: roles.map(Set.init)).shuffled(using: &random)
-        if cast.contains(.leader), pick([true, false]) { cast = [.leader] + cast.filter { $0 != .leader } }
+        var titles = profile.titles(in: roles.map(Set.init)).shuffled(using: &random)
+        if titles.contains(.leader), pick([true, false]) { titles = [.leader] + titles.filter { $0 != .leader } }
         if kind.needsTrigger || profile.canTrigger && pick([true, false, false]) && profile.census.hasMessages {
             let sender: Title? = profile.hasLeader ? pick([.leader, nil]) : nil
             fault.trigger = Fault.Trigger(
@@ -33,12 +33,12 @@ extension StoryDraw {
             )
             if pick([true, false]) { fault.trigger?.timeout = 2 * span }
             // The ends of a message may have any role.
-            if roles == nil { cast = [.sender, .receiver].shuffled(using: &random) }
+            if roles == nil { titles = [.sender, .receiver].shuffled(using: &random) }
         }
-        if kind.needs.contains(.nat) { cast = [.node(pick(profile.nodesBehindNAT))] }
+        if kind.needs.contains(.nat) { titles = [.node(pick(profile.nodesBehindNAT))] }
         if kind.isInstant { fault.length = 1 }
         let maxNodes = kind.targets == .group ? max(1, profile.nodes / 2) : profile.nodes
-        fault.titles = Array(cast.prefix(pick(kind.targets.counts(among: maxNodes))))
+        fault.titles = Array(titles.prefix(pick(kind.targets.counts(among: maxNodes))))
         // Half of these faults hit all nodes, because a surviving node usually restores the data that the others lose.
         if kind.targets == .nodesOrAll, fault.titles.count == profile.nodes || pick([true, false]) {
             fault.titles = []

@@ -18,7 +18,7 @@ package struct Cast: Sendable {
     package func role(of node: Int) -> String? { ofNode[node]?.name }
 
     package func nodes(in roles: Set<String>?, among nodes: some Sequence<Int>) -> [Int] {
-        nodes.filter { node in roles.map { $0.contains(role(of: node) ?? "") } ?? true }
+        nodes.filter { RoleName.isChosen(role(of: $0), by: roles) }
     }
 
     /// Returns the roles among which a search chooses the node for a fault; nil for all.

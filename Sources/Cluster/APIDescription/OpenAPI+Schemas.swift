@@ -179,8 +179,11 @@ extension OpenAPI {
 
     private static var comparison: JSONValue {
         let node = object(
-            ["name": text, "role": text, "out_of_date": list(text), "changed": list(text), "kept": list(text)],
-            optional: ["role"]
+            [
+                "name": text, "role": text, "out_of_date": list(text), "changed": list(text), "kept": list(text),
+                "old_lists": list(text),
+            ],
+            optional: ["role", "old_lists"]
         )
         return object(
             [

@@ -58,6 +58,15 @@ struct ChangeNews {
         }
     }
 
+    /// Names the files that list other members than the cluster has. They cause no restart, since many programs read such
+    /// a list only to join.
+    var oldLists: [String] {
+        groups(of: nil, by: \.oldLists).map { nodes, items in
+            "\(NodeName.text(of: nodes)) still \(nodes.count == 1 ? "has" : "have") the earlier members in "
+                + "\(ReadableText.few(items)). To renew that: supervisor restart \(nodes.joined(separator: " ")) --update"
+        }
+    }
+
     /// What the files say and the cluster does not do, with the command that applies it.
     func unapplied(paused: [String] = []) -> [String] {
         if let problem = comparison.problem { return ["the nodes keep their settings and files: \(problem)"] }

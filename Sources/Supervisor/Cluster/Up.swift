@@ -176,13 +176,15 @@ enum Up {
             let unapplied = news.unapplied(paused: daemon.found?.pausedNodes ?? [])
             var notes =
                 news.restarts(of: added.restarted) + news.renewals(of: Array(Set(names).subtracting(added.restarted)))
+            let oldLists = updates(invocation) && watch == nil ? news.oldLists : []
             if updates(invocation), watch == nil, names.isEmpty, unapplied.isEmpty, let before {
-                notes.append(ChangeNews(comparison: before).appliedSettings ?? ChangeNews.noChange)
+                let applied = ChangeNews(comparison: before).appliedSettings
+                notes += applied.map { [$0] } ?? (oldLists.isEmpty ? [ChangeNews.noChange] : [])
             }
             let standing = news.keptFiles(of: updates(invocation) ? nil : names) + unapplied
             // Without a file, `nodes` is only a default.
             let hasCount = count != nil || (try? FileInfo(at: client.layout.path(of: after.file))) != nil
-            for note in notes + standing + (hasCount ? news.surplus(over: count) : []) { console.note(note) }
+            for note in notes + oldLists + standing + (hasCount ? news.surplus(over: count) : []) { console.note(note) }
             try watch?.follow(after)
             watch?.hasSaid(standing)
         }

@@ -356,3 +356,17 @@ class TestFirstAttempts:
         (cluster.directory / "peer/settings.template").write_text("{{dir}}")
         result = cluster.run("config")
         assert result.returncode == 0 and "peer/settings.template:1" in result.stderr
+
+    def test_an_update_names_the_files_that_lack_an_added_node(self, cluster):
+        lists = {"shards": {"role": "shard", "each": "{{name}}", "join": ","}}
+        configure(cluster, roles={"proxy": server(template="proxy"), "shard": server()}, lists=lists)
+        (cluster.directory / "proxy").mkdir()
+        (cluster.directory / "proxy/shards.template").write_text("{{list.shards}}")
+        cluster.do("up")
+        cluster.do("add", "shard")
+        news = cluster.run("up", "--update").stderr
+        assert "node-1 still has the earlier members in shards. To renew that: supervisor restart node-1 --update" in news
+        assert "found no change" not in news
+        cluster.do("restart", "node-1", "--update")
+        assert (cluster.directory / "node-1/shards").read_text() == "node-2,node-3"
+        assert "found no change" in cluster.run("up", "--update").stderr

@@ -32,13 +32,23 @@ package struct Comparison: Equatable, Sendable {
         package var changed: [String]
         /// The files of the template that it does not get, because its copies were changed.
         package var kept: [String]
+        /// The files in its folder whose lists were made before nodes were added or removed.
+        package var oldLists: [String]
 
-        package init(name: String, role: String? = nil, outOfDate: [String], changed: [String], kept: [String]) {
+        package init(
+            name: String,
+            role: String? = nil,
+            outOfDate: [String],
+            changed: [String],
+            kept: [String],
+            oldLists: [String] = []
+        ) {
             self.name = name
             self.role = role
             self.outOfDate = outOfDate
             self.changed = changed
             self.kept = kept
+            self.oldLists = oldLists
         }
     }
 
@@ -98,7 +108,8 @@ package struct Comparison: Equatable, Sendable {
                 role: try node.optional("role", node.string),
                 outOfDate: try node.strings("out_of_date"),
                 changed: try node.strings("changed"),
-                kept: try node.strings("kept")
+                kept: try node.strings("kept"),
+                oldLists: try node.optional("old_lists", node.strings) ?? []
             )
         }
     }
@@ -109,6 +120,7 @@ package struct Comparison: Equatable, Sendable {
                 "name": .string(node.name), "out_of_date": .strings(node.outOfDate), "changed": .strings(node.changed),
                 "kept": .strings(node.kept),
             ]
+            if !node.oldLists.isEmpty { members["old_lists"] = .strings(node.oldLists) }
             members["role"] = node.role.map(JSONValue.string)
             return .object(members)
         }

@@ -169,7 +169,7 @@ final class Comparer {
             try check(latest, for: nodes.all)
             if withNodes {
                 try store.reloadTemplates(of: latest.plan, for: .sources)
-                drifts = try compare(nodes.all, with: latest)
+                drifts = try compare(nodes.all, with: latest, inDetail: isExact)
             }
         } catch {
             problem = error.message
@@ -204,7 +204,9 @@ final class Comparer {
             role: node.planned.role?.name,
             outOfDate: node.outOfDate,
             changed: node.renewal.reasons,
-            kept: drift.files.kept
+            kept: drift.files.kept,
+            // A built-in node learns of other members by itself.
+            oldLists: node.planned.isBuiltIn ? [] : drift.files.rendered.incidental.map(\.path)
         )
     }
 

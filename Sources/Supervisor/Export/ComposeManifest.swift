@@ -8,29 +8,13 @@ struct ComposeManifest {
     private let deployment: Deployment
     private let images: NodeImages
 
-    init(_ plan: ClusterPlan, _ templates: NodeTemplates, _ images: NodeImages) throws(Failure) {
-        let place = Place(
-            name: "Compose",
-            supportedKeys: ["worker.tty", "restart.policy", "stop.signal", "health.ready", "after"],
-            folder: NodeImages.folder,
-            host: { plan.exportedName(of: $0) },
-            changesAddresses: true
-        )
-        deployment = try Deployment(plan, templates, at: place)
+    init(_ plan: ClusterPlan, _ files: ProgramFiles, _ images: NodeImages) throws(Failure) {
+        let place = Place(engine: .compose, host: { plan.exportedName(of: $0) }, changesAddresses: true)
+        deployment = try Deployment(plan, files, at: place)
         self.images = images
     }
 
-    var notes: [String] { deployment.notes + notesOnPorts + notesOnOrder }
-
-    private var notesOnOrder: [String] {
-        let unchecked = Set(
-            deployment.nodes.flatMap(prerequisites).filter { check(of: $0) == nil }.compactMap(\.role?.name)
-        )
-        if unchecked.isEmpty { return [] }
-        return [
-            "after: without health.ready, Compose waits only for the start of \(ReadableText.list(unchecked.sorted()))"
-        ]
-    }
+    var notes: [String] { deployment.notes + images.notes(on: deployment.nodes) + notesOnPorts }
 
     private var notesOnPorts: [String] {
         let moved = deployment.nodes.lazy.map { ($0.name, $0.ports.filter { $0.local != $0.number }) }
@@ -45,43 +29,41 @@ struct ComposeManifest {
     }
 
     var text: String {
-        let hasSecrets = deployment.nodes.contains(where: \.isBuiltIn)
+        let hasBuiltIn = deployment.nodes.contains(where: \.isBuiltIn)
         return """
-            \(header(hasSecrets: hasSecrets))
-            x-node: &node
-              restart: \(Self.restart(deployment.plan.lifecycle))
-              \(deployment.plan.worker.usesTerminal ? "tty: true" : "")
-              user: "65532:65532"
-              read_only: true
-              cap_drop: [ALL]
-              security_opt: ["no-new-privileges:true"]
-              stop_signal: \(deployment.plan.lifecycle.stop.signal)
-              stop_grace_period: \(deployment.plan.lifecycle.stop.timeout.roundedUpToSeconds)s
+            # The cluster "\(deployment.plan.name)" from cluster.yaml.
+            \(deployment.runsOwnPrograms ? "# If your image has a USER, its folder /data has to belong to that user." : "")
+            \(hasBuiltIn ? Self.secretCommands : "")
+            # Start the nodes:
+            #   docker compose up --detach
+            # That would restart all changed nodes at once. After a change, start the new nodes, then renew the others in turn:
+            #   docker compose up --detach --wait --no-recreate --remove-orphans
+            #   for node in $(docker compose config --services); do docker compose up --detach --wait --no-deps $node || break; done
+            \(hasBuiltIn ? Self.hardening : "")
             services:
               \(deployment.nodes.flatMap(service).indented(2))
             volumes:
               \(deployment.nodes.map { "\($0.name): {}" }.indented(2))
-            \(hasSecrets ? "secrets:" : "")
-              \(hasSecrets ? "mesh-secret: {file: ./mesh-secret}" : "")
-              \(hasSecrets ? "client-token: {file: ./client-token}" : "")
+            \(hasBuiltIn ? "secrets:" : "")
+              \(hasBuiltIn ? "mesh-secret: {file: ./mesh-secret}" : "")
+              \(hasBuiltIn ? "client-token: {file: ./client-token}" : "")
             """.withoutBlankLines
     }
 
-    private func header(hasSecrets: Bool) -> String {
+    private static let hardening = """
+        x-built-in: &built-in
+          user: "65532:65532"
+          read_only: true
+          cap_drop: [ALL]
+          security_opt: ["no-new-privileges:true"]
         """
-        # The cluster "\(deployment.plan.name)" from cluster.yaml.
-        # Start it, also after a change, with: docker compose up --detach --remove-orphans
-        \(deployment.runsOwnPrograms ? "# In your own image, the folder /data has to belong to user 65532." : "")
-        \(hasSecrets ? Self.secretCommands : "")
-        """
-    }
 
     private static let secretCommands = """
         # Make the secrets first. The nodes prove to each other that they know the one, clients send the other.
         # User 65532 has to be able to read both files:
         #   openssl rand -hex 32 > mesh-secret
         #   openssl rand -hex 32 > client-token
-        # The nodes read them only when they start. After a change: docker compose up --detach --force-recreate
+        # The nodes read them only when they start. For new secrets: docker compose up --detach --force-recreate
         """
 
     private static func restart(_ lifecycle: LifecyclePolicy) -> String {
@@ -92,48 +74,54 @@ struct ComposeManifest {
         }
     }
 
-    /// Returns the settings of `x-node` that a role can change.
-    private static func settings(_ lifecycle: LifecyclePolicy, usesTerminal: Bool) -> [String] {
-        [
-            "  restart: \(restart(lifecycle))", "  tty: \(usesTerminal)", "  stop_signal: \(lifecycle.stop.signal)",
-            "  stop_grace_period: \(lifecycle.stop.timeout.roundedUpToSeconds)s",
-        ]
-    }
-
-    private func prerequisites(of node: ExportedNode) -> [ExportedNode] {
-        deployment.nodes.filter { $0.role.map { node.prerequisites.contains($0.name) } ?? false }
-    }
-
-    private func check(of node: ExportedNode) -> [String]? {
-        node.isBuiltIn ? ["/node-worker", "--check", "/data"] : node.readiness
-    }
-
     private func service(_ node: ExportedNode) -> [String] {
-        var lines = ["\(node.name):", "  <<: *node", "  image: \(text(images.image(of: node)))"]
-        let common = Self.settings(deployment.plan.lifecycle, usesTerminal: deployment.plan.worker.usesTerminal)
-        lines += Self.settings(node.lifecycle, usesTerminal: node.usesTerminal).filter { !common.contains($0) }
-        let awaited = prerequisites(of: node).map {
-            "    \($0.name): {condition: \(check(of: $0) == nil ? "service_started" : "service_healthy")}"
+        let lines = process(of: node) + dependencies(of: node) + resources(of: node) + healthCheck(of: node)
+        return ["\(node.name):"] + lines.map { "  " + $0 }
+    }
+
+    private func process(of node: ExportedNode) -> [String] {
+        let (worker, stop) = (node.settings.worker, node.lifecycle.stop)
+        var variables = node.sortedVariables
+        var lines = ["image: \(text(images.image(of: node)))"]
+        lines +=
+            node.isBuiltIn ? ["<<: *built-in"] : ["entrypoint: \(texts(node.containerCommand))", "working_dir: /data"]
+        if !node.isBuiltIn, !node.hasShell {
+            // Docker's init process passes a signal on to the program's group, as the supervisor does.
+            lines.append("init: true")
+            variables.append(("TINI_KILL_PROCESS_GROUP", "1"))
         }
-        if !awaited.isEmpty { lines += ["  depends_on:"] + awaited }
-        if !node.isBuiltIn {
-            lines += ["  entrypoint: \(texts(node.command))", "  working_dir: /data", "  tmpfs: [/tmp]"]
+        if worker.usesTerminal { lines.append("tty: true") }
+        if worker.takesInput { lines.append("stdin_open: true") }
+        return lines + [
+            "restart: \(Self.restart(node.lifecycle))", "stop_signal: \(node.hasShell ? .terminate : stop.signal)",
+            "stop_grace_period: \(stop.timeout.roundedUpToSeconds)s", "environment:",
+        ] + variables.map { "  \($0.name.yamlScalar): \(text($0.value))" }
+    }
+
+    private func dependencies(of node: ExportedNode) -> [String] {
+        let awaited = deployment.prerequisites(of: node).map {
+            "  \($0.name): {condition: \($0.containerCheck == nil ? "service_started" : "service_healthy")}"
         }
-        lines += ["  environment:"] + node.sortedVariables.map { "    \($0.name.yamlScalar): \(text($0.value))" }
-        lines.append("  volumes: [\"\(node.name):/data\"]")
+        return awaited.isEmpty ? [] : ["depends_on:"] + awaited
+    }
+
+    private func resources(of node: ExportedNode) -> [String] {
+        var lines = ["volumes: [\"\(node.name):/data\"]"]
         if !node.ports.isEmpty {
             // cluster.yaml does not say which protocol a port is for.
-            let protocols = deployment.plan.hosts == .separate && !node.isBuiltIn ? ["", "/udp"] : [""]
-            let ports = node.ports.flatMap { port in protocols.map { port.published + $0 } }
-            lines.append("  ports: \(texts(ports))  # for clients on this machine only")
+            let ports = node.ports.flatMap { [$0.published] + (node.isBuiltIn ? [] : [$0.published + "/udp"]) }
+            lines.append("ports: \(texts(ports))  # for clients on this machine only")
         }
-        if node.isBuiltIn { lines.append("  secrets: [mesh-secret\(node.isPublic ? ", client-token" : "")]") }
-        if let check = check(of: node) {
-            lines.append(
-                "  healthcheck: {test: \(texts(["CMD"] + check)), interval: 5s, timeout: 5s, start_period: 30s}"
-            )
-        }
+        if node.isBuiltIn { lines.append("secrets: [mesh-secret\(node.isPublic ? ", client-token" : "")]") }
         return lines
+    }
+
+    /// Compose gives up waiting for a node after its start period, so that has to outlast a slow start.
+    private func healthCheck(of node: ExportedNode) -> [String] {
+        guard let check = node.containerCheck else { return [] }
+        let times =
+            "interval: 5s, timeout: 30s, start_period: \((node.settings.startupLimit ?? .day).roundedUpToSeconds)s"
+        return ["healthcheck: {test: \(texts(["CMD"] + check)), \(times)}"]
     }
 
     private func texts(_ texts: [String]) -> String { "[" + texts.map(text).joined(separator: ", ") + "]" }

@@ -10,13 +10,12 @@ struct Deployment: Sendable {
     /// What the user has to know or to do, one sentence each.
     let notes: [String]
 
-    /// - Parameter templates: the files of the nodes' folders. Only the variables in `.env` are exported.
-    init(_ plan: ClusterPlan, _ templates: NodeTemplates, at place: Place) throws(Failure) {
-        var exporter = NodeExporter(plan, templates, place)
+    init(_ plan: ClusterPlan, _ files: ProgramFiles, at place: Place) throws(Failure) {
+        var exporter = NodeExporter(plan, files, place)
         var nodes: [ExportedNode] = []
         do throws(TemplateError) {
             for number in 1...plan.nodes { nodes.append(try exporter.node(number)) }
-            notes = try exporter.notes + exporter.omissions()
+            notes = try exporter.notes + exporter.omissions(of: nodes)
         } catch {
             throw Failure(.configuration, "\(plan.node(min(nodes.count + 1, plan.nodes)).template)/\(error)")
         }
@@ -26,32 +25,40 @@ struct Deployment: Sendable {
 
     var runsOwnPrograms: Bool { nodes.contains { !$0.isBuiltIn } }
 
-    /// Whether a program of the user's own has a host to itself. It may then dial node names, and use any port for UDP.
-    var hasProgramsOnSeparateHosts: Bool { plan.hosts == .separate && runsOwnPrograms }
+    /// Returns the nodes that start before a node.
+    func prerequisites(of node: ExportedNode) -> [ExportedNode] {
+        node.settings.prerequisites.isEmpty ? [] : nodes.filter { node.settings.comesAfter($0.settings) }
+    }
 }
 
-/// The templates of a cluster, by their names in cluster.yaml.
-typealias NodeTemplates = [String: NodeTemplate]
+/// What an export reads besides cluster.yaml.
+struct ProgramFiles {
+    /// The cluster's directory.
+    let directory: String
+    /// The templates, by their names in cluster.yaml. Only the variables in `.env` are exported.
+    var templates: [String: NodeTemplate] = [:]
+}
 
 /// A node as it runs elsewhere.
 struct ExportedNode: Equatable, Sendable {
-    let number: Int
+    /// The node's specification, with the texts and ports of this machine.
+    let settings: NodeSettings
     let name: String
-    let isBuiltIn: Bool
-    /// Whether other nodes can connect to the node.
-    let isPublic: Bool
     /// The program and its arguments.
     let command: [String]
-    /// The command that succeeds once the node is ready; nil to look at its port instead.
+    /// Whether a shell starts the program, so that its image has a shell and the usual tools.
+    var hasShell = false
+    /// The command of `health.ready`.
     let readiness: [String]?
     let variables: [String: String]
     /// Where the node listens for other nodes and, on its named ports, for clients.
     let ports: [ExportedPort]
-    var role: NodeRole?
-    /// The roles whose nodes start before this one.
-    var prerequisites: Set<String> = []
-    var lifecycle = LifecyclePolicy()
-    var usesTerminal = false
+
+    var number: Int { settings.number }
+    var role: NodeRole? { settings.role }
+    var isBuiltIn: Bool { settings.isBuiltIn }
+    var isPublic: Bool { settings.isPublic }
+    var lifecycle: LifecyclePolicy { settings.lifecycle }
 
     /// The number at the end of its name.
     var ordinal: Int { role?.index ?? number }
@@ -59,6 +66,27 @@ struct ExportedNode: Equatable, Sendable {
     /// The variables, sorted by name.
     var sortedVariables: [(name: String, value: String)] {
         variables.sorted(on: \.key).map { ($0.key, $0.value) }
+    }
+
+    /// Whether the node names a file beside cluster.yaml.
+    var usesClusterFiles: Bool { (command + (readiness ?? []) + variables.values).contains { $0.contains("../") } }
+
+    /// The command that succeeds once a socket listens on the node's port, for TCP or UDP; nil if the port does not decide.
+    var portCheck: [String]? {
+        guard settings.isReadyByPort else { return nil }
+        // The kernel's tables have the port, the remote address and the state in hexadecimal.
+        let port = ("000" + String(ports[0].number, radix: 16, uppercase: true)).suffix(4)
+        return ["grep", "-Eqs", ":\(port) [0:]+ 0[7A]"] + ["tcp", "tcp6", "udp", "udp6"].map { "/proc/net/\($0)" }
+    }
+
+    /// The command of the node's container.
+    var containerCommand: [String] {
+        hasShell ? FirstProcess.command(running: command, stoppedBy: lifecycle.stop.signal) : command
+    }
+
+    /// The command that succeeds in the container once the node is ready; nil if the image may have none.
+    var containerCheck: [String]? {
+        isBuiltIn ? ["/node-worker", "--check", "/data"] : readiness ?? (hasShell ? portCheck : nil)
     }
 }
 
@@ -72,12 +100,11 @@ struct ExportedPort: Equatable, Sendable {
 
 /// Where a cluster is exported to.
 struct Place: Sendable {
-    /// `Kubernetes`, `Compose` or `systemd`.
-    let name: String
-    /// The keys of cluster.yaml that have a counterpart there, among those in ``NodeExporter/omissions()``.
-    let supportedKeys: Set<String>
-    /// The folder in which the nodes run, for a note to users with programs of their own.
-    let folder: String
+    let engine: Engine
+    /// Where and how programs of the user's own run, for a note.
+    var folder = "/data, a volume that hides what the image has there"
+    /// Where `../` leads, and how the files get there, for a note.
+    var parentFolder = "the root of the image; copy the program's files there"
     /// Returns the host name of the node with a number; nil if all nodes are on one machine and use only its loopback.
     var host: (@Sendable (Int) -> String)?
     /// What stands for a node's own name, host name and `{{index}}` in its texts, if nodes share these texts.
@@ -108,7 +135,7 @@ struct Place: Sendable {
 }
 
 extension ClusterPlan {
-    func worker(of number: Int) -> WorkerPlan { roles.first { $0.name == role(of: number)?.name }?.worker ?? worker }
+    func worker(of number: Int) -> WorkerPlan { role(named: role(of: number)?.name)?.worker ?? worker }
 
     /// Returns a node's name in an export: `node-4`, or `peer-3` with roles. A volume takes this name, so the name must
     /// stay the same when another role grows and shifts the node numbers.

@@ -5,10 +5,11 @@ import CommandKit
 import ControlAPI
 import Posix
 
-// `export` turns cluster.yaml into a Deployment, and writes that in the format of the target.
+// `export` turns cluster.yaml into a Deployment, and writes that in the format of an Engine.
 //
 //     NodeExporter                    fills in each node's command and variables with the hosts and ports of a Place
 //     Deployment                      the resulting nodes, with notes on what the export leaves to the user (Omissions)
+//     NodeSetting                     says for each setting and Engine whether it is exported, noted or refused
 //     KubernetesManifest              writes a StatefulSet for each NodeSet; PodNames keeps their names stable
 //     ComposeManifest, SystemdUnits   write a service for each node
 
@@ -18,7 +19,7 @@ extension Verb {
         summary: "print what runs this cluster on Kubernetes, Docker Compose or systemd",
         operands: "kubernetes|compose|systemd",
         operandCount: 1...1,
-        options: Export.Target.allOptions,
+        options: Export.options,
         details: """
             Translates cluster.yaml. No cluster has to be running, and nothing is changed. What the other place cannot do, and
             what you have to add, is listed on standard error.
@@ -39,76 +40,59 @@ enum Export {
     static let image = CommandOption(
         "image",
         value: "IMAGE",
-        "the container image of the nodes (node-worker:\(Version.current))"
+        "the container image of the nodes (\(NodeImages.builtIn))"
     )
     static let namespace = CommandOption("namespace", value: "NAME", "the namespace on Kubernetes (the current one)")
     static let main = CommandOption("main", value: "NODE", "the node whose StatefulSet is called `node`, on Kubernetes")
     static let hosts = CommandOption("hosts", value: "A,B,…", "the host of each node, for systemd (this machine)")
     static let output = CommandOption("output", value: "DIR", "write the unit files here, instead of printing them")
 
-    enum Target: String, CaseIterable {
-        case kubernetes, compose, systemd
+    static let options = [image, namespace, main, hosts, output]
 
-        static let allOptions = [image, namespace, main, hosts, output]
-
-        var options: [CommandOption] {
-            switch self {
-            case .kubernetes: [image, namespace, main]
-            case .compose: [image]
-            case .systemd: [hosts, output]
-            }
+    private static func options(of engine: Engine) -> [CommandOption] {
+        switch engine {
+        case .kubernetes: [image, namespace, main]
+        case .compose: [image]
+        case .systemd: [hosts, output]
         }
     }
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let name = invocation.arguments.operands[0]
-        guard let target = Target(rawValue: name) else {
-            let suggestion = NearestName.find(name, in: Target.allCases.map(\.rawValue)).map { "; did you mean \($0)?" }
+        guard let engine = Engine(rawValue: name) else {
+            let suggestion = NearestName.find(name, in: Engine.allCases.map(\.rawValue)).map { "; did you mean \($0)?" }
             throw .usage("cannot export to \"\(name)\"" + (suggestion ?? ""), of: invocation.verb)
         }
-        if let option = Target.allOptions.first(where: { invocation.arguments.has($0) && !target.options.contains($0) })
-        {
+        if let option = options.first(where: { invocation.arguments.has($0) && !options(of: engine).contains($0) }) {
             throw .usage("--\(option.name) has no meaning for \(name)", of: invocation.verb)
         }
         let layout = try invocation.layout()
         let plan = try layout.loadPlan()
-        if plan.carrier.needsWireProcess {
-            throw Failure(
-                .configuration,
-                "these nodes cannot be exported: without the supervisor, nothing would carry their messages"
-            )
-        }
-        if plan.givesIDs {
-            throw Failure(
-                .configuration,
-                "hooks.init cannot be exported: without the supervisor, nothing would tell a node the ids of the others",
-                advice: "Make the keys beforehand, and write the ids into a cluster.yaml without that hook"
-            )
-        }
+        try NodeSetting.requireExportable(plan, to: engine)
         try requireHostNames(ofRolesIn: plan)
-        var templates = NodeTemplates()
+        var files = ProgramFiles(directory: layout.directory)
         do {
-            for name in plan.templates { templates[name] = try TemplateFolder.load(name, layout).template }
+            for name in plan.templates { files.templates[name] = try TemplateFolder.load(name, layout).template }
         } catch {
             throw Failure(error)
         }
         let notes: [String]
-        switch target {
+        switch engine {
         case .kubernetes:
             let images = try NodeImages(plan, invocation)
             let (namespace, main) = (try namespace(invocation), try main(invocation))
             if main != nil, !plan.roles.isEmpty {
                 throw .usage("--main has no meaning with roles, which name the StatefulSets", of: invocation.verb)
             }
-            let manifest = try KubernetesManifest(plan, templates, images, namespace: namespace, main: main)
+            let manifest = try KubernetesManifest(plan, files, images, namespace: namespace, main: main)
             try invocation.console.write(manifest.text.utf8)
             notes = manifest.notes
         case .compose:
-            let manifest = try ComposeManifest(plan, templates, try NodeImages(plan, invocation))
+            let manifest = try ComposeManifest(plan, files, try NodeImages(plan, invocation))
             try invocation.console.write(manifest.text.utf8)
             notes = manifest.notes
         case .systemd:
-            let units = try SystemdUnits(plan, templates, hosts: try hosts(plan, invocation))
+            let units = try SystemdUnits(plan, files, hosts: try hosts(plan, invocation))
             try write(units.files, invocation)
             notes = units.notes
         }
@@ -196,8 +180,7 @@ enum Export {
 
 /// The container images of a cluster's nodes.
 struct NodeImages: Sendable {
-    /// Where nodes run in every image.
-    static let folder = "/data, a volume that hides what the image has there"
+    static let builtIn = "node-worker:\(Version.current)"
 
     /// The image that the user has named; nil for the default.
     private let named: String?
@@ -219,9 +202,23 @@ struct NodeImages: Sendable {
         )
     }
 
+    /// Returns what the user has to know if `--image` does not serve all nodes, or serves several programs.
+    func notes(on nodes: [ExportedNode]) -> [String] {
+        let builtIn = nodes.filter(\.isBuiltIn).map(\.name)
+        let programs = nodes.filter { !$0.isBuiltIn }.map(\.command[0]).distinct
+        var notes = programs.count > 1 ? ["--image has to contain \(ReadableText.few(programs))"] : []
+        if runsOwnPrograms, !builtIn.isEmpty {
+            notes.append(
+                "\(ReadableText.few(builtIn)): no registry has the built-in node's image \(Self.builtIn); "
+                    + "make it with Packaging/image, and load it on each machine or replace its name in the output"
+            )
+        }
+        return notes
+    }
+
     /// `--image` is for the user's own programs if there are any, otherwise for the built-in node.
     func image(of node: ExportedNode) -> String {
         let own = runsOwnPrograms && node.isBuiltIn ? nil : named
-        return own ?? "node-worker:\(Version.current)"
+        return own ?? Self.builtIn
     }
 }

@@ -3,7 +3,6 @@ import ClusterConfig
 import CommandKit
 import Hashing
 import JSON
-import Supervision
 
 /// The objects that run a cluster on Kubernetes 1.28 or later.
 struct KubernetesManifest {
@@ -13,28 +12,12 @@ struct KubernetesManifest {
     private let namespace: String?
     /// The variables that all nodes have in common.
     private let common: [String: String]
-    let notes: [String]
-
-    /// The variables that Kubernetes fills in, with the fields of the pod that they come from.
-    private static let podFields = [
-        (name: "POD_INDEX", path: "metadata.labels['apps.kubernetes.io/pod-index']"),
-        (name: "POD_IP", path: "status.podIP"), (name: "POD_NAMESPACE", path: "metadata.namespace"),
-    ]
-
-    /// Private-use characters that stand for text that Kubernetes fills in.
-    private enum Variable {
-        static let name = "\u{E000}", host = "\u{E001}", address = "\u{E002}", namespace = "\u{E003}"
-        static let index = "\u{E004}"
-
-        static func isIn(_ text: String) -> Bool {
-            [name, host, address, namespace, index].contains(where: text.contains)
-        }
-    }
+    private let notesOnNames: [String]
 
     /// - Parameter main: the number of the node whose StatefulSet is called `node`; nil for the default.
     init(
         _ plan: ClusterPlan,
-        _ templates: NodeTemplates,
+        _ files: ProgramFiles,
         _ images: NodeImages,
         namespace: String?,
         main: Int?
@@ -47,11 +30,11 @@ struct KubernetesManifest {
             )
         }
         var place = Self.place(of: plan)
-        let pods = try PodNames(plan, templates, at: place, main: main)
+        let pods = try PodNames(plan, files, at: place, main: main)
         if plan.hosts == .shared {
             place.host = { [names = pods.all, service = plan.name] in "\(names[$0 - 1]).\(service)" }
         }
-        deployment = try Deployment(pods.plan, templates, at: place)
+        deployment = try Deployment(pods.plan, files, at: place)
         sets = NodeSet.all(of: deployment.nodes, main: pods.main)
         var names: Set<String> = []
         if let twice = sets.first(where: { !names.insert($0.name).inserted }) {
@@ -66,33 +49,32 @@ struct KubernetesManifest {
         common = deployment.nodes.dropFirst().reduce(deployment.nodes[0].variables) { common, node in
             common.filter { node.variables[$0.key] == $0.value }
         }
-        .filter { !Variable.isIn($0.value) }
-        notes = deployment.notes + Self.notes(on: deployment.nodes) + Self.notesOnPorts(of: deployment) + pods.notes
+        .filter { !PodVariable.isIn($0.value) }
+        notesOnNames = pods.notes
+    }
+
+    var notes: [String] {
+        deployment.notes + images.notes(on: deployment.nodes) + notesOnVariables + notesOnPorts + notesOnNames
+            + (setsRenewedByHand.isEmpty
+                ? [] : ["Kubernetes does not restart these pods after a change; see the comment at the top"])
     }
 
     /// Returns the place with the nodes' names as their hosts, which is enough to see whose settings are the same.
     private static func place(of plan: ClusterPlan) -> Place {
         let service = plan.name
         // Separate hosts keep their names, each through a Service of its own.
-        let ownHost = plan.hosts == .separate ? Variable.name : Variable.host
-        let isHealthSupported = plan.allRoles.allSatisfy {
-            [nil, LifecyclePolicy().health].contains($0.lifecycle.health)
-        }
+        let ownHost = plan.hosts == .separate ? PodVariable.name : PodVariable.host
         var place = Place(
-            name: "Kubernetes",
-            supportedKeys: Set(
-                ["worker.tty", "health.ready", "mesh.start"] + (isHealthSupported ? ["health"] : [])
-            ),
-            folder: NodeImages.folder,
+            engine: .kubernetes,
             host: { plan.exportedName(of: $0) },
-            shared: (Variable.name, ownHost, Variable.index),
+            shared: (PodVariable.name, ownHost, PodVariable.index),
             changesAddresses: true,
-            bind: "\(Variable.address),127.0.0.1",
+            bind: "\(PodVariable.address),127.0.0.1",
             secrets: "/run/secrets/\(service)"
         )
         // A pod's resolver completes a name from any of these lengths.
-        let domains = [""] + ["", ".svc", ".svc.cluster.local"].map { ".\(Variable.namespace)\($0)" }
-        place.clientHosts = (clientServices(of: plan) + [service, Variable.host]).flatMap { host in
+        let domains = [""] + ["", ".svc", ".svc.cluster.local"].map { ".\(PodVariable.namespace)\($0)" }
+        place.clientHosts = (clientServices(of: plan) + [service, PodVariable.host]).flatMap { host in
             domains.map { host + $0 }
         }
         .filter { $0 != ownHost }
@@ -104,36 +86,38 @@ struct KubernetesManifest {
         plan.allRoles.map { $0.name?.asHostName ?? "\(plan.name)-client" }
     }
 
-    private static func notes(on nodes: [ExportedNode]) -> [String] {
-        var notes = podFields.filter { field in nodes.contains { $0.variables[field.name] != nil } }
+    private var notesOnVariables: [String] {
+        let nodes = deployment.nodes
+        var notes = PodVariable.fields.filter { field in nodes.contains { $0.variables[field.name] != nil } }
             .map { "\($0.name): your value is not used, because Kubernetes sets this variable" }
-        if nodes.contains(where: { $0.readiness?.contains(where: Variable.isIn) == true }) {
+        if nodes.contains(where: { !$0.hasShell && $0.readiness?.contains(where: PodVariable.isIn) == true }) {
             notes.append("health.ready contains the node's name, so the image needs `sh` to fill it in")
         }
         return notes
     }
 
-    private static func notesOnPorts(of deployment: Deployment) -> [String] {
-        guard deployment.hasProgramsOnSeparateHosts else { return [] }
+    private var notesOnPorts: [String] {
+        guard deployment.runsOwnPrograms else { return [] }
         let plan = deployment.plan
-        var notes = [
-            "UDP: pods reach a node by its name, but the Service \(plan.roles.isEmpty ? "\(plan.name)-client" : "of a role") carries only TCP"
-        ]
-        if plan.allRoles.contains(where: { $0.readiness == nil && $0.lifecycle.health != nil }) {
-            notes.append(
-                "the probes connect to PORT over TCP, and restart a program that takes only UDP there; "
-                    + "give such a program health.ready"
-            )
+        let service = plan.roles.isEmpty ? "\(plan.name)-client" : "of a role"
+        let notes = ["UDP: pods reach a node by its name, but the Service \(service) carries only TCP"]
+        guard plan.allRoles.contains(where: { $0.worker.port == nil }) else { return notes }
+        let pods = plan.overrides.values.contains { $0.port != nil } ? "pods without a port in overrides" : "every pod"
+        let consequence =
+            plan.hosts == .separate
+            ? "PORT and {{port}} are \(plan.basePort) in \(pods), and literal ports stay as they are; "
+                + "set worker.port to have the same port here and there"
+            : "PORT is \(plan.basePort) in \(pods), in the command too; if the program takes it as an id, give it its name instead"
+        return notes + [consequence]
+    }
+
+    /// The sets that Kubernetes must not update by itself. It would restart a pod of each set at the same time, which
+    /// here is half of a role or more.
+    private var setsRenewedByHand: [NodeSet] {
+        let crowded = Dictionary(grouping: sets, by: \.nodes[0].role?.name).filter { _, sets in
+            sets.count > 1 && sets.count * 2 >= sets.map(\.nodes.count).reduce(0, +)
         }
-        if plan.allRoles.contains(where: { $0.worker.port == nil }) {
-            let pods =
-                plan.overrides.values.contains { $0.port != nil } ? "pods without a port in overrides" : "every pod"
-            notes.append(
-                "PORT and {{port}} are \(plan.basePort) in \(pods), and literal ports stay as they are; "
-                    + "set worker.port to have the same port here and there"
-            )
-        }
-        return notes
+        return sets.filter { crowded[$0.nodes[0].role?.name] != nil }
     }
 
     // MARK: Text
@@ -142,8 +126,23 @@ struct KubernetesManifest {
 
     var text: String {
         let names = deployment.plan.hosts == .separate ? deployment.nodes.map(service) : []
-        let objects = [settings, nameService] + clientServices + names + [budget, network] + sets.map(statefulSet)
+        let objects = [settings, nameService] + clientServices + names + [budget, network] + statefulSets
         return objects.joined(separator: "---\n").withoutBlankLines
+    }
+
+    private var statefulSets: [String] {
+        let (byHand, hash) = (Set(setsRenewedByHand.map(\.name)), settingsHash)
+        return sets.map { set in
+            StatefulSet(
+                set: set,
+                cluster: name,
+                metadata: metadata(set.name),
+                image: images.image(of: set.nodes[0]),
+                common: common,
+                settingsHash: hash,
+                isRenewedByHand: byHand.contains(set.name)
+            ).text
+        }
     }
 
     /// The beginning of each object.
@@ -156,8 +155,20 @@ struct KubernetesManifest {
         """
     }
 
+    private var option: String { namespace.map { " --namespace \($0)" } ?? "" }
+
+    private var renewalCommands: String {
+        let pods = setsRenewedByHand.flatMap(\.pods).reversed().joined(separator: " ")
+        let wait = "until kubectl wait\(option) --for=condition=Ready pod/$pod; do sleep 1; done"
+        return pods.isEmpty
+            ? ""
+            : """
+            # Kubernetes would update all StatefulSets at once. After you have applied a change, restart their pods in turn:
+            #   for pod in \(pods); do kubectl delete\(option) pod/$pod; \(wait); done
+            """
+    }
+
     private var secretCommands: String {
-        let option = namespace.map { " --namespace \($0)" } ?? ""
         let label = "app.kubernetes.io/instance=\(name)"
         return """
             # Make the secrets first. The nodes prove to each other that they know the one, clients send the other:
@@ -173,6 +184,8 @@ struct KubernetesManifest {
         """
         # The cluster "\(name)" from cluster.yaml, for Kubernetes 1.28 or later. Give each cluster a namespace of its own.
         \(deployment.nodes.contains(where: \.isBuiltIn) ? secretCommands : "")
+        # Kubernetes refuses a new `name` or `mesh.start` until you delete the StatefulSets. Their volumes stay.
+        \(renewalCommands)
         apiVersion: v1
         kind: ConfigMap
         \(metadata(name))
@@ -229,16 +242,11 @@ struct KubernetesManifest {
                 kind: Service
                 \(metadata(service))
                 spec:
-                  selector: {app.kubernetes.io/instance: \(name.yamlScalar)\(roleLabel(of: node)), \(name)-public: "true"}
+                  selector: {app.kubernetes.io/instance: \(name.yamlScalar)\(node.roleLabel(in: name)), \(name)-public: "true"}
                   \(ports(of: nodes).indented(2))
 
                 """
         }
-    }
-
-    /// Returns the label of a node's role with a comma before it; empty without a role.
-    private func roleLabel(of node: ExportedNode) -> String {
-        node.role.map { ", \(name)-role: \($0.name.asHostName.yamlScalar)" } ?? ""
     }
 
     private func service(of node: ExportedNode) -> String {
@@ -250,7 +258,7 @@ struct KubernetesManifest {
         spec:
           clusterIP: None
           publishNotReadyAddresses: true
-          selector: {app.kubernetes.io/instance: \(name.yamlScalar)\(roleLabel(of: node)), apps.kubernetes.io/pod-index: "\(node.ordinal)"}
+          selector: {app.kubernetes.io/instance: \(name.yamlScalar)\(node.roleLabel(in: name)), apps.kubernetes.io/pod-index: "\(node.ordinal)"}
 
         """
     }
@@ -299,159 +307,11 @@ struct KubernetesManifest {
 
             """
     }
-
-    private func statefulSet(_ set: NodeSet) -> String {
-        let node = set.nodes[0]
-        let plan = deployment.plan
-        let labels =
-            "{app.kubernetes.io/instance: \(name.yamlScalar), app.kubernetes.io/component: \(set.name.yamlScalar)\(roleLabel(of: node))"
-            + (node.isPublic ? ", \(name)-public: \"true\"}" : "}")
-        return """
-            # \(set.description)
-            apiVersion: apps/v1
-            kind: StatefulSet
-            \(metadata(set.name))
-            spec:
-              serviceName: \(name.yamlScalar)
-              replicas: \(set.nodes.count)
-              ordinals: {start: \(node.ordinal)}
-              podManagementPolicy: \(plan.mesh.start == .inTurn ? "OrderedReady" : "Parallel")
-              selector:
-                matchLabels: {app.kubernetes.io/instance: \(name.yamlScalar), app.kubernetes.io/component: \(set.name.yamlScalar)}
-              template:
-                metadata:
-                  labels: \(labels)
-                  annotations: {settings-sha256: \(settingsHash.yamlQuoted)}  # restarts the pods when the ConfigMap changes
-                spec:
-                  automountServiceAccountToken: false
-                  enableServiceLinks: false
-                  terminationGracePeriodSeconds: \(node.lifecycle.stop.timeout.roundedUpToSeconds)
-                  securityContext:
-                    runAsNonRoot: true
-                    runAsUser: 65532
-                    runAsGroup: 65532
-                    fsGroup: 65532  # lets the nodes write to their volumes
-                    seccompProfile: {type: RuntimeDefault}
-                  topologySpreadConstraints:
-                    - maxSkew: 1
-                      topologyKey: kubernetes.io/hostname
-                      whenUnsatisfiable: ScheduleAnyway
-                      labelSelector:
-                        matchLabels: {app.kubernetes.io/instance: \(name.yamlScalar)}
-                  containers:
-                    - name: node
-                      image: \(images.image(of: node).yamlQuoted)
-                      \(node.isBuiltIn ? "" : "command: \(texts(node.command, in: set))")
-                      \(node.isBuiltIn ? "" : "workingDir: /data")
-                      \(node.usesTerminal ? "tty: true" : "")
-                      envFrom:
-                        - configMapRef: {name: \(name.yamlScalar)}
-                      env:
-                        \(environment(of: set).indented(12))
-                      \(node.ports.isEmpty ? "" : "ports:")
-                        \(node.ports.map { "- {name: \($0.kubernetesName), containerPort: \($0.number)}" }.indented(12))
-                      \(probes(of: node, in: set).indented(10))
-                      resources:
-                        requests: {cpu: 20m, memory: 32Mi}
-                        \(node.isBuiltIn ? "limits: {memory: 256Mi}" : "")
-                      securityContext:
-                        allowPrivilegeEscalation: false
-                        readOnlyRootFilesystem: true
-                        capabilities: {drop: [ALL]}
-                      volumeMounts:
-                        - {name: data, mountPath: /data}
-                        \(node.isBuiltIn ? secretsMount : "- {name: tmp, mountPath: /tmp}")
-                  volumes:
-                    \(node.isBuiltIn ? secretsVolume : "- {name: tmp, emptyDir: {}}")
-              volumeClaimTemplates:
-                - metadata: {name: data}
-                  spec:
-                    accessModes: [ReadWriteOnce]
-                    resources: {requests: {storage: 1Gi}}
-
-            """
-    }
-
-    private var secretsMount: String { "- {name: secrets, mountPath: /run/secrets/\(name), readOnly: true}" }
-    /// The mode is 0440 in decimal, because readers of YAML 1.1 and 1.2 disagree about a leading zero.
-    private var secretsVolume: String {
-        "- {name: secrets, secret: {secretName: \(name.yamlScalar), defaultMode: \(0o440)}}"
-    }
-
-    private func environment(of set: NodeSet) -> [String] {
-        let own = set.nodes[0].sortedVariables.filter { name, value in
-            common[name] != value && !Self.podFields.contains { $0.name == name }
-        }
-        // Kubernetes replaces only variables that were defined before.
-        return Self.podFields.flatMap { ["- name: \($0)", "  valueFrom: {fieldRef: {fieldPath: \"\($1)\"}}"] }
-            + own.flatMap { ["- name: \($0.name.yamlScalar)", "  value: \(text($0.value, in: set))"] }
-    }
-
-    private func probes(of node: ExportedNode, in set: NodeSet) -> [String] {
-        if let readiness = node.readiness {
-            let command = texts(fillingInName(readiness, in: set), in: set)
-            return ["readinessProbe:", "  exec: {command: \(command)}", "  timeoutSeconds: 5"]
-        }
-        // With `health.check: none` a program need not listen at all.
-        if node.lifecycle.health == nil { return [] }
-        guard node.isPublic else {
-            // A private node listens on no port. Only the built-in one can be probed, with a command.
-            return node.isBuiltIn
-                ? ["readinessProbe:", "  exec: {command: [/node-worker, --check, /data]}", "  periodSeconds: 5"] : []
-        }
-        let alive = ["livenessProbe:", "  tcpSocket: {port: mesh}", "  periodSeconds: 10"]
-        guard node.isBuiltIn else {
-            return ["readinessProbe:", "  tcpSocket: {port: mesh}", "  periodSeconds: 2"] + alive
-        }
-        return ["readinessProbe:", "  httpGet: {path: /healthz, port: mesh}", "  periodSeconds: 2"]
-            + ["# Not /healthz: a full disk makes a node unready, and a restart does not help."] + alive
-    }
-
-    /// Returns a probe's command in which a shell fills in the node's name and host.
-    ///
-    /// In a probe, Kubernetes replaces a variable that comes from a field of the pod by nothing.
-    private func fillingInName(_ command: [String], in set: NodeSet) -> [String] {
-        guard command.contains(where: Variable.isIn) else { return command }
-        let values = values(in: set, index: "$POD_INDEX")
-        let words = command.map { word in
-            var (filled, literal) = ("", "")
-            for character in word.unicodeScalars.map(String.init) {
-                guard let value = values[character] else {
-                    literal += character
-                    continue
-                }
-                filled += (literal.isEmpty ? "" : ReadableText.forShell(literal)) + "\"\(value)\""
-                literal = ""
-            }
-            return filled + (literal.isEmpty && !word.isEmpty ? "" : ReadableText.forShell(literal))
-        }
-        return ["sh", "-c", "exec " + words.joined(separator: " ")]
-    }
-
-    /// Returns the values of the variables that follow from a pod's index.
-    private func values(in set: NodeSet, index: String) -> [String: String] {
-        [
-            Variable.name: "\(set.nodes[0].role?.name.asHostName ?? "node")-\(index)",
-            Variable.host: "\(set.name)-\(index).\(name)", Variable.index: index,
-        ]
-    }
-
-    private func texts(_ texts: [String], in set: NodeSet) -> String {
-        "[" + texts.map { text($0, in: set) }.joined(separator: ", ") + "]"
-    }
-
-    /// Returns a text in quotes, in which Kubernetes replaces only our variables.
-    private func text(_ text: String, in set: NodeSet) -> String {
-        values(in: set, index: "$(POD_INDEX)").reduce(text.doublingDollars) { $0.replacing($1.key, with: $1.value) }
-            .replacing(Variable.address, with: "$(POD_IP)")
-            .replacing(Variable.namespace, with: "$(POD_NAMESPACE)")
-            .yamlQuoted
-    }
 }
 
 extension ExportedPort {
     /// Kubernetes allows 15 characters, and no `_`.
-    fileprivate var kubernetesName: String {
+    var kubernetesName: String {
         guard let name else { return "mesh" }
         return name.count <= 15 && !name.contains("_") && name != "mesh" ? name.yamlScalar : "port-\(number)"
     }

@@ -17,6 +17,12 @@ extension String {
 }
 
 extension [String] {
+    /// The texts in their order, each once.
+    var distinct: [String] {
+        var seen: Set<String> = []
+        return filter { seen.insert($0).inserted }
+    }
+
     /// Joins lines for a place in a template that is indented by this many blanks.
     func indented(_ count: Int) -> String {
         joined(separator: "\n" + String(repeating: " ", count: count))
@@ -24,6 +30,9 @@ extension [String] {
 }
 
 extension Duration {
+    /// Stands for no limit, where an engine needs a number.
+    static let day = Duration.seconds(86_400)
+
     /// At least one second.
     var roundedUpToSeconds: Int64 { max(1, components.seconds + (components.attoseconds > 0 ? 1 : 0)) }
 }

@@ -11,17 +11,17 @@ struct NodeExporter {
     private static let secretWords = ["SECRET", "TOKEN", "PASSW", "API_KEY", "PRIVATE_KEY", "CREDENTIAL"]
 
     let plan: ClusterPlan
-    let templates: NodeTemplates
+    let files: ProgramFiles
     let place: Place
     /// All nodes, as texts about other nodes see them.
     private let nodes: [NodeSettings]
     private(set) var notes: [String] = []
 
-    init(_ plan: ClusterPlan, _ templates: NodeTemplates, _ place: Place) {
+    init(_ plan: ClusterPlan, _ files: ProgramFiles, _ place: Place) {
         var plan = plan
         if place.host != nil { notes = plan.adaptToSecret() }
         self.plan = plan
-        self.templates = templates
+        self.files = files
         self.place = place
         nodes = (1...plan.nodes).map { plan.marked($0, isOwn: false) }
     }
@@ -36,7 +36,7 @@ struct NodeExporter {
             note("INSECURE: not exported, because the nodes get a secret")
         }
         for (name, value) in variables.sorted(on: \.key) {
-            variables[name] = placed(value, label: name, listens: Self.namesListener(name), of: settings)
+            variables[name] = placed(value, label: name, use: AddressUse(name: name), of: settings)
             if Self.secretWords.contains(where: name.uppercased().contains) {
                 note("\(name): the output contains its value; keep the file to yourself if that is a secret")
             }
@@ -46,11 +46,10 @@ struct NodeExporter {
         if let command = readiness { readiness = try self.command(command, of: number, isInside: true) }
         let ports = zip([nil] + settings.namedPorts.map(\.name), 0...).dropFirst(settings.isPublic ? 0 : 1)
         return ExportedNode(
-            number: number,
+            settings: settings,
             name: plan.exportedName(of: number),
-            isBuiltIn: settings.program.isBuiltIn,
-            isPublic: settings.isPublic,
             command: command,
+            hasShell: FirstProcess.isShell(command, in: files.directory),
             readiness: readiness,
             variables: addresses(settings).merging(variables) { _, own in own }
                 .merging(settingsOfMesh(settings, variables)) { _, stronger in stronger }
@@ -62,11 +61,7 @@ struct NodeExporter {
                     local: index == 0 && plan.hosts == .shared
                         ? settings.port : plan.basePort + number + index * NamedPort.distance
                 )
-            },
-            role: settings.role,
-            prerequisites: settings.prerequisites,
-            lifecycle: settings.lifecycle,
-            usesTerminal: settings.worker.usesTerminal
+            }
         )
     }
 
@@ -95,8 +90,8 @@ struct NodeExporter {
 
     /// Returns the variables in the `.env` of the template.
     private mutating func dotEnv(_ own: NodeSettings) throws(TemplateError) -> [String: String] {
-        let files = try templates[own.template]?.render(own.values(among: nodes)) ?? []
-        let settings = DotEnv(files.first { $0.path == ".env" }?.contents ?? [])
+        let rendered = try files.templates[own.template]?.render(own.values(among: nodes)) ?? []
+        let settings = DotEnv(rendered.first { $0.path == ".env" }?.contents ?? [])
         for remark in settings.remarks {
             note(".env:\(remark.line): check the line against the output: \(remark.reason)")
         }
@@ -173,20 +168,14 @@ struct NodeExporter {
         place.shared?.host ?? place.host?(number) ?? NodeSettings.sharedHost
     }
 
-    private static func namesListener(_ text: String) -> Bool {
-        ["bind", "listen"].contains(where: text.lowercased().contains)
-    }
-
     /// Returns a node's command with the hosts and ports of the place.
     private mutating func placed(_ command: [String], of node: NodeSettings) -> [String] {
-        let known = KnownServer(command)?.listeningOptions ?? []
+        let options = KnownServer(command)?.listeningOptions ?? []
         return zip([""] + command, command).map { previous, word in
-            // The value of an option may be a word of its own.
-            let isValue = !word.hasPrefix("-") && previous.hasPrefix("-") && !previous.contains { "= ".contains($0) }
-            let option = isValue ? previous : word
-            let name = option.hasPrefix("-") ? option.drop { $0 == "-" }.prefix { $0 != "=" } : ""
-            let listens = Self.namesListener(word) || Self.namesListener(option) || known.contains(name)
-            return placed(word, label: node.program.key, listens: listens, of: node)
+            // The words of a script have their own options.
+            let own = word.hasPrefix("-") || !word.contains(where: \.isWhitespace) ? word[...] : ""
+            let use = AddressUse(of: own, after: previous[...], listeningOptions: options)
+            return placed(word, label: node.program.key, use: use, of: node)
         }
     }
 
@@ -194,29 +183,51 @@ struct NodeExporter {
     ///
     /// - Parameters:
     ///   - label: the name of the variable, or the key of the command.
-    ///   - listens: whether the text is an address to listen on.
-    private mutating func placed(_ text: String, label: String, listens: Bool, of node: NodeSettings) -> String {
-        let (result, lacksHost) = replacingPorts(in: text, of: node.number, keepsOwnHost: listens)
+    ///   - use: the use of the text's addresses, unless an option in the text tells another.
+    private mutating func placed(_ text: String, label: String, use: AddressUse, of node: NodeSettings) -> String {
         if !plan.roles.isEmpty, text.contains("node-"),
             let named = (1...plan.nodes).last(where: { text.contains(NodeName.name(of: $0)) })
         {
             let names = "\(NodeName.name(of: named)), which is now called \(plan.exportedName(of: named))"
             note("\(label) contains \(names); write a list of its role instead")
         }
-        if lacksHost, place.host != nil {
+        let whole = replacingPorts(in: text, of: node.number, keepsOwnHost: false)
+        guard place.host != nil else { return whole.text }
+        if whole.lacksHost {
             let host = plan.hosts == .separate ? "{{host}}" : "127.0.0.1"
             note("\(label) has ports of other nodes without their hosts; write \(host):{{port}} to get both")
         }
-        if listens, place.host != nil, text.contains(HostMark.own.text) {
+        let options = KnownServer(node.worker.command)?.listeningOptions ?? []
+        var (result, previous, rest) = ("", ""[...], text[...])
+        while !rest.isEmpty {
+            let word = rest.prefix { !$0.isWhitespace }
+            let gap = rest[word.endIndex...].prefix(while: \.isWhitespace)
+            let own = AddressUse(of: word, after: previous, listeningOptions: options)
+            result += placed(word: String(word), label: label, use: own == .unknown ? use : own, of: node.number) + gap
+            // A backslash only continues a script's line.
+            if word != "\\" { previous = word }
+            rest = rest[gap.endIndex...]
+        }
+        return result
+    }
+
+    /// Returns a word without blanks, with the hosts and ports of a place that has several hosts.
+    private mutating func placed(word: String, label: String, use: AddressUse, of number: Int) -> String {
+        let placed = replacingPorts(in: word, of: number, keepsOwnHost: use == .listened)
+        let advice = "write 0.0.0.0 where the program listens, and {{host}} where it announces its address"
+        if use == .unknown, placed.hasMovedOwnAddress {
+            note("\(label): the node's own address became its name, but its use is unclear; \(advice)")
+        }
+        if use == .listened, word.contains(HostMark.own.text) {
             note("\(label): {{host}} became a name; write 0.0.0.0 if the program needs an IP address to listen on")
         }
-        guard place.host != nil, let loopback = Self.loopbacks.first(where: result.contains) else { return result }
-        if listens {
-            note("\(label): \(loopback) became 0.0.0.0, so that other hosts can connect")
-            return Self.loopbacks.reduce(result) { $0.replacing($1, with: "0.0.0.0") }
+        guard let loopback = Self.loopbacks.first(where: placed.text.contains) else { return placed.text }
+        guard use == .listened else {
+            note("\(label) contains \(loopback), where only the node itself can connect; \(advice)")
+            return placed.text
         }
-        note("\(label) contains \(loopback), where only the node itself can connect; write 0.0.0.0 if it listens there")
-        return result
+        note("\(label): \(loopback) became 0.0.0.0, so that other hosts can connect")
+        return Self.loopbacks.reduce(placed.text) { $0.replacing($1, with: "0.0.0.0") }
     }
 
     private mutating func note(_ text: String) {
@@ -227,11 +238,9 @@ struct NodeExporter {
     ///
     /// With shared hosts, a port says which node a loopback address before it means. With separate hosts it does not:
     /// the loopback is the node's own, and a literal port stays as it is.
-    ///
-    /// - Returns: the text, and whether it names another node only by its port.
-    private func replacingPorts(in text: String, of own: Int, keepsOwnHost: Bool) -> (text: String, lacksHost: Bool) {
+    private func replacingPorts(in text: String, of own: Int, keepsOwnHost: Bool) -> PlacedText {
         var result = ""
-        var lacksHost = false
+        var (lacksHost, hasMovedOwnAddress) = (false, false)
         let isShared = plan.hosts == .shared
         var rest = text[...]
         while let start = rest.firstIndex(where: \.isNumber) {
@@ -258,6 +267,7 @@ struct NodeExporter {
                 result += HostMark(number: number).text + ":"
             }
             if let loopback, let host = place.host, !(number == own && keepsOwnHost) {
+                hasMovedOwnAddress = hasMovedOwnAddress || port.isOwn && number == own
                 result.removeLast(loopback.count + 1)
                 result += (port.isOwn && number == own ? place.shared?.host : nil) ?? host(number)
                 result += ":"
@@ -265,7 +275,8 @@ struct NodeExporter {
             let derived = place.derivedPort(port.index, of: number, plan) + port.number - number
             result += port.isFixed ? String(digits) : String(derived)
         }
-        return (replacingHosts(in: result + rest, of: own), lacksHost)
+        let placed = replacingHosts(in: result + rest, of: own)
+        return PlacedText(text: placed, lacksHost: lacksHost, hasMovedOwnAddress: hasMovedOwnAddress)
     }
 
     private func replacingHosts(in text: String, of own: Int) -> String {
@@ -279,6 +290,14 @@ struct NodeExporter {
         }
         return result
     }
+}
+
+private struct PlacedText {
+    let text: String
+    /// Whether the text names another node only by its port.
+    let lacksHost: Bool
+    /// Whether the loopback before the node's own port has become its host name.
+    let hasMovedOwnAddress: Bool
 }
 
 extension ClusterPlan {
@@ -303,84 +322,5 @@ extension ClusterPlan {
             notes.append("\(names): the built-in nodes refuse your program unless it proves the mesh's secret")
         }
         return notes
-    }
-}
-
-/// A port number in a text, and the node that it belongs to.
-///
-/// Ports from placeholders carry a mark, unless an override fixes them. Other numbers count as ports of nodes only behind
-/// a loopback address.
-private struct NodePort {
-    /// The mark of a port is this number, plus ``ownMark`` in the texts of the node itself, plus its distance from
-    /// `base_port`. Placeholders such as `{{port - 1}}` change it by less than ``reach``.
-    private static let mark = 9_000_000_000_000
-    private static let ownMark = 2 * reach
-    private static let reach = 100_000
-
-    /// The number of the node, perhaps one that does not exist.
-    let number: Int
-    /// 0 for the port of the mesh, 1 for the first name in `worker.ports`.
-    let index: Int
-    /// Whether the port was written as the node's own.
-    let isOwn: Bool
-    /// Whether the node's override sets the port, so that it is the same in every place.
-    private(set) var isFixed = false
-
-    static func marked(_ number: Int, isOwn: Bool) -> Int { mark + (isOwn ? ownMark : 0) + number }
-
-    /// Returns nil for a number that is not the port of a node.
-    init?(_ digits: Substring, _ plan: ClusterPlan, followsLoopback: Bool) {
-        guard let value = Int(digits) else { return nil }
-        if plan.hosts == .shared, let owner = plan.number(withOwnPort: value), owner <= plan.nodes {
-            number = owner
-            index = 0
-            isOwn = false
-            isFixed = true
-            return
-        }
-        let isMark = (Self.mark - Self.reach..<Self.mark + Self.ownMark + Self.reach).contains(value)
-        guard isMark || followsLoopback else { return nil }
-        isOwn = isMark && value >= Self.mark + Self.ownMark - Self.reach
-        let distance = isMark ? value - Self.mark - (isOwn ? Self.ownMark : 0) : value - plan.basePort
-        index = max(0, distance - 1) / NamedPort.distance
-        number = distance - index * NamedPort.distance
-        guard isMark || (1...plan.nodes).contains(number) && index <= plan.worker(of: number).ports.count else {
-            return nil
-        }
-    }
-}
-
-/// The character that stands for `{{host}}` in a text. It is one of Unicode's last plane, which is for private use.
-private struct HostMark {
-    static let own = HostMark(number: nil)
-    private static let first: UInt32 = 0x10_0000
-
-    /// The number of the node; nil for the node whose text it is.
-    let number: Int?
-
-    var text: String { Unicode.Scalar(Self.first + UInt32(number ?? 0)).map { String($0) } ?? "" }
-}
-
-extension HostMark {
-    /// Returns nil for any other character.
-    init?(_ scalar: Unicode.Scalar) {
-        guard scalar.value >= Self.first else { return nil }
-        number = scalar.value == Self.first ? nil : Int(scalar.value - Self.first)
-    }
-}
-
-extension ClusterPlan {
-    /// Returns a node's settings with marks in place of its host, and of the ports that follow from `base_port`.
-    fileprivate func marked(_ number: Int, isOwn: Bool) -> NodeSettings {
-        var settings = node(number)
-        settings.host = HostMark(number: isOwn ? nil : number).text
-        settings.name = exportedName(of: number)
-        if settings.worker.port == nil {
-            let mark = NodePort.marked(number, isOwn: isOwn)
-            if settings.usualPort == nil { settings.port = mark } else { settings.usualPort = mark }
-        }
-        let host = hosts == .separate ? settings.host : NodeSettings.sharedHost
-        settings.address = "\(settings.usesWebSocket ? "ws" : "http")://\(host):\(settings.port)"
-        return settings
     }
 }

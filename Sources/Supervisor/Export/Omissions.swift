@@ -1,39 +1,36 @@
 import Basics
 import ClusterConfig
-import Supervision
 
 extension NodeExporter {
     /// Returns a sentence for everything in cluster.yaml and the template that the export leaves to the user.
-    func omissions() throws(TemplateError) -> [String] {
-        try names() + programs() + privilegedPorts() + files() + hooks() + keys() + network()
+    func omissions(of nodes: [ExportedNode]) throws(TemplateError) -> [String] {
+        try names() + programs(of: nodes) + privilegedPorts() + templateFiles() + hooks() + settings(of: nodes)
     }
 
     private func names() -> [String] {
         if plan.roles.isEmpty { return [] }
         let last = "\(NodeName.name(of: plan.nodes)) is \(plan.exportedName(of: plan.nodes))"
+        let shift =
+            "roles: when a role grows, the later ones get other numbers, which {{number}}, `overrides` and ports from "
+            + "base_port follow; put the role that will grow last"
         return ["the nodes are named after their roles, so that each keeps its data when another role grows: \(last)"]
+            + (plan.roles.count > 1 ? [shift] : [])
             + plan.roles.filter { $0.nodes == 0 }.map {
                 "roles.\($0.name ?? ""): not exported, because it has no nodes"
             }
     }
 
-    private func programs() -> [String] {
-        let own = (1...plan.nodes).map { plan.node($0).program }.filter { !$0.isBuiltIn }
-        var keys: [String] = []
-        for program in own where !keys.contains(program.key) { keys.append(program.key) }
-        if keys.isEmpty { return [] }
-        let notes = ["\(ReadableText.few(keys)): the program runs in \(place.folder)"]
+    private func programs(of nodes: [ExportedNode]) -> [String] {
+        let own = nodes.filter { !$0.isBuiltIn }
+        let programs = own.map(\.settings.program)
+        if own.isEmpty { return [] }
+        var notes = ["\(ReadableText.few(programs.map(\.key).distinct)): the program runs in \(place.folder)"]
+        if own.contains(where: \.usesClusterFiles) { notes.append("../ leads to \(place.parentFolder)") }
         if place.host == nil { return notes }
-        return notes + servers(own) + [
+        return notes + programs.flatMap { KnownServer($0.command)?.notes(on: $0.command, at: place) ?? [] }.distinct + [
             "Your program has to listen on 0.0.0.0 instead of localhost. "
                 + "ADVERTISE is the address for other nodes, KNOWN_PEERS has those of its first peers"
         ]
-    }
-
-    private func servers(_ programs: [NodeProgram]) -> [String] {
-        var seen: Set<String> = []
-        return programs.flatMap { KnownServer($0.command)?.notes(on: $0.command, at: place) ?? [] }
-            .filter { seen.insert($0).inserted }
     }
 
     /// Names the ports that the wire lets a node have on a separate host, and that the kernel keeps for root.
@@ -42,18 +39,20 @@ extension NodeExporter {
         let ports = (fixed.compactMap(\.self) + plan.allRoles.flatMap(\.worker.portNumbers.values)).filter { $0 < 1024 }
         guard let lowest = ports.min() else { return [] }
         return [
-            "port \(lowest): the nodes do not run as root; choose ports from 1024 on, "
+            "port \(lowest): the nodes do not run as root, unless your image does; choose ports from 1024 on, "
                 + "or see that the sysctl net.ipv4.ip_unprivileged_port_start is at most \(lowest) where they run"
         ]
     }
 
-    private func files() -> [String] {
+    private func templateFiles() -> [String] {
         var known = [".env"]
         // The built-in node prefers KNOWN_PEERS, and makes its pool itself.
         if !plan.runsOwnPrograms { known += ["known-peers.json", "transactions.json"] }
-        let files = Set(templates.values.flatMap(\.outputPaths)).subtracting(known).sorted()
-        if files.isEmpty { return [] }
-        return ["template: the nodes start without its files \(ReadableText.few(files))"]
+        let paths = Set(files.templates.values.flatMap(\.outputPaths)).subtracting(known).sorted()
+        if paths.isEmpty { return [] }
+        return [
+            "template: the nodes start without its files \(ReadableText.few(paths)); copy those that they need yourself"
+        ]
     }
 
     private func hooks() throws(TemplateError) -> [String] {
@@ -75,7 +74,7 @@ extension NodeExporter {
             case .setup: "before the nodes first start, and give them its files"
             case .readyOfRole: "when the nodes of that role are ready"
             case .ready: "when all nodes are ready"
-            case .adding: "before you add a node"
+            case .adding: "before you add a node, and move what it writes to .env into worker.env"
             case .added: "after you have added a node"
             case .removed: "before you remove a node"
             }
@@ -88,51 +87,33 @@ extension NodeExporter {
         return "\(note), in \(plan.exportedName(of: first)): \(filled.joined(separator: " "))"
     }
 
-    /// Names the settings that only the wire carries out.
-    private func network() -> [String] {
-        let nodes = (1...plan.nodes).map(plan.node)
-        let settings: [(key: String, isSet: (NetworkPlace) -> Bool)] = [
-            ("regions", { $0.region != nil }), ("uplink", { $0.uplinkBytesPerSecond != nil }),
-            ("jitter", { $0.jitter > .zero }), ("nat", { $0.nat != nil }),
-            ("nat_timeout", { $0.natTimeout != NetworkPlace().natTimeout }),
-        ]
-        let keys = settings.filter { nodes.map(\.place).contains(where: $0.isSet) }.map(\.key)
-        let unguarded = nodes.filter { !$0.isPublic && !$0.program.isBuiltIn }.map(\.name)
+    /// Names the settings that the engine lacks, grouped by the reason, and those that it treats differently.
+    private func settings(of nodes: [ExportedNode]) -> [String] {
+        var omitted = keysOfSupervisor.map { (key: $0, reason: "\(place.engine.name) has no such setting") }
         var notes: [String] = []
-        if !keys.isEmpty {
-            notes.append("\(ReadableText.list(keys)): not exported, because the nodes use the real network")
+        for setting in NodeSetting.allCases {
+            for node in nodes {
+                switch setting.fate(of: node.settings, hasShell: node.hasShell, on: place.engine) {
+                case .omitted(let reason): omitted.append((setting.rawValue, reason))
+                case .noted(let text): notes.append("\(setting.rawValue): \(text)")
+                case .exported, .notedElsewhere, .refused: break
+                }
+            }
         }
-        if !unguarded.isEmpty {
-            notes.append(
-                "public: the firewall of \(ReadableText.few(unguarded)) is not exported; the program only gets PUBLIC=false"
-            )
-        }
-        return notes
+        return notes.distinct
+            + omitted.map(\.reason).distinct.map { reason in
+                let keys = omitted.filter { $0.reason == reason }.map(\.key).distinct
+                return "\(ReadableText.list(keys)): not exported, because \(reason)"
+            }
     }
 
-    /// Names the keys that were changed and have no counterpart.
-    private func keys() -> [String] {
-        var seen = place.supportedKeys
-        let omitted = plan.allRoles.flatMap(changedKeys).filter { seen.insert($0).inserted }
-        return omitted.isEmpty
-            ? [] : ["\(ReadableText.list(omitted)): not exported, because \(place.name) has no such setting"]
-    }
-
-    private func changedKeys(of role: RolePlan) -> [String] {
-        let (defaults, lifecycle) = (ClusterPlan(), role.lifecycle)
+    /// The changed keys that concern the supervisor itself, and no node.
+    private var keysOfSupervisor: [String] {
+        let defaults = ClusterPlan()
         let changes = [
-            ("worker.tty", role.worker.usesTerminal), ("worker.stdin", role.worker.takesInput),
-            ("worker.reports", role.worker.reports), ("after", !role.after.isEmpty),
             ("wire", plan.wire != defaults.wire), ("power_cuts", plan.allowsPowerCuts),
             ("ui", plan.pagePort != nil && plan.pagePort != plan.basePort || plan.pageAccess != defaults.pageAccess),
             ("logs", plan.logs != defaults.logs),
-            ("restart.policy", lifecycle.restart != defaults.lifecycle.restart),
-            ("restart.backoff", lifecycle.backoff != defaults.lifecycle.backoff),
-            ("restart.limit", lifecycle.limit != defaults.lifecycle.limit),
-            ("stop.signal", lifecycle.stop.signal != defaults.lifecycle.stop.signal),
-            ("health", lifecycle.health != defaults.lifecycle.health), ("health.ready", role.readiness != nil),
-            ("mesh.links", plan.mesh.links != defaults.mesh.links),
-            ("mesh.start", plan.mesh.start != defaults.mesh.start),
         ]
         return changes.filter(\.1).map(\.0)
     }

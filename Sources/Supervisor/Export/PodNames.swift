@@ -14,9 +14,9 @@ struct PodNames {
     let notes: [String]
 
     /// - Parameter chosenMain: the value of `--main`.
-    init(_ written: ClusterPlan, _ templates: NodeTemplates, at place: Place, main chosenMain: Int?) throws(Failure) {
+    init(_ written: ClusterPlan, _ files: ProgramFiles, at place: Place, main chosenMain: Int?) throws(Failure) {
         func nodes(of plan: ClusterPlan) throws(Failure) -> [ExportedNode] {
-            try Deployment(plan, templates, at: place).nodes
+            try Deployment(plan, files, at: place).nodes
         }
         var first = written
         first.nodes = NodeSet.decidingCount

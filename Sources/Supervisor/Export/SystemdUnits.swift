@@ -15,7 +15,7 @@ struct SystemdUnits {
     private static let credentialsFolder = "/run/credentials/%n"
 
     /// - Parameter hosts: a host for each node, or nil.
-    init(_ plan: ClusterPlan, _ templates: NodeTemplates, hosts: [String]?) throws(Failure) {
+    init(_ plan: ClusterPlan, _ files: ProgramFiles, hosts: [String]?) throws(Failure) {
         if plan.hosts == .separate, Set(hosts ?? []).count < plan.nodes {
             let reason = hosts == nil ? "systemd would run them all on this machine" : "--hosts repeats a host"
             throw Failure(
@@ -25,20 +25,31 @@ struct SystemdUnits {
             )
         }
         var place = Place(
-            name: "systemd",
-            supportedKeys: ["restart.policy", "restart.limit", "stop.signal"],
-            folder: "/var/lib/\(plan.name)/\(plan.roles.isEmpty ? "node" : "ROLE")-N",
+            engine: .systemd,
+            folder: "/var/lib/private/\(plan.name)/\(plan.roles.isEmpty ? "node" : "ROLE")-N as a user of its own, "
+                + "and can write only there and in /tmp. Its PATH has only the system's folders, such as /usr/local/bin",
+            parentFolder: "/opt/\(plan.name); copy the program's files there, readable for all",
             secrets: Self.credentials
         )
         if let hosts { place.host = { hosts[$0 - 1] } }
-        deployment = try Deployment(plan, templates, at: place)
+        deployment = try Deployment(plan, files, at: place)
         self.hosts = hosts
     }
 
-    var notes: [String] { deployment.notes + notesOnHosts + notesOnVariables }
+    var notes: [String] { deployment.notes + notesOnHosts + notesOnOrder + notesOnVariables }
+
+    private var notesOnOrder: [String] {
+        let crossesHosts = deployment.nodes.contains { deployment.prerequisites(of: $0) != localPrerequisites(of: $0) }
+        return crossesHosts
+            ? ["after: systemd orders only the nodes of one host, so start the hosts in that order"] : []
+    }
+
+    private func localPrerequisites(of node: ExportedNode) -> [ExportedNode] {
+        deployment.prerequisites(of: node).filter { hosts?[$0.number - 1] == hosts?[node.number - 1] }
+    }
 
     private var notesOnHosts: [String] {
-        guard deployment.hasProgramsOnSeparateHosts else { return [] }
+        guard deployment.plan.hosts == .separate, deployment.runsOwnPrograms else { return [] }
         let ports = "open the nodes' ports between the hosts, for UDP too if the program uses it"
         let unknown = deployment.nodes.filter { hosts?[$0.number - 1] != $0.name }.map(\.name)
         if unknown.isEmpty { return [ports] }
@@ -76,27 +87,37 @@ struct SystemdUnits {
 
     private func files(for nodes: [ExportedNode]) -> [(path: String, text: String)] {
         [(target, text(ofTargetFor: nodes))] + nodes.map { (unit(of: $0), text(of: $0)) }
+            + nodes.filter(\.settings.worker.takesInput).map { (unit(of: $0, "socket"), text(ofInputFor: $0)) }
     }
 
-    private func unit(of node: ExportedNode) -> String { "\(name)-\(node.name).service" }
+    private func unit(of node: ExportedNode, _ kind: String = "service") -> String { "\(name)-\(node.name).\(kind)" }
 
     private func text(ofTargetFor nodes: [ExportedNode]) -> String {
         let secrets = """
             # The nodes prove to each other that they know one secret, clients send the other. Make both once:
             #   openssl rand -hex 32 > mesh-secret
             #   openssl rand -hex 32 > client-token
-            # Copy them to /etc/\(name) on every host, readable for root only.
-
+            # Put them on every host:
+            #   install -D --mode 600 --target-directory /etc/\(name) mesh-secret client-token
             """
-        return """
-            \(nodes.contains { $0.variables["MESH_SECRET_FILE"] != nil } ? secrets : "")\
+        let lastFirst = nodes.reversed().map { unit(of: $0) }.joined(separator: " ")
+        let comment = """
+            \(nodes.contains(where: \.isBuiltIn) ? "# Install node-worker in /usr/local/bin or /usr/bin." : "")
+            \(nodes.contains { $0.variables["MESH_SECRET_FILE"] != nil } ? secrets : "")
             # Copy the files to /etc/systemd/system, then start the nodes, now and at each boot:
             #   systemctl daemon-reload
             #   systemctl enable --now \(target)
-            # After a change, do the same, then: systemctl restart \(target)
+            # After a change, copy them again and restart the nodes in turn\(hosts == nil ? "" : ", host by host, new hosts first"):
+            #   systemctl daemon-reload
+            #   for unit in \(lastFirst); do systemctl restart $unit || break; done
+            #   systemctl enable --now \(target)
+            """
+        return comment.withoutBlankLines + """
             [Unit]
             Description=Nodes of the cluster \(name)
-            Wants=\(nodes.map(unit).joined(separator: " "))
+            Wants=\(nodes.map { unit(of: $0) }.joined(separator: " "))
+            # The target does not wait for its nodes, which may need those of other hosts to get ready.
+            DefaultDependencies=no
 
             [Install]
             WantedBy=multi-user.target
@@ -104,54 +125,97 @@ struct SystemdUnits {
             """
     }
 
+    private func text(ofInputFor node: ExportedNode) -> String {
+        """
+        [Unit]
+        Description=Standard input of \(node.name) of the cluster \(name)
+        PartOf=\(target)
+
+        [Socket]
+        ListenFIFO=/run/\(unit(of: node, "input"))
+        SocketMode=0600
+
+        """
+    }
+
     private func text(of node: ExportedNode) -> String {
         let lifecycle = node.lifecycle
         let variables = node.sortedVariables.filter { Self.isVariableName($0.name) }
-        let unit = """
+        let input = node.settings.worker.takesInput ? [unit(of: node, "socket")] : []
+        let earlier = ["network-online.target"] + input + localPrerequisites(of: node).map { unit(of: $0) }
+        let head = """
             [Unit]
             Description=\(node.name) of the cluster \(name)
             PartOf=\(target)
-            Wants=network-online.target
-            After=network-online.target
+            Wants=\((["network-online.target"] + input).joined(separator: " "))
+            After=\(earlier.joined(separator: " "))
             StartLimitIntervalSec=\(span(lifecycle.limit?.within ?? .zero))
             StartLimitBurst=\((lifecycle.limit?.count ?? 0) + 1)
             """
         let service = """
             [Service]
-            ExecStart=\(command(of: node))
+            ExecStart=\(words(node.isBuiltIn ? ["node-worker", folder(of: node)] : absolute(node.command, of: node)))
+            \(waiting(for: node).map { "ExecStartPost=\(words($0))" } ?? "")
+            TimeoutStartSec=\(node.settings.startupLimit.map(span) ?? "infinity")
             \(variables.map { "Environment=\(quoted("\($0.name)=\($0.value)"))" }.joined(separator: "\n"))
             \(credentials(of: node).map { "LoadCredential=\($0):/etc/\(name)/\($0)" }.joined(separator: "\n"))
+            \(input.isEmpty ? "" : "StandardInput=socket\nStandardOutput=journal")
+            DynamicUser=yes
             StateDirectory=\(name)/\(node.name)
             WorkingDirectory=\(folder(of: node))
             Restart=\(restart(lifecycle))
             RestartSec=\(span(lifecycle.backoff.initial))
-            \(node.isBuiltIn ? "# Wrong settings and damaged files do not mend themselves.\nRestartPreventExitStatus=2 10 11 12" : "")
             KillSignal=\(lifecycle.stop.signal)
             TimeoutStopSec=\(span(stopTimeout(lifecycle)))
-            DynamicUser=yes
-            UMask=0077
-            NoNewPrivileges=yes
-            CapabilityBoundingSet=
-            ProtectSystem=strict
-            ProtectHome=yes
-            ProtectProc=invisible
-            ProtectClock=yes
-            ProtectHostname=yes
-            ProtectControlGroups=yes
-            ProtectKernelLogs=yes
-            ProtectKernelModules=yes
-            ProtectKernelTunables=yes
-            PrivateDevices=yes
-            PrivateUsers=yes
-            RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX AF_NETLINK
-            RestrictNamespaces=yes
-            RestrictRealtime=yes
-            LockPersonality=yes
-            \(node.isBuiltIn ? "MemoryDenyWriteExecute=yes" : "")
-            SystemCallArchitectures=native
-            SystemCallFilter=@system-service
+            \(node.isBuiltIn ? Self.settingsOfBuiltInNode : settings(ofProgramIn: node))
             """
-        return unit + "\n\n" + service.withoutBlankLines
+        return head + "\n\n" + service.withoutBlankLines
+    }
+
+    /// A dynamic user has no home, and since systemd 257 may run no file of its folder.
+    private func settings(ofProgramIn node: ExportedNode) -> String {
+        let processes = "/sys/fs/cgroup/system.slice/\(unit(of: node))/cgroup.procs"
+        return """
+            \(node.variables["HOME"] == nil ? "Environment=HOME=\(folder(of: node))" : "")
+            ExecPaths=\(folder(of: node))
+            \(node.usesClusterFiles ? "BindReadOnlyPaths=/opt/\(name):/var/lib/private/\(name)" : "")
+            # Waits for the other processes. systemd would signal them again when a start script exits, and interrupt their saving.
+            ExecStopPost=\(words(["sh", "-c", "while { read one; read another; } <\(processes); do sleep 0.1; done"]))
+            """
+    }
+
+    private static let settingsOfBuiltInNode = """
+        # Wrong settings and damaged files do not mend themselves.
+        RestartPreventExitStatus=2 10 11 12
+        UMask=0077
+        NoNewPrivileges=yes
+        CapabilityBoundingSet=
+        ProtectSystem=strict
+        ProtectHome=yes
+        ProtectProc=invisible
+        ProtectClock=yes
+        ProtectHostname=yes
+        ProtectControlGroups=yes
+        ProtectKernelLogs=yes
+        ProtectKernelModules=yes
+        ProtectKernelTunables=yes
+        PrivateDevices=yes
+        PrivateUsers=yes
+        RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX AF_NETLINK
+        RestrictNamespaces=yes
+        RestrictRealtime=yes
+        LockPersonality=yes
+        MemoryDenyWriteExecute=yes
+        SystemCallArchitectures=native
+        SystemCallFilter=@system-service
+        """
+
+    /// Returns a command that ends when the node is ready or has exited. Until then, systemd counts it as starting.
+    private func waiting(for node: ExportedNode) -> [String]? {
+        let check = node.isBuiltIn ? ["node-worker", "--check", folder(of: node)] : node.readiness ?? node.portCheck
+        return check.map {
+            ["sh", "-c", #"until "$@" || ! kill -0 $MAINPID; do sleep 0.5; done </dev/null >/dev/null 2>&1"#, "sh"] + $0
+        }
     }
 
     /// Returns the stop timeout, at least 1 ms: to systemd, zero means no timeout at all.
@@ -176,14 +240,18 @@ struct SystemdUnits {
         }
     }
 
-    private func folder(of node: ExportedNode) -> String { "/var/lib/\(name)/\(node.name)" }
+    /// The real folder of a dynamic user. The link in /var/lib will not do: a package such as etcd's may have made its
+    /// parent, for another user only.
+    private func folder(of node: ExportedNode) -> String { "/var/lib/private/\(name)/\(node.name)" }
 
-    private func command(of node: ExportedNode) -> String {
-        if node.isBuiltIn { return "/usr/bin/node-worker \(folder(of: node))" }
-        var words = node.command
-        // Systemd accepts a name in the PATH or an absolute path.
-        if words[0].contains("/"), !words[0].hasPrefix("/") { words[0] = absolute(words[0], in: folder(of: node)) }
-        return words.map { quoted($0.doublingDollars) }.joined(separator: " ")
+    private func words(_ command: [String]) -> String {
+        command.map { quoted($0.doublingDollars) }.joined(separator: " ")
+    }
+
+    /// Returns a command whose program is a name in the PATH or an absolute path, as systemd demands.
+    private func absolute(_ command: [String], of node: ExportedNode) -> [String] {
+        guard command[0].contains("/"), !command[0].hasPrefix("/") else { return command }
+        return [absolute(command[0], in: folder(of: node))] + command.dropFirst()
     }
 
     private func absolute(_ path: String, in folder: String) -> String {

@@ -312,9 +312,13 @@ class TestExport:
         labels = {name: spec["template"]["metadata"]["labels"].items() for name, spec in sets.items()}
         assert [name for name in sets if service["selector"].items() <= labels[name]] == ["peer"]
 
-    def test_systemd_says_that_it_has_no_order(self, example):
+    def test_systemd_keeps_the_order_on_one_host_and_says_that_it_cannot_across_hosts(self, example):
         result = example.run("export", "systemd")
-        assert "# swarm-peer-3.service" in result.stdout and "after: not exported" in result.stderr
+        assert "After=network-online.target swarm-tracker-1.service\n" in result.stdout and "after:" not in result.stderr
+        assert "after: systemd orders only the nodes of one host" in example.run("export", "systemd", "--hosts", "a,a,a,b").stderr
+
+    def test_a_shift_of_numbers_gets_a_note(self, example):
+        assert "the later ones get other numbers" in example.run("export", "compose", *self.IMAGE).stderr
 
     def test_a_typed_node_name_gets_a_note(self, cluster):
         configure(cluster, roles={"hub": server(), "peer": server("node-1:80")})

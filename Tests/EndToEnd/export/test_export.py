@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from cluster import REPOSITORY, Cluster
+from cluster import REPOSITORY, SUPERVISOR, Cluster
 from examples import require
 
 WRONG_USAGE, WRONG_CONFIGURATION = 2, 4
@@ -78,6 +78,7 @@ class TestValidity:
     @pytest.mark.parametrize("hosts", ["one", "several"])
     def test_systemd(self, exported: Cluster, hosts: str) -> None:
         require("systemd-analyze")
+        require("etcd")
         config = yaml.safe_load(exported.do("config"))
         if hosts == "one" and config.get("hosts") == "separate":
             pytest.skip("one machine cannot run separate hosts")
@@ -87,11 +88,9 @@ class TestValidity:
         units = sorted((exported.directory / "units").rglob("*.*"))
         services = [unit for unit in units if unit.suffix == ".service"]
         assert len(services) == count
-        for service in services:
-            # The programs need not be installed here.
-            service.write_text(re.sub(r"^ExecStart=\S+", "ExecStart=/bin/true", service.read_text(), flags=re.MULTILINE))
+        installed = 'mount --bind "$0" /usr/local/sbin && exec systemd-analyze verify "$@"'
         for folder in {unit.parent for unit in services}:
-            check("systemd-analyze", "verify", *folder.iterdir(), folder=folder)
+            check("unshare", "--mount", "--map-root-user", "sh", "-c", installed, SUPERVISOR.parent, *folder.iterdir(), folder=folder)
 
 
 @pytest.mark.parametrize("target", ["kubernetes", "compose", "systemd"])

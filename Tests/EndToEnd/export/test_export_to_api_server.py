@@ -96,6 +96,14 @@ def test_an_export_is_accepted_and_so_is_its_update(new_cluster, kubectl, name):
         assert f"statefulset.apps/node {outcome}" in result.stdout
 
 
+def test_a_set_can_begin_and_cease_to_be_renewed_by_hand(new_cluster, kubectl):
+    kubectl("create", "namespace", "strategy").check_returncode()
+    for config, strategy in [("", "RollingUpdate"), ("overrides: {node-3: {env: {A: b}}}", "OnDelete"), ("", "RollingUpdate")]:
+        result = apply(kubectl, new_cluster(config, base_port=4000).do("export", "kubernetes", "--namespace", "strategy"))
+        assert result.returncode == 0, result.stderr
+        assert kubectl("get", "--namespace=strategy", "statefulset/node", "--output=jsonpath={.spec.updateStrategy.type}").stdout == strategy
+
+
 def test_the_server_refuses_a_misspelt_field(new_cluster, kubectl):
     text = new_cluster(base_port=4000).do("export", "kubernetes")
     assert 'unknown field "spec.replica"' in apply(kubectl, text.replace("replicas:", "replica:")).stderr

@@ -6,12 +6,11 @@ import os
 import shutil
 import subprocess
 import sys
-from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
-from cluster import SUPERVISOR, SUPPORT, Cluster
+from cluster import SUPERVISOR, SUPPORT
 
 TOOLS = ["unshare", "ip"]
 
@@ -53,10 +52,3 @@ def test_a_mesh_of_several_hosts(tmp_path: Path) -> None:
         "client with the token reads: []",
         "refused a node with another secret",
     ]
-
-
-def test_an_exported_cluster_runs(new_cluster: Callable[..., Cluster], tmp_path: Path) -> None:
-    cluster = new_cluster("nodes: 4\noverrides: {node-2: {websocket: false}, node-4: {public: false}}", base_port=4000)
-    (tmp_path / "compose.yaml").write_text(cluster.do("export", "compose"))
-    lines = seen("exported_hosts.py", tmp_path)
-    assert lines[-1] == "node-1 is linked with node-2 node-3 node-4"

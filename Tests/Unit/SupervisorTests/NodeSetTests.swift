@@ -1,3 +1,4 @@
+import ClusterConfig
 import Testing
 
 @testable import Supervisor
@@ -7,10 +8,8 @@ struct NodeSetTests {
     private func sets(of levels: [String]) -> [String] {
         let nodes = levels.enumerated().map { index, level in
             ExportedNode(
-                number: index + 1,
+                settings: ClusterPlan().node(index + 1),
                 name: "node-\(index + 1)",
-                isBuiltIn: true,
-                isPublic: true,
                 command: [],
                 readiness: nil,
                 variables: ["LOG_LEVEL": level],

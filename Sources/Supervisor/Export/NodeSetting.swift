@@ -1,0 +1,151 @@
+import Basics
+import ClusterConfig
+import CommandKit
+import Supervision
+
+/// What runs the nodes in place of the supervisor.
+enum Engine: String, CaseIterable {
+    case kubernetes, compose, systemd
+
+    var name: String {
+        switch self {
+        case .kubernetes: "Kubernetes"
+        case .compose: "Compose"
+        case .systemd: "systemd"
+        }
+    }
+}
+
+/// A part of a node's specification, and what each engine makes of it.
+///
+/// ``fate(of:on:)`` has no default case, so a new setting or engine does not compile without a decision. A unit test
+/// finds any property of ``NodeSettings`` that belongs to no setting.
+enum NodeSetting: String, CaseIterable {
+    case addresses, program, template, lists, hooks, gossip
+    case id = "hooks.init", maelstrom
+    case terminal = "worker.tty", input = "worker.stdin", reports = "worker.reports", after
+    case restartPolicy = "restart.policy", backoff = "restart.backoff", restartLimit = "restart.limit"
+    case stopSignal = "stop.signal", stopTimeout = "stop.timeout"
+    case readiness = "health.ready", startup = "health.startup", hangs = "health.timeout"
+    case links = "mesh.links", startOrder = "mesh.start"
+    case firewall = "public", regions, uplink, jitter, nat, natTimeout = "nat_timeout"
+
+    enum Fate: Equatable {
+        /// The node behaves as under `up`.
+        case exported
+        /// What differs depends on the node's texts or host, so the code that exports these writes the notes.
+        case notedElsewhere
+        /// The setting is left out, for this reason.
+        case omitted(because: String)
+        /// The engine does something similar, which this sentence describes.
+        case noted(String)
+        case refused(String, advice: String? = nil)
+    }
+
+    /// - Parameter hasShell: whether a shell starts the node's program.
+    func fate(of node: NodeSettings, hasShell: Bool, on engine: Engine) -> Fate {
+        let (lifecycle, usual, place) = (node.lifecycle, LifecyclePolicy(), node.place)
+        let lacking = Fate.omitted(because: "\(engine.name) has no such setting")
+        let unreal = Fate.omitted(because: "the nodes use the real network")
+        func fate(_ fate: Fate, if isSet: Bool) -> Fate { isSet ? fate : .exported }
+
+        return switch (self, engine) {
+        case (.addresses, _), (.program, _), (.template, _), (.lists, _), (.hooks, _): .notedElsewhere
+        case (.gossip, _), (.input, _), (.stopTimeout, _): .exported
+        case (.id, _): fate(Self.refusalOfIDs, if: node.id != .unused)
+        case (.maelstrom, _): fate(Self.refusalOfMaelstrom, if: node.maelstrom != nil)
+        case (.terminal, .kubernetes), (.terminal, .compose): .exported
+        case (.terminal, .systemd): fate(lacking, if: node.worker.usesTerminal)
+        case (.reports, _): fate(lacking, if: node.worker.reports)
+
+        case (.after, .kubernetes): fate(lacking, if: !node.prerequisites.isEmpty)
+        case (.after, .compose): .exported
+        case (.after, .systemd): .notedElsewhere
+        case (.startOrder, .kubernetes): fate(.noted(StatefulSet.noteOnOrder), if: node.mesh.start == .inTurn)
+        case (.startOrder, .compose), (.startOrder, .systemd): fate(lacking, if: node.mesh.start == .inTurn)
+        case (.links, _): fate(lacking, if: node.mesh.links != MeshPolicy().links)
+
+        case (.restartPolicy, .kubernetes): fate(lacking, if: lifecycle.restart != usual.restart)
+        case (.restartPolicy, .compose), (.restartPolicy, .systemd): .exported
+        case (.backoff, _): fate(lacking, if: lifecycle.backoff != usual.backoff)
+        case (.restartLimit, .kubernetes), (.restartLimit, .compose):
+            fate(lacking, if: ![nil, usual.limit].contains(lifecycle.limit))
+        case (.restartLimit, .systemd): .exported
+        case (.stopSignal, .kubernetes), (.stopSignal, .compose): Self.fateOfSignal(of: node, hasShell, on: engine)
+        case (.stopSignal, .systemd): .exported
+
+        case (.readiness, .kubernetes): fate(Self.probeOverTCP, if: node.isReadyByPort && !hasShell)
+        case (.readiness, .compose): fate(Self.noHealthCheck, if: node.isReadyByPort && !hasShell)
+        case (.readiness, .systemd): .exported
+        case (.startup, .kubernetes), (.startup, .systemd): .exported
+        case (.startup, .compose): fate(lacking, if: node.startupLimit != nil)
+        case (.hangs, .kubernetes):
+            fate(
+                .noted("Kubernetes restarts a node whose port has closed, but not one that hangs"),
+                if: node.hangLimit != nil
+            )
+        case (.hangs, .compose), (.hangs, .systemd): fate(lacking, if: node.hangLimit != nil)
+
+        case (.firewall, _):
+            fate(
+                .noted("the firewall of a private node is not exported; its program only gets PUBLIC=false"),
+                if: !place.isPublic && !node.isBuiltIn
+            )
+        case (.regions, _): fate(unreal, if: place.region != nil)
+        case (.uplink, _): fate(unreal, if: place.uplinkBytesPerSecond != nil)
+        case (.jitter, _): fate(unreal, if: place.jitter > .zero)
+        case (.nat, _): fate(unreal, if: place.nat != nil)
+        case (.natTimeout, _): fate(unreal, if: place.natTimeout != NetworkPlace().natTimeout)
+        }
+    }
+
+    /// Throws if a node has a setting without which it cannot run.
+    static func requireExportable(_ plan: ClusterPlan, to engine: Engine) throws(Failure) {
+        for node in (1...plan.nodes).map(plan.node) {
+            let fates = allCases.map { $0.fate(of: node, hasShell: false, on: engine) }
+            for case .refused(let reason, let advice) in fates { throw Failure(.configuration, reason, advice: advice) }
+        }
+    }
+
+    private static func fateOfSignal(of node: NodeSettings, _ hasShell: Bool, on engine: Engine) -> Fate {
+        let signal = node.lifecycle.stop.signal
+        if hasShell {
+            let tools =
+                FirstProcess.ignoredSignals.contains(signal) ? "sh, sleep, grep and GNU's env" : "sh, sleep and grep"
+            return .noted("a shell passes it on to the start script and its children, so the image needs \(tools)")
+        }
+        if engine == .kubernetes, signal != .terminate {
+            return .noted("Kubernetes sends the image's signal, so build the image with STOPSIGNAL \(signal)")
+        }
+        if node.isBuiltIn || KnownServer(node.worker.command) != nil { return .exported }
+        return .noted(
+            "a container ends with its first process; if that only starts your server, write the command as [sh, -c, \"…\"]"
+        )
+    }
+
+    private static let probeOverTCP = Fate.noted(
+        "without it, Kubernetes connects to PORT over TCP, and never finds a program ready that takes only UDP; "
+            + "give such a program health.ready"
+    )
+    private static let noHealthCheck = Fate.noted(
+        "without it, Compose cannot tell when a node is ready, so an update and `after` wait only for its start"
+    )
+    private static let refusalOfMaelstrom = Fate.refused(
+        "these nodes cannot be exported: without the supervisor, nothing would carry their messages"
+    )
+    private static let refusalOfIDs = Fate.refused(
+        "hooks.init cannot be exported: without the supervisor, nothing would tell a node the ids of the others",
+        advice: "Make the keys beforehand, and write the ids into a cluster.yaml without that hook"
+    )
+}
+
+extension NodeSettings {
+    /// Whether the node runs a program of the user's own that is ready once it has its port.
+    var isReadyByPort: Bool { !isBuiltIn && isPublic && readiness == nil && lifecycle.health != nil }
+
+    /// How long a start may take; nil unless the user has set a limit.
+    var startupLimit: Duration? { lifecycle.health.flatMap { $0.isStartupStrict ? $0.startup : nil } }
+
+    /// How long the node may fail its health check; nil unless the user has set a limit.
+    var hangLimit: Duration? { lifecycle.health.flatMap { $0.isTimeoutStrict && readiness == nil ? $0.timeout : nil } }
+}

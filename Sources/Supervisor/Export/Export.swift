@@ -24,7 +24,8 @@ extension Verb {
             Translates cluster.yaml. No cluster has to be running, and nothing is changed. What the other place cannot do, and
             what you have to add, is listed on standard error.
 
-            The secrets that nodes and clients need are never part of the output. Comments in it say how to make them.
+            The secrets of the built-in node are never part of the output; comments in it say how to make them. Values in
+            your own commands and variables are exported as they are.
             """,
         examples: [
             ("export kubernetes | kubectl apply -f -", "into the current namespace"),

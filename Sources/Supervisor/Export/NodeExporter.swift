@@ -7,8 +7,10 @@ import ClusterConfig
 /// numbers for ports (``NodePort``), characters for hosts (``HostMark``).
 struct NodeExporter {
     private static let loopbacks = ["localhost", "127.0.0.1", "[::1]"]
-    /// Parts of the names of variables that hold secrets.
-    private static let secretWords = ["SECRET", "TOKEN", "PASSW", "API_KEY", "PRIVATE_KEY", "CREDENTIAL"]
+    /// Parts of the names of variables and options that hold secrets.
+    private static let secretWords = [
+        "SECRET", "TOKEN", "PASSW", "API_KEY", "PRIVATE_KEY", "CREDENTIAL", "REQUIREPASS", "MASTERAUTH",
+    ]
 
     let plan: ClusterPlan
     let files: ProgramFiles
@@ -37,9 +39,11 @@ struct NodeExporter {
         }
         for (name, value) in variables.sorted(on: \.key) {
             variables[name] = placed(value, label: name, use: AddressUse(name: name), of: settings)
-            if Self.secretWords.contains(where: name.uppercased().contains) {
-                note("\(name): the output contains its value; keep the file to yourself if that is a secret")
-            }
+        }
+        let options = command.flatMap { $0.split(whereSeparator: \.isWhitespace) }.filter { $0.hasPrefix("-") }
+        for name in variables.keys.sorted() + options.map({ String($0.prefix { $0 != "=" }) })
+        where Self.secretWords.contains(where: name.uppercased().replacing("-", with: "_").contains) {
+            note("\(name): the output contains its value; keep the file to yourself if that is a secret")
         }
         variables.merge(clientVariables(of: settings, command, variables)) { own, _ in own }
         var readiness = settings.program.isBuiltIn ? nil : settings.readiness
@@ -76,6 +80,13 @@ struct NodeExporter {
             $0.replacing(shared.name, with: plan.exportedName(of: number)).replacing(shared.host, with: host(number))
                 .replacing(shared.index, with: String(plan.role(of: number)?.index ?? number))
         }
+    }
+
+    /// Whether a command of cluster.yaml names other nodes only by their ports, which lead nowhere on another host.
+    func lacksHosts(_ command: [String], of number: Int) throws(TemplateError) -> Bool {
+        let filled = try ownSettings(number).values(among: nodes).fill(command)
+        return place.host != nil
+            && filled.contains { replacingPorts(in: $0, of: number, keepsOwnHost: false).lacksHost }
     }
 
     private func ownSettings(_ number: Int) -> NodeSettings {

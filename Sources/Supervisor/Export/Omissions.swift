@@ -26,6 +26,11 @@ extension NodeExporter {
         if own.isEmpty { return [] }
         var notes = ["\(ReadableText.few(programs.map(\.key).distinct)): the program runs in \(place.folder)"]
         if own.contains(where: \.usesClusterFiles) { notes.append("../ leads to \(place.parentFolder)") }
+        for program in own.map(\.command[0]).distinct where program.hasPrefix("./") {
+            notes.append(
+                "\(program): the node's folder starts empty; put the file beside cluster.yaml, and write .\(program)"
+            )
+        }
         if place.host == nil { return notes }
         return notes + programs.flatMap { KnownServer($0.command)?.notes(on: $0.command, at: place) ?? [] }.distinct + [
             "Your program has to listen on 0.0.0.0 instead of localhost. "
@@ -51,7 +56,7 @@ extension NodeExporter {
         let paths = Set(files.templates.values.flatMap(\.outputPaths)).subtracting(known).sorted()
         if paths.isEmpty { return [] }
         return [
-            "template: the nodes start without its files \(ReadableText.few(paths)); copy those that they need yourself"
+            "template: the nodes start without its files \(ReadableText.few(paths)); fill in and copy those that they need yourself"
         ]
     }
 
@@ -84,7 +89,8 @@ extension NodeExporter {
             let first = (1...plan.nodes).first(where: { role == nil || plan.role(of: $0)?.name == role })
         else { return note }
         let filled = try self.command(command, of: first, isInside: false).map(ReadableText.forShell)
-        return "\(note), in \(plan.exportedName(of: first)): \(filled.joined(separator: " "))"
+        let warning = try lacksHosts(command, of: first) ? ", after you have added the hosts to other nodes' ports" : ""
+        return "\(note), in \(plan.exportedName(of: first))\(warning): \(filled.joined(separator: " "))"
     }
 
     /// Names the settings that the engine lacks, grouped by the reason, and those that it treats differently.

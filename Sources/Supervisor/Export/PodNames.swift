@@ -35,7 +35,10 @@ struct PodNames {
         let earlier = NodeSet.all(of: earlierNodes, main: earlierMain).flatMap(\.pods)
         let canKeep = NodeSet.all(of: exported, main: earlierMain).flatMap(\.pods) == earlier
         let upgrade = Self.note(from: earlier, to: all, keptBy: canKeep ? earlierMain : nil)
-        notes = [Self.note(on: sets), choosesMain && plan.hosts == .shared ? upgrade : nil].compactMap(\.self)
+        let absent = chosenMain.flatMap { $0 > written.nodes ? NodeName.name(of: $0) : nil }.map {
+            "--main: there is no \($0), so no StatefulSet is called `node`; a pod that is renamed gets an empty volume"
+        }
+        notes = [absent, Self.note(on: sets), choosesMain && plan.hosts == .shared ? upgrade : nil].compactMap(\.self)
     }
 
     private static func note(on sets: [NodeSet]) -> String? {

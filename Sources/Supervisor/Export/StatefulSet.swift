@@ -52,7 +52,7 @@ struct StatefulSet {
               template:
                 metadata:
                   labels: {\(selector)\(node.roleLabel(in: cluster))\(node.isPublic ? ", \(cluster)-public: \"true\"" : "")}
-                  annotations: {settings-sha256: \(settingsHash.yamlQuoted)}  # restarts the pods when the ConfigMap changes
+                  annotations: {settings-sha256: \(settingsHash.yamlQuoted)}  # makes the pods out of date when the ConfigMap changes
                 spec:
                   automountServiceAccountToken: false
                   enableServiceLinks: false

@@ -27,7 +27,8 @@ struct SystemdUnits {
         var place = Place(
             engine: .systemd,
             folder: "/var/lib/private/\(plan.name)/\(plan.roles.isEmpty ? "node" : "ROLE")-N as a user of its own, "
-                + "and can write only there and in /tmp. Its PATH has only the system's folders, such as /usr/local/bin",
+                + "and can keep data only there, since its /tmp is emptied at each stop. "
+                + "Its PATH has only the system's folders, such as /usr/local/bin",
             parentFolder: "/opt/\(plan.name); copy the program's files there, readable for all",
             secrets: Self.credentials
         )

@@ -172,3 +172,19 @@ class TestPrograms:
 def test_the_image_of_built_in_nodes_among_others_gets_a_note(make):
     cluster = make(["node-worker"], overrides={"node-3": {"command": ["server"]}})
     assert "node-1 and node-2: no registry has the built-in node's image node-worker:" in notes(cluster, "kubernetes")
+
+
+class TestWarnings:
+    def test_a_password_in_a_command(self, make):
+        assert "--requirepass: the output contains its value" in notes(make(["sh", "-c", "redis-server --requirepass x"]))
+
+    def test_a_program_in_the_folder_of_a_node(self, make):
+        assert "./start.sh: the node's folder starts empty" in notes(make(["./start.sh"]))
+
+    @pytest.mark.parametrize(("each", "is_noted"), [("{{port}}", True), ("127.0.0.1:{{port}}", False)])
+    def test_a_hook_with_ports_of_other_hosts(self, make, each, is_noted):
+        cluster = make(hooks={"ready": ["join", "{{list.all}}"]}, lists={"all": {"each": each, "join": " "}})
+        assert ("after you have added the hosts" in notes(cluster)) == is_noted
+
+    def test_a_main_node_that_does_not_exist(self, make):
+        assert "--main: there is no node-9" in make().run("export", "kubernetes", *IMAGE, "--main", "node-9").stderr

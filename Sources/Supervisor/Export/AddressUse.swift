@@ -13,7 +13,7 @@ enum AddressUse {
             ? .announced : Self.listening.contains(where: name.contains) ? .listened : .unknown
     }
 
-    /// Returns the use of the addresses in a word of a command or a script.
+    /// Decides whether the program listens on the addresses in one argument, or announces them.
     ///
     /// - Parameters:
     ///   - previous: the word before it, which may be its option.
@@ -25,7 +25,7 @@ enum AddressUse {
         let names = [isValue ? previous : "", hasName ? word.prefix { $0 != "=" } : ""].map { $0.drop { $0 == "-" } }
         let uses = names.map { listeningOptions.contains($0) ? .listened : Self(name: $0) }
         let use = uses.first { $0 != .unknown } ?? .unknown
-        // A word such as `listen=A,advertise=B` has both uses.
+        // An argument such as `listen=A,advertise=B` mixes both uses, so we do not guess.
         self = use == .listened && Self(name: word) == .announced ? .unknown : use
     }
 }

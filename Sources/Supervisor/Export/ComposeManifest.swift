@@ -36,7 +36,7 @@ struct ComposeManifest {
             \(hasBuiltIn ? Self.secretCommands : "")
             # Start the nodes:
             #   docker compose up --detach
-            # That would restart all changed nodes at once. After a change, start the new nodes, then renew the others in turn:
+            # That command would restart all changed nodes at once. After a change, start the new nodes, then renew the others in turn:
             #   docker compose up --detach --wait --no-recreate --remove-orphans
             #   for node in $(docker compose config --services); do docker compose up --detach --wait --no-deps $node || break; done
             \(hasBuiltIn ? Self.hardening : "")
@@ -86,7 +86,7 @@ struct ComposeManifest {
         lines +=
             node.isBuiltIn ? ["<<: *built-in"] : ["entrypoint: \(texts(node.containerCommand))", "working_dir: /data"]
         if !node.isBuiltIn, !node.hasShell {
-            // Docker's init process passes a signal on to the program's group, as the supervisor does.
+            // These two settings make Docker send the stop signal to the program and its children, as `up` does.
             lines.append("init: true")
             variables.append(("TINI_KILL_PROCESS_GROUP", "1"))
         }
@@ -116,7 +116,7 @@ struct ComposeManifest {
         return lines
     }
 
-    /// Compose gives up waiting for a node after its start period, so that has to outlast a slow start.
+    /// Compose stops waiting for a node when `start_period` ends, so the period must cover a slow start.
     private func healthCheck(of node: ExportedNode) -> [String] {
         guard let check = node.containerCheck else { return [] }
         let times =

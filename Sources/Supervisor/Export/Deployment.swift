@@ -74,7 +74,7 @@ struct ExportedNode: Equatable, Sendable {
     /// The command that succeeds once a socket listens on the node's port, for TCP or UDP; nil if the port does not decide.
     var portCheck: [String]? {
         guard settings.isReadyByPort else { return nil }
-        // The kernel's tables have the port, the remote address and the state in hexadecimal.
+        // /proc/net lists sockets in hexadecimal. State 0A means a TCP listener, and 07 an unconnected UDP socket.
         let port = ("000" + String(ports[0].number, radix: 16, uppercase: true)).suffix(4)
         return ["grep", "-Eqs", ":\(port) [0:]+ 0[7A]"] + ["tcp", "tcp6", "udp", "udp6"].map { "/proc/net/\($0)" }
     }
@@ -137,8 +137,8 @@ struct Place: Sendable {
 extension ClusterPlan {
     func worker(of number: Int) -> WorkerPlan { role(named: role(of: number)?.name)?.worker ?? worker }
 
-    /// Returns a node's name in an export: `node-4`, or `peer-3` with roles. A volume takes this name, so the name must
-    /// stay the same when another role grows and shifts the node numbers.
+    /// Returns a node's name in an export: `node-4`, or `peer-3` with roles. The name counts within the role. Node
+    /// numbers shift when an earlier role grows, and a node with a new name would lose its volume.
     func exportedName(of number: Int) -> String {
         role(of: number).map { "\($0.name.asHostName)-\($0.index)" } ?? NodeName.name(of: number)
     }

@@ -111,8 +111,8 @@ struct KubernetesManifest {
         return notes + [consequence]
     }
 
-    /// The sets that Kubernetes must not update by itself. It would restart a pod of each set at the same time, which
-    /// here is half of a role or more.
+    /// The user restarts the pods of these sets by hand. Kubernetes would restart one pod of each set at the same time,
+    /// and so take down at least half of a role.
     private var setsRenewedByHand: [NodeSet] {
         let crowded = Dictionary(grouping: sets, by: \.nodes[0].role?.name).filter { _, sets in
             sets.count > 1 && sets.count * 2 >= sets.map(\.nodes.count).reduce(0, +)

@@ -5,13 +5,13 @@ import ClusterConfig
 /// Ports from placeholders carry a mark, unless an override fixes them. Other numbers count as ports of nodes only behind
 /// a loopback address.
 struct NodePort {
-    /// The mark of a port is this number, plus ``ownMark`` in the texts of the node itself, plus its distance from
-    /// `base_port`. Placeholders such as `{{port - 1}}` change it by less than ``reach``.
+    /// We mark a port by adding this number to its distance from `base_port`. A node's own port also gets ``ownMark``.
+    /// Arithmetic such as `{{port - 1}}` moves the result by less than ``reach``, so we still recognise it.
     private static let mark = 9_000_000_000_000
     private static let ownMark = 2 * reach
     private static let reach = 100_000
 
-    /// The number of the node, perhaps one that does not exist.
+    /// The port belongs to the node with this number. That node need not exist.
     let number: Int
     /// 0 for the port of the mesh, 1 for the first name in `worker.ports`.
     let index: Int

@@ -82,7 +82,7 @@ struct NodeExporter {
         }
     }
 
-    /// Whether a command of cluster.yaml names other nodes only by their ports, which lead nowhere on another host.
+    /// Whether a command gives another node's port without its host. Such a command fails on separate hosts.
     func lacksHosts(_ command: [String], of number: Int) throws(TemplateError) -> Bool {
         let filled = try ownSettings(number).values(among: nodes).fill(command)
         return place.host != nil

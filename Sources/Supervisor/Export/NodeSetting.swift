@@ -16,7 +16,7 @@ enum Engine: String, CaseIterable {
     }
 }
 
-/// A part of a node's specification, and what each engine makes of it.
+/// Lists the settings of a node, and decides for each engine whether to export, note or refuse them.
 ///
 /// ``fate(of:on:)`` has no default case, so a new setting or engine does not compile without a decision. A unit test
 /// finds any property of ``NodeSettings`` that belongs to no setting.

@@ -11,8 +11,8 @@ extension NodeExporter {
         if plan.roles.isEmpty { return [] }
         let last = "\(NodeName.name(of: plan.nodes)) is \(plan.exportedName(of: plan.nodes))"
         let shift =
-            "roles: when a role grows, the later ones get other numbers, which {{number}}, `overrides` and ports from "
-            + "base_port follow; put the role that will grow last"
+            "roles: when a role grows, the later ones get other numbers. That changes their {{number}}, their ports "
+            + "and their `overrides`, so list the growing role last"
         return ["the nodes are named after their roles, so that each keeps its data when another role grows: \(last)"]
             + (plan.roles.count > 1 ? [shift] : [])
             + plan.roles.filter { $0.nodes == 0 }.map {
@@ -28,7 +28,7 @@ extension NodeExporter {
         if own.contains(where: \.usesClusterFiles) { notes.append("../ leads to \(place.parentFolder)") }
         for program in own.map(\.command[0]).distinct where program.hasPrefix("./") {
             notes.append(
-                "\(program): the node's folder starts empty; put the file beside cluster.yaml, and write .\(program)"
+                "\(program): the node's folder starts empty, so move this file next to cluster.yaml and call it as .\(program)"
             )
         }
         if place.host == nil { return notes }
@@ -89,7 +89,7 @@ extension NodeExporter {
             let first = (1...plan.nodes).first(where: { role == nil || plan.role(of: $0)?.name == role })
         else { return note }
         let filled = try self.command(command, of: first, isInside: false).map(ReadableText.forShell)
-        let warning = try lacksHosts(command, of: first) ? ", after you have added the hosts to other nodes' ports" : ""
+        let warning = try lacksHosts(command, of: first) ? " (first add each node's host to its port)" : ""
         return "\(note), in \(plan.exportedName(of: first))\(warning): \(filled.joined(separator: " "))"
     }
 

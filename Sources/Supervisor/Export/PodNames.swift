@@ -36,7 +36,8 @@ struct PodNames {
         let canKeep = NodeSet.all(of: exported, main: earlierMain).flatMap(\.pods) == earlier
         let upgrade = Self.note(from: earlier, to: all, keptBy: canKeep ? earlierMain : nil)
         let absent = chosenMain.flatMap { $0 > written.nodes ? NodeName.name(of: $0) : nil }.map {
-            "--main: there is no \($0), so no StatefulSet is called `node`; a pod that is renamed gets an empty volume"
+            "--main: there is no \($0), so no StatefulSet gets the name `node`. "
+                + "If that renames a running pod, the pod starts with an empty volume"
         }
         notes = [absent, Self.note(on: sets), choosesMain && plan.hosts == .shared ? upgrade : nil].compactMap(\.self)
     }

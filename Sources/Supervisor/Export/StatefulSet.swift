@@ -28,7 +28,7 @@ struct StatefulSet {
     /// The variables in the ConfigMap.
     let common: [String: String]
     let settingsHash: String
-    /// Whether a pod takes over a change only when the user deletes it.
+    /// Whether the user has to delete each pod to apply a change.
     let isRenewedByHand: Bool
 
     private var node: ExportedNode { self.set.nodes[0] }
@@ -191,7 +191,7 @@ struct StatefulSet {
         "[" + texts.map { text($0) }.joined(separator: ", ") + "]"
     }
 
-    /// Returns a text in quotes, in which Kubernetes replaces only our variables.
+    /// Quotes a text, and escapes `$` so that Kubernetes expands only the variables that we have added.
     private func text(_ text: String) -> String {
         values(index: "$(POD_INDEX)").reduce(text.doublingDollars) { $0.replacing($1.key, with: $1.value) }
             .replacing(PodVariable.address, with: "$(POD_IP)")

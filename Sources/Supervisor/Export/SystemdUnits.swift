@@ -28,7 +28,7 @@ struct SystemdUnits {
             engine: .systemd,
             folder: "/var/lib/private/\(plan.name)/\(plan.roles.isEmpty ? "node" : "ROLE")-N as a user of its own, "
                 + "and can keep data only there, since its /tmp is emptied at each stop. "
-                + "Its PATH has only the system's folders, such as /usr/local/bin",
+                + "systemd does not use your PATH, so install commands in /usr/local/bin or /usr/bin",
             parentFolder: "/opt/\(plan.name); copy the program's files there, readable for all",
             secrets: Self.credentials
         )
@@ -42,7 +42,7 @@ struct SystemdUnits {
     private var notesOnOrder: [String] {
         let crossesHosts = deployment.nodes.contains { deployment.prerequisites(of: $0) != localPrerequisites(of: $0) }
         return crossesHosts
-            ? ["after: systemd orders only the nodes of one host, so start the hosts in that order"] : []
+            ? ["after: systemd cannot wait for a node on another host; start the hosts of earlier roles first"] : []
     }
 
     private func localPrerequisites(of node: ExportedNode) -> [ExportedNode] {

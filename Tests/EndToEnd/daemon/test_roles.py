@@ -315,7 +315,7 @@ class TestExport:
     def test_systemd_keeps_the_order_on_one_host_and_says_that_it_cannot_across_hosts(self, example):
         result = example.run("export", "systemd")
         assert "After=network-online.target swarm-tracker-1.service\n" in result.stdout and "after:" not in result.stderr
-        assert "after: systemd orders only the nodes of one host" in example.run("export", "systemd", "--hosts", "a,a,a,b").stderr
+        assert "after: systemd cannot wait for a node on another host" in example.run("export", "systemd", "--hosts", "a,a,a,b").stderr
 
     def test_a_shift_of_numbers_gets_a_note(self, example):
         assert "the later ones get other numbers" in example.run("export", "compose", *self.IMAGE).stderr

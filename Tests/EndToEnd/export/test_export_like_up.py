@@ -184,7 +184,7 @@ class TestWarnings:
     @pytest.mark.parametrize(("each", "is_noted"), [("{{port}}", True), ("127.0.0.1:{{port}}", False)])
     def test_a_hook_with_ports_of_other_hosts(self, make, each, is_noted):
         cluster = make(hooks={"ready": ["join", "{{list.all}}"]}, lists={"all": {"each": each, "join": " "}})
-        assert ("after you have added the hosts" in notes(cluster)) == is_noted
+        assert ("first add each node's host" in notes(cluster)) == is_noted
 
     def test_a_main_node_that_does_not_exist(self, make):
         assert "--main: there is no node-9" in make().run("export", "kubernetes", *IMAGE, "--main", "node-9").stderr

@@ -52,7 +52,7 @@ struct Admission<Node: Candidate> {
     /// Whether a node is kept from starting because it has no id.
     var awaitsIDs: Bool { nodes.contains { $0.planned.awaitsID && $0.state == .starting && !$0.hasProcess } }
 
-    /// Whether any node waits for the hook `setup`.
+    /// Whether a node cannot start until the hook `setup` has run.
     var awaitsSetup: Bool { nodes.contains { awaitsSetup($0) && $0.state == .starting && !$0.hasProcess } }
 
     func awaitsSetup(_ node: Node) -> Bool { node.planned.hooks.commands[.setup] != nil && !isSetUp && !hasMembers }

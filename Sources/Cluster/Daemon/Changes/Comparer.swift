@@ -7,7 +7,7 @@ import Posix
 /// How a node differs from what the files say.
 struct Drift {
     let node: Node
-    /// The settings that the files now give the node.
+    /// The node's settings according to the current cluster.yaml.
     let wanted: NodeSettings
     /// The keys of cluster.yaml that have changed since the node started. The node needs a restart to apply them.
     var keys: [String] = []

@@ -3,8 +3,8 @@ import ClusterConfig
 import ControlAPI
 import Supervision
 
-// Mesh decides whether the nodes have all expected links and the same transactions. MeshWatch gives it the time and the
-// links, so it has no side effects. The links come from the wire process if one runs, and otherwise from KernelLinks.
+// Mesh decides whether the nodes have all expected links and the same transactions. It only computes; MeshWatch passes in
+// the time and the links. The links come from the wire process if one runs, and otherwise from KernelLinks.
 
 /// The links and pools of the nodes, and how many links to expect.
 ///

@@ -59,7 +59,7 @@ final class Shutdown: Operation {
         waiters.once({ true }) { [self] in run(from: .stoppingNodes, waiters) }
     }
 
-    /// The nodes that may stop now: no running node depends on them, or they have no process.
+    /// These nodes may stop now, because they have no process or no running node depends on them.
     private var unneeded: [Node] {
         if needed.isEmpty { return [] }
         let roles = nodes.filter { !$0.lifecycle.isAtRest }.reduce(Set<String>()) {

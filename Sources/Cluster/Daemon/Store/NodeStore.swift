@@ -37,7 +37,7 @@ protocol NodeStore: AnyObject {
 
     /// - Parameter interest: nil to read it even if no file seems to have changed.
     func reloadTemplate(_ name: String, for interest: TemplateFolder.Interest?) throws(APIError)
-    /// Compares a node's folder with the files that the template would give it under the current plan.
+    /// Fills in the template for a node, and compares the result with the node's folder.
     ///
     /// - Parameter inDetail: false if the incidental changes may be left out.
     func changedFiles(

@@ -65,7 +65,7 @@ extension ClusterPlan {
 }
 
 extension [String] {
-    /// Identifies the program of a command: keeps the words before the first option or placeholder, and any script.
+    /// These words identify the program: those before the first option or placeholder, and the name of any script.
     fileprivate var program: [String] {
         let start = prefix { !$0.hasPrefix("-") && !$0.contains("{{") }
         let scripts = zip(self, dropFirst()).dropFirst(Swift.max(0, start.count - 1)).filter { previous, word in

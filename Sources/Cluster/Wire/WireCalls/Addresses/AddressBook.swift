@@ -37,7 +37,7 @@ package final class AddressBook {
     private static let maxOthers = 65_536
 
     package private(set) var loopback: Loopback
-    /// The addresses of the user's own cluster. A test that dials one reaches the same node in the copy instead.
+    /// The user's real cluster has these addresses. When a test dials one, we redirect it to the temporary copy.
     var replacedHosts: HostBlock?
     package private(set) var remarks: [Remark] = []
     /// The nodes whose place in the network is not the usual one.

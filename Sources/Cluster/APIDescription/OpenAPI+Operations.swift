@@ -96,6 +96,7 @@ extension Route.Operation {
             return [
                 OpenAPI.parameter("exact", in: "query", summary, flag),
                 OpenAPI.parameter("nodes", in: "query", "Whether to compare the nodes, or only the settings.", nodes),
+                OpenAPI.parameter("lists", in: "query", "Whether to find the files that list earlier members.", flag),
             ]
         case .join, .leave, .wipe, .setCommand, .reportWave:
             return []

@@ -171,13 +171,16 @@ enum Up {
         for name in added.takenBack {
             console.note("took \(name) back with the data that was kept; the next `down` deletes it, too")
         }
-        if hadNodes || !added.takenBack.isEmpty || watch != nil, let after = try client.compare(isExact: true) {
+        let updatesOnce = updates(invocation) && watch == nil
+        if hadNodes || !added.takenBack.isEmpty || watch != nil,
+            let after = try client.compare(isExact: true, withLists: updatesOnce)
+        {
             let news = ChangeNews(comparison: after)
             let unapplied = news.unapplied(paused: daemon.found?.pausedNodes ?? [])
             var notes =
                 news.restarts(of: added.restarted) + news.renewals(of: Array(Set(names).subtracting(added.restarted)))
-            let oldLists = updates(invocation) && watch == nil ? news.oldLists : []
-            if updates(invocation), watch == nil, names.isEmpty, unapplied.isEmpty, let before {
+            let oldLists = news.oldLists
+            if updatesOnce, names.isEmpty, unapplied.isEmpty, let before {
                 let applied = ChangeNews(comparison: before).appliedSettings
                 notes += applied.map { [$0] } ?? (oldLists.isEmpty ? [ChangeNews.noChange] : [])
             }

@@ -15,10 +15,13 @@ extension ControlServer {
     }
 
     func compare(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        let (isExact, withNodes) = (try request.flag("exact"), try request.flag("nodes", default: true))
-        reply(
-            .success(cluster.comparer.compareAll(in: try request.shell(), isExact: isExact, withNodes: withNodes).json)
+        let comparison = cluster.comparer.compareAll(
+            in: try request.shell(),
+            isExact: try request.flag("exact"),
+            withNodes: try request.flag("nodes", default: true),
+            withLists: try request.flag("lists")
         )
+        reply(.success(comparison.json))
     }
 
     func change(_ node: Node, _ operation: Route.Operation, _ request: ControlRequest, _ reply: Reply) throws(APIError)

@@ -158,9 +158,16 @@ final class Comparer {
 
     /// Compares all nodes with the files, and notes on each what is out of date.
     ///
-    /// - Parameter withNodes: false to compare only the settings.
+    /// - Parameters:
+    ///   - withNodes: false to compare only the settings.
+    ///   - withLists: whether to find the files that list earlier members.
     @discardableResult
-    func compareAll(in shell: [String: String]? = nil, isExact: Bool = false, withNodes: Bool = true) -> Comparison {
+    func compareAll(
+        in shell: [String: String]? = nil,
+        isExact: Bool = false,
+        withNodes: Bool = true,
+        withLists: Bool = false
+    ) -> Comparison {
         var (latest, drifts, problem) = (applied.current, [Drift](), String?.none)
         do throws(APIError) {
             // A shell that lacks a variable which cluster.yaml needs is no reason to call the file wrong.
@@ -169,7 +176,7 @@ final class Comparer {
             try check(latest, for: nodes.all)
             if withNodes {
                 try store.reloadTemplates(of: latest.plan, for: .sources)
-                drifts = try compare(nodes.all, with: latest, inDetail: isExact)
+                drifts = try compare(nodes.all, with: latest, inDetail: withLists)
             }
         } catch {
             problem = error.message
@@ -186,11 +193,11 @@ final class Comparer {
         comparison.problem = problem
         comparison.settings = unappliedKeys(of: latest)
         comparison.paths = Set(drifts.flatMap(\.paths)).sorted()
-        comparison.nodes = drifts.map(note)
+        comparison.nodes = drifts.map { note($0, withLists: withLists) }
         return comparison
     }
 
-    private func note(_ drift: Drift) -> Comparison.Node {
+    private func note(_ drift: Drift, withLists: Bool) -> Comparison.Node {
         var lacking = drift
         let node = drift.node
         // A node that has yet to get its process gets the new program, and its planned settings, without an update.
@@ -206,7 +213,7 @@ final class Comparer {
             changed: node.renewal.reasons,
             kept: drift.files.kept,
             // A built-in node learns of other members by itself.
-            oldLists: node.planned.isBuiltIn ? [] : drift.files.rendered.incidental.map(\.path)
+            oldLists: withLists && !node.planned.isBuiltIn ? drift.files.rendered.incidental.map(\.path) : []
         )
     }
 

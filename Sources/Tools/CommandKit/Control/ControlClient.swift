@@ -70,12 +70,17 @@ package final class ControlClient {
     /// - Parameters:
     ///   - isExact: whether a variable that this shell lacks is unset, instead of keeping its value.
     ///   - inOwnShell: false for the variables that the cluster has.
-    package func compare(isExact: Bool, withNodes: Bool = true, inOwnShell: Bool = true) throws(Failure) -> Comparison?
-    {
+    ///   - withLists: whether to find the files that list earlier members. That reads every node's folder.
+    package func compare(
+        isExact: Bool,
+        withNodes: Bool = true,
+        withLists: Bool = false,
+        inOwnShell: Bool = true
+    ) throws(Failure) -> Comparison? {
         do {
             let shell = ShellVariables(environment: inOwnShell ? CurrentProcess.environment() : nil)
             let bytes = try request(
-                APICall(.compare, ["exact": isExact, "nodes": withNodes], body: shell.json.bytes())
+                APICall(.compare, ["exact": isExact, "nodes": withNodes, "lists": withLists], body: shell.json.bytes())
             )
             return try Self.read(Comparison(parsing: bytes))
         } catch let error where error == .oldDaemon {

@@ -28,7 +28,7 @@ worker:
 
 lists:
   nodes: {each: "127.0.0.1:{{port}}@{{port.bus}}"}
-  others: {of: others, each: "{{port}}", join: " "}
+  others: {of: others, each: "redis://127.0.0.1:{{port}}", join: " "}
 
 hooks:
   # Makes a cluster of the nodes of the first `supervisor up`, and waits until each takes writes.
@@ -37,8 +37,8 @@ hooks:
     - -ec
     - |
       redis-cli --cluster create "$@" --cluster-replicas 1 --cluster-yes
-      for port in {{port}} {{list.others}}; do
-        until redis-cli -p $port cluster info | grep -q cluster_state:ok; do sleep 0.05; done
+      for node in redis://127.0.0.1:{{port}} {{list.others}}; do
+        until redis-cli -u $node cluster info | grep -q cluster_state:ok; do sleep 0.05; done
       done
     - sh
     - "{{list.nodes}}"
@@ -51,4 +51,4 @@ hooks:
     - |
       redis-cli -p {{port}} role | grep -q slave || { echo "{{name}} is a master; remove a replica"; exit 1; }
       id=$(redis-cli -p {{port}} cluster myid)
-      for port in {{list.others}}; do redis-cli -p $port cluster forget $id; done
+      for node in {{list.others}}; do redis-cli -u $node cluster forget $id; done

@@ -101,10 +101,10 @@ struct ExportedPort: Equatable, Sendable {
 /// Where a cluster is exported to.
 struct Place: Sendable {
     let engine: Engine
-    /// Where and how programs of the user's own run, for a note.
-    var folder = "/data, a volume that hides what the image has there"
-    /// Where `../` leads, and how the files get there, for a note.
-    var parentFolder = "the root of the image; copy the program's files there"
+    /// Where and how programs of the user's own run.
+    var noteOnFolder = "/data, a volume that hides what the image has there"
+    /// Where `../` leads, and how the files get there.
+    var noteOnParent = "the root of the image; copy the program's files there"
     /// Returns the host name of the node with a number; nil if all nodes are on one machine and use only its loopback.
     var host: (@Sendable (Int) -> String)?
     /// What stands for a node's own name, host name and `{{index}}` in its texts, if nodes share these texts.

@@ -95,7 +95,7 @@ enum Export {
         case .systemd:
             let units = try SystemdUnits(plan, files, hosts: try hosts(plan, invocation))
             try write(units.files, invocation)
-            notes = units.notes
+            notes = try units.notes + notesOnEarlierExports(of: units, invocation)
         }
         for note in notes { invocation.console.note(note) }
     }
@@ -176,6 +176,20 @@ enum Export {
             try reporting(File.create("\(folder)/\(file.path)", with: Array(file.text.utf8)))
         }
         invocation.console.note("wrote \(ReadableText.count(files.count, "file")) to \(folder)")
+    }
+
+    /// Names the files that an export of this cluster for other hosts has left in the folder of `--output`.
+    private static func notesOnEarlierExports(of units: SystemdUnits, _ invocation: Invocation) throws(Failure)
+        -> [String]
+    {
+        guard let folder = invocation.arguments[output] else { return [] }
+        let targets = [units.target] + (try reporting(Directory.list(folder))).sorted().map { "\($0)/\(units.target)" }
+        let written = Set(units.files.map(\.path))
+        let earlier = targets.filter { !written.contains($0) }.map { "\(folder)/\($0)" }.filter {
+            (try? FileInfo(at: $0)) != nil
+        }
+        if earlier.isEmpty { return [] }
+        return ["\(ReadableText.few(earlier)): left from an earlier export, with its services; do not copy these"]
     }
 }
 

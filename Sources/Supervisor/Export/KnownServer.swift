@@ -65,7 +65,8 @@ enum KnownServer: CaseIterable {
         }
         return [
             "Redis refuses clients and replicas on other hosts while it is in protected mode: add --requirepass and "
-                + "--masterauth with one password to its command, or --protected-mode no in a network that you trust"
+                + "--masterauth with one password to its command, and give redis-cli that password as REDISCLI_AUTH. "
+                + "In a network that you trust, --protected-mode no is enough"
         ]
     }
 

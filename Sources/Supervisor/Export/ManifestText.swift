@@ -17,12 +17,6 @@ extension String {
 }
 
 extension [String] {
-    /// The texts in their order, each once.
-    var distinct: [String] {
-        var seen: Set<String> = []
-        return filter { seen.insert($0).inserted }
-    }
-
     /// Joins lines for a place in a template that is indented by this many blanks.
     func indented(_ count: Int) -> String {
         joined(separator: "\n" + String(repeating: " ", count: count))

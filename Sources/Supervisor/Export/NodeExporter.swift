@@ -234,7 +234,9 @@ struct NodeExporter {
         }
         guard let loopback = Self.loopbacks.first(where: placed.text.contains) else { return placed.text }
         guard use == .listened else {
-            note("\(label) contains \(loopback), where only the node itself can connect; \(advice)")
+            note(
+                "\(label) contains \(loopback), which now reaches only the node itself; \(advice). If it dials another server, write that server's host"
+            )
             return placed.text
         }
         note("\(label): \(loopback) became 0.0.0.0, so that other hosts can connect")

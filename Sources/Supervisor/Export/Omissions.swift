@@ -24,18 +24,19 @@ extension NodeExporter {
         let own = nodes.filter { !$0.isBuiltIn }
         let programs = own.map(\.settings.program)
         if own.isEmpty { return [] }
-        var notes = ["\(ReadableText.few(programs.map(\.key).distinct)): the program runs in \(place.folder)"]
-        if own.contains(where: \.usesClusterFiles) { notes.append("../ leads to \(place.parentFolder)") }
+        var notes = ["\(ReadableText.few(programs.map(\.key).distinct)): the program runs in \(place.noteOnFolder)"]
+        if own.contains(where: \.usesClusterFiles) { notes.append("../ leads to \(place.noteOnParent)") }
         for program in own.map(\.command[0]).distinct where program.hasPrefix("./") {
             notes.append(
                 "\(program): the node's folder starts empty, so move this file next to cluster.yaml and call it as .\(program)"
             )
         }
         if place.host == nil { return notes }
-        return notes + programs.flatMap { KnownServer($0.command)?.notes(on: $0.command, at: place) ?? [] }.distinct + [
+        let listening =
             "Your program has to listen on 0.0.0.0 instead of localhost. "
-                + "ADVERTISE is the address for other nodes, KNOWN_PEERS has those of its first peers"
-        ]
+            + "ADVERTISE is the address for other nodes, KNOWN_PEERS has those of its first peers"
+        return notes
+            + programs.flatMap { KnownServer($0.command)?.notes(on: $0.command, at: place) ?? [listening] }.distinct
     }
 
     /// Names the ports that the wire lets a node have on a separate host, and that the kernel keeps for root.

@@ -26,10 +26,11 @@ struct SystemdUnits {
         }
         var place = Place(
             engine: .systemd,
-            folder: "/var/lib/private/\(plan.name)/\(plan.roles.isEmpty ? "node" : "ROLE")-N as a user of its own, "
+            noteOnFolder:
+                "/var/lib/private/\(plan.name)/\(plan.roles.isEmpty ? "node" : "ROLE")-N as a user of its own, "
                 + "and can keep data only there, since its /tmp is emptied at each stop. "
                 + "systemd does not use your PATH, so install commands in /usr/local/bin or /usr/bin",
-            parentFolder: "/opt/\(plan.name); copy the program's files there, readable for all",
+            noteOnParent: "/opt/\(plan.name); copy the program's files there, readable for all",
             secrets: Self.credentials
         )
         if let hosts { place.host = { hosts[$0 - 1] } }
@@ -84,7 +85,7 @@ struct SystemdUnits {
     private var name: String { deployment.plan.name }
     /// The target's name. It has a suffix, because a cluster may be named like one of systemd's targets, such as
     /// `network.target`.
-    private var target: String { "\(name)-nodes.target" }
+    var target: String { "\(name)-nodes.target" }
 
     private func files(for nodes: [ExportedNode]) -> [(path: String, text: String)] {
         [(target, text(ofTargetFor: nodes))] + nodes.map { (unit(of: $0), text(of: $0)) }

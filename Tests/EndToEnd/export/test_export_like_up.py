@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from cluster import REPOSITORY
 from eventually import eventually
 
 IMAGE = "--image", "server:1"
@@ -185,6 +186,23 @@ class TestWarnings:
     def test_a_hook_with_ports_of_other_hosts(self, make, each, is_noted):
         cluster = make(hooks={"ready": ["join", "{{list.all}}"]}, lists={"all": {"each": each, "join": " "}})
         assert ("first add each node's host" in notes(cluster)) == is_noted
+
+    def test_the_hook_of_the_redis_example_names_every_host(self, new_cluster):
+        cluster = new_cluster((REPOSITORY / "Examples/redis-cluster/cluster.yaml").read_text(), base_port=4000)
+        assert "redis://node-6:4006" in notes(cluster) and "first add each node's host" not in notes(cluster)
+
+    def test_a_server_outside_the_cluster(self, make):
+        assert "If it dials another server, write that server's host" in notes(make(["server", "--db", "127.0.0.1:5432"]))
+
+    @pytest.mark.parametrize(("program", "is_noted"), [("server", True), ("etcd", False)])
+    def test_where_to_listen_is_said_only_to_unknown_programs(self, make, program, is_noted):
+        assert ("has to listen on 0.0.0.0" in notes(make([program]))) == is_noted
+
+    def test_an_earlier_export_for_other_hosts(self, make, tmp_path):
+        cluster, output = make(), ["--output", str(tmp_path / "units")]
+        assert "earlier export" not in cluster.run("export", "systemd", *output).stderr
+        later = cluster.run("export", "systemd", "--hosts", "a,b,c", *output)
+        assert "units/mesh-nodes.target: left from an earlier export" in later.stderr
 
     def test_a_main_node_that_does_not_exist(self, make):
         assert "--main: there is no node-9" in make().run("export", "kubernetes", *IMAGE, "--main", "node-9").stderr

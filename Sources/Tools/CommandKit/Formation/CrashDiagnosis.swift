@@ -61,8 +61,7 @@ package struct CrashDiagnosis: Equatable {
                 let text = line.drop(while: \.isWhitespace)
                 return !text.isEmpty && !(text.hasPrefix("at ") && text.count < line.count)
             }
-        var seen: Set<String> = []
-        return lines.reversed().filter { seen.insert($0).inserted }.reversed()
+        return lines.reversed().distinct.reversed()
     }
 
     /// Whether the other diagnosis names the same cause, even if it is about other nodes or longer logs.

@@ -32,8 +32,7 @@ extension NodeStatus {
     package func socketsText(isComplete: Bool = false) -> String {
         guard let listens else { return "" }
         let sorted = listens.sorted(on: { $0.port == port ? 0 : $0.port })
-        var seen: Set<String> = []
-        let places = sorted.map(place).filter { seen.insert($0).inserted }
+        let places = sorted.map(place).distinct
         let shown = places.prefix(isComplete ? .max : Self.maxShownSockets).map { text in
             let transports = Set(listens.filter { place(of: $0) == text }.map(\.transport))
             return "\(text)/\(transports.sorted().joined(separator: "+"))"

@@ -74,8 +74,7 @@ package struct StatusTable {
 
     /// Returns each name once. Nodes of different roles may have different ones.
     private static func portNames(of nodes: [NodeStatus]) -> [String] {
-        var seen: Set<String> = []
-        return nodes.flatMap { $0.ports.sorted(on: \.value).map(\.key) }.filter { seen.insert($0).inserted }
+        return nodes.flatMap { $0.ports.sorted(on: \.value).map(\.key) }.distinct
     }
 
     private func row(of node: NodeStatus, _ ids: ShortIDs, ports: [String], showsSockets: Bool) -> [Table.Cell] {

@@ -1,3 +1,4 @@
+import Basics
 import Hashing
 import HuntModel
 import HuntStories
@@ -91,9 +92,7 @@ extension AnswerRules.Content {
         switch self {
         case .nothing: return []
         case .values: return Self.words(in: text, startingWith: "v")
-        case .distinctValues:
-            var seen: Set<String> = []
-            return Self.words(in: text, startingWith: "v").filter { seen.insert($0).inserted }
+        case .distinctValues: return Self.words(in: text, startingWith: "v").distinct
         case .numbers: return Self.words(in: text, startingWith: "")
         case .id:
             let id = text.split(whereSeparator: \.isWhitespace).joined(separator: " ")

@@ -30,7 +30,18 @@ enum linux_file_effect linux_effect_on_files(const struct linux_call *call) {
     case __NR_ftruncate: return LINUX_FILE_TRUNCATE;
     case __NR_truncate: return LINUX_FILE_TRUNCATE_BY_NAME;
     case __NR_fallocate: return LINUX_FILE_ALLOCATE;
-    default: return LINUX_FILE_NEW_NAME;
+    case __NR_write:
+    case __NR_writev:
+    case __NR_pwrite64:
+    case __NR_pwritev: return LINUX_FILE_WRITE;
+#ifdef __NR_open
+    case __NR_unlink: return LINUX_FILE_UNLINK;
+    case __NR_rename:
+#endif
+    case __NR_renameat:
+    case __NR_renameat2: return LINUX_FILE_RENAME;
+    case __NR_unlinkat: return LINUX_FILE_UNLINK;
+    default: return LINUX_FILE_LINK;
     }
 }
 
@@ -47,17 +58,19 @@ static int read_path(pid_t thread, uint64_t address, char *path, size_t room) {
 }
 
 int linux_read_opening(const struct linux_call *call, struct linux_opening *opening, char *path, size_t room) {
-    int has_folder = call->number == __NR_openat || call->number == __NR_openat2;
+    int has_folder = call->number == __NR_openat || call->number == __NR_openat2 || call->number == __NR_renameat ||
+                     call->number == __NR_renameat2 || call->number == __NR_unlinkat;
     const uint64_t *arguments = call->arguments + has_folder;
     uint64_t flags = arguments[1];
 #ifdef __NR_creat
-    if (call->number == __NR_creat) flags = O_WRONLY | O_CREAT;
+    if (call->number == __NR_creat) flags = O_WRONLY | O_CREAT | O_TRUNC;
 #endif
     // The flags are the first member of `struct open_how`.
     if (call->number == __NR_openat2 && linux_read_memory(call->thread, arguments[1], &flags, sizeof flags) < 0) return -1;
     opening->folder = has_folder ? (int)call->arguments[0] : AT_FDCWD;
     opening->writes = (flags & (O_WRONLY | O_RDWR)) != 0;
     opening->creates = (flags & O_CREAT) != 0;
+    opening->truncates = (flags & O_TRUNC) != 0;
     // O_SYNC includes the bit of O_DSYNC.
     opening->is_synchronous = (flags & (O_DSYNC | O_DIRECT)) != 0;
     return read_path(call->thread, arguments[0], path, room);

@@ -87,16 +87,20 @@ static const struct rule {
     {__NR_creat, LINUX_CALL_FILE, ALWAYS},
     {__NR_rename, LINUX_CALL_FILE, ALWAYS},
     {__NR_link, LINUX_CALL_FILE, ALWAYS},
+    {__NR_unlink, LINUX_CALL_FILE, ALWAYS},
 #endif
     {__NR_openat, LINUX_CALL_FILE, IF_WRITING_AT},
     {__NR_openat2, LINUX_CALL_FILE, ALWAYS},
     {__NR_renameat, LINUX_CALL_FILE, ALWAYS},
     {__NR_renameat2, LINUX_CALL_FILE, ALWAYS},
     {__NR_linkat, LINUX_CALL_FILE, ALWAYS},
+    {__NR_unlinkat, LINUX_CALL_FILE, ALWAYS},
     {__NR_ftruncate, LINUX_CALL_FILE, ALWAYS},
     {__NR_truncate, LINUX_CALL_FILE, ALWAYS},
     {__NR_fallocate, LINUX_CALL_FILE, ALWAYS},
     {__NR_io_setup, LINUX_CALL_FILE, ALWAYS},
+    {__NR_pwrite64, LINUX_CALL_WRITE, ALWAYS},
+    {__NR_pwritev, LINUX_CALL_WRITE, ALWAYS},
     // io_uring could connect and send without any of the calls above, so this call is suspended to be refused.
     {__NR_io_uring_setup, LINUX_CALL_RING_SETUP, ALWAYS},
 };
@@ -146,7 +150,14 @@ static const struct sock_filter conditions[] = {
     [NEVER] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
 };
 
+// These calls send if their descriptor is watched. On any other, they are of the kind LINUX_CALL_WRITE.
+static int is_plain_write(int number) { return number == __NR_write || number == __NR_writev; }
+
 enum linux_call_kind linux_kind_of_call(const struct linux_call *call) {
+    int descriptor = (int)call->arguments[0];
+    if (is_plain_write(call->number) &&
+        (descriptor < LINUX_FIRST_WATCHED_DESCRIPTOR || descriptor > LINUX_LAST_WATCHED_DESCRIPTOR))
+        return LINUX_CALL_WRITE;
     for (int index = 0; index < RULE_COUNT; index++) {
         if (rules[index].number == call->number) return rules[index].kind;
     }
@@ -165,6 +176,7 @@ size_t linux_write_filter(unsigned kinds, void *buffer) {
     for (int here = FIRST_RULE; here < FIRST_CONDITION; here++) {
         const struct rule *rule = &rules[here - FIRST_RULE];
         int yes = FIRST_CONDITION + (kinds & 1U << rule->kind ? rule->condition : NEVER);
+        if (kinds & 1U << LINUX_CALL_WRITE && is_plain_write(rule->number)) yes = FIRST_CONDITION + ALWAYS;
         int no = here + 1 < FIRST_CONDITION ? here + 1 : FIRST_CONDITION + NEVER;
         code[here] = (struct sock_filter)BRANCH(here, BPF_JEQ, rule->number, yes, no);
     }

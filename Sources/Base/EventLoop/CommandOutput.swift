@@ -2,14 +2,18 @@ import Posix
 
 /// Collects what a command writes into a pipe. Of a long output, only the end is kept.
 final class CommandOutput: EventSource {
-    private static let maxBytes = 64 << 10
+    /// As much as a pipe holds.
+    private static let pieceBytes = 64 << 10
 
     private let loop: EventLoop
+    private let maxBytes: Int
     private var reader: FileDescriptor?
     private var text: [UInt8] = []
     private(set) var isTruncated = false
 
-    init(_ loop: EventLoop) {
+    /// - Parameter maxBytes: nil for one piece.
+    init(_ loop: EventLoop, maxBytes: Int?) {
+        self.maxBytes = maxBytes ?? Self.pieceBytes
         self.loop = loop
     }
 
@@ -37,13 +41,13 @@ final class CommandOutput: EventSource {
     /// Reads only once, so that a program that writes all the time does not block the loop.
     func read() {
         if reader == nil { return }
-        var buffer = [UInt8](repeating: 0, count: Self.maxBytes)
+        var buffer = [UInt8](repeating: 0, count: Self.pieceBytes)
         let transfer = buffer.withUnsafeMutableBytes { (try? reader?.read(into: $0)) ?? .endOfFile }
         if transfer == .endOfFile { close() }
         guard case .bytes(let count) = transfer else { return }
         text += buffer[..<count]
-        if text.count > Self.maxBytes { isTruncated = true }
-        text.removeFirst(max(0, text.count - Self.maxBytes))
+        if text.count > maxBytes { isTruncated = true }
+        text.removeFirst(max(0, text.count - maxBytes))
     }
 
     /// Removes the codes for colours (ECMA-48, section 5.4), which some programs write even to a pipe.

@@ -28,8 +28,9 @@ package final class NodeCommand {
 
     private let loop: EventLoop
     private let done: (Result) -> Void
-    private lazy var log = CommandOutput(loop)
-    private lazy var output = CommandOutput(loop)
+    private var maxOutputBytes: Int?
+    private lazy var log = CommandOutput(loop, maxBytes: maxOutputBytes)
+    private lazy var output = CommandOutput(loop, maxBytes: maxOutputBytes)
     private var report: (SystemCallError) -> Void = { _ in }
     private var process: ChildExitSource?
     private var timer: TimerID?
@@ -47,6 +48,7 @@ package final class NodeCommand {
         _ command: [String],
         like request: SpawnRequest,
         timeout: Duration,
+        maxOutputBytes: Int? = nil,
         splitsOutput: Bool = false,
         loop: EventLoop,
         spawn: (SpawnRequest) throws(SpawnError) -> ProcessHandle = SpawnRequest.plainly,
@@ -54,6 +56,7 @@ package final class NodeCommand {
         done: @escaping (Result) -> Void
     ) {
         self.loop = loop
+        self.maxOutputBytes = maxOutputBytes
         self.report = report
         self.done = done
         var request = request

@@ -56,6 +56,13 @@ extension Route.Operation {
                     "Overrides power_cuts until the next reset.",
                     ["type": "boolean"]
                 ),
+                OpenAPI.parameter("files", in: "query", "Whether calls on files are counted, and can be held.", flag),
+                OpenAPI.parameter(
+                    "errors",
+                    in: "query",
+                    "Whether disks can fail. All writes are intercepted then.",
+                    flag
+                ),
             ]
         case .cutPower:
             let share: JSONValue = ["type": "number", "minimum": 0, "exclusiveMaximum": 1, "default": 0]
@@ -70,7 +77,10 @@ extension Route.Operation {
             let summary = "The offset from the machine's clock; 0 restores it."
             return [OpenAPI.parameter("seconds", in: "query", summary, ["type": "integer", "default": 0])]
         case .disk:
-            return [OpenAPI.parameter("delay", in: "query", "For how many seconds each call waits.", seconds)]
+            return [
+                OpenAPI.parameter("delay", in: "query", "For how many seconds each call waits.", seconds),
+                OpenAPI.parameter("fail", in: "query", "Whether writes and syncs fail.", ["type": "boolean"]),
+            ]
         case .removeNode:
             return [
                 OpenAPI.parameter("keep", in: "query", "Whether the folder stays.", flag),
@@ -98,7 +108,7 @@ extension Route.Operation {
                 OpenAPI.parameter("nodes", in: "query", "Whether to compare the nodes, or only the settings.", nodes),
                 OpenAPI.parameter("lists", in: "query", "Whether to find the files that list earlier members.", flag),
             ]
-        case .join, .leave, .wipe, .setCommand, .reportWave:
+        case .join, .leave, .wipe, .setCommand, .reportWave, .fileCalls:
             return []
         case .submit, .submitBatch:
             return [node]
@@ -111,6 +121,14 @@ extension Route.Operation {
                 OpenAPI.parameter("nth", in: "query", "Which of the matching messages is held.", nth),
                 OpenAPI.parameter("half", in: "query", "Whether its first half is delivered.", flag),
                 OpenAPI.parameter("all", in: "query", "Whether every later match is held too.", flag),
+                OpenAPI.parameter(
+                    "call",
+                    in: "query",
+                    "A call on a file, in place of a message.",
+                    ["enum": .strings(FileCall.Operation.allCases.map(\.rawValue))]
+                ),
+                OpenAPI.parameter("file", in: "query", "A pattern for the file of that call.", ["type": "string"]),
+                OpenAPI.parameter("after", in: "query", "Whether the call is carried out first.", flag),
             ]
         case .logs:
             let lines: JSONValue = ["type": ["integer", "string"], "default": 100]
@@ -140,7 +158,9 @@ extension Route.Operation {
     /// The schema of the request's body, if that is one JSON document.
     var requestSchema: (name: String, isRequired: Bool)? {
         switch self {
-        case .reset, .clock, .disk, .cutPower, .writeBack, .nodes, .faults, .environment, .join, .leave, .wipe: nil
+        case .reset, .clock, .disk, .cutPower, .writeBack, .nodes, .faults, .environment, .join, .leave, .wipe,
+            .fileCalls:
+            nil
         case .setCommand: ("OtherCommand", true)
         case .addNodes: ("AddNodes", false)
         case .start, .restart, .compare: ("ShellVariables", false)
@@ -164,7 +184,8 @@ extension Route.Operation {
             .json("Node", "The node, once it is so.")
         case .join, .leave: .json("HookProgress", "How far the node had come before this request.")
         case .setCommand: .json("NodeNames", "The nodes that get the command.")
-        case .disk: .json("NodeWithDisk", "The node, and how many syncs were delayed since the last such request.")
+        case .disk: .json("NodeWithDisk", "The node, and how many calls were affected since the last such request.")
+        case .fileCalls: .json("FileCalls", "The calls since the last such request, or since the reset.")
         case .cutPower: .json("PowerCut", "The processes have exited, and the files are as on the disk.")
         case .writeBack: .json("NodeNames", "The nodes whose files are written back.")
         case .reset: .json("ResetResult", "The new nodes are ready.")
@@ -200,7 +221,7 @@ extension Route.Operation {
 
     private var ownErrors: [APIError.Code] {
         switch self {
-        case .metrics, .openAPI, .link, .page, .nodes, .faults: []
+        case .metrics, .openAPI, .link, .page, .nodes, .faults, .fileCalls: []
         case .environment: [.nodeNotFound, .configuration]
         case .node: [.nodeNotFound]
         case .addNodes: [.badRequest, .conflict, .portInUse, .configuration, .internalError]

@@ -6,7 +6,7 @@ package struct Route: Equatable, Sendable {
         case status, node, addNodes, removeNode, start, stop, restart, kill, pause, resume, events, submit, down
         case rebind
         case submitBatch, setFaults, heal, logs, messages, metrics, openAPI, link, page
-        case reset, clock, disk, cutPower, writeBack
+        case reset, clock, disk, cutPower, writeBack, fileCalls
         case setTrap, releaseTrap
         case nodes, faults, environment, reportWave, compare
         case join, leave, wipe, setCommand
@@ -20,7 +20,7 @@ package struct Route: Equatable, Sendable {
                 true
             case .status, .node, .nodes, .faults, .environment, .addNodes, .start, .resume, .events, .submit,
                 .submitBatch, .logs, .messages, .metrics, .openAPI, .link, .page, .setTrap, .writeBack, .join,
-                .reportWave, .compare:
+                .reportWave, .compare, .fileCalls:
                 false
             }
         }
@@ -32,7 +32,8 @@ package struct Route: Equatable, Sendable {
             case .status, .node, .addNodes, .removeNode, .start, .stop, .restart, .kill, .pause, .resume, .events,
                 .submit, .setFaults, .heal, .logs, .messages, .openAPI, .nodes, .faults, .rebind:
                 true
-            case .setTrap, .releaseTrap, .submitBatch, .down, .metrics, .link, .page, .reportWave, .compare: false
+            case .setTrap, .releaseTrap, .submitBatch, .down, .metrics, .link, .page, .reportWave, .compare, .fileCalls:
+                false
             }
         }
     }
@@ -76,7 +77,13 @@ package struct Route: Equatable, Sendable {
         Route(.resume, "POST", "/v1/nodes/{name}/resume", "Let a suspended process go on."),
         Route(.rebind, "POST", "/v1/nodes/{name}/rebind", "Make a node's NAT forget its mappings."),
         Route(.clock, "POST", "/v1/nodes/{name}/clock", "Move the wall clock of a node's processes."),
-        Route(.disk, "POST", "/v1/nodes/{name}/disk", "Delay a node's calls of fsync and their like."),
+        Route(
+            .disk,
+            "POST",
+            "/v1/nodes/{name}/disk",
+            "Delay a node's calls of fsync and their like, or let them fail."
+        ),
+        Route(.fileCalls, "POST", "/v1/files/calls", "Count the nodes' calls on files, and begin anew."),
         Route(.cutPower, "POST", "/v1/power/cut", "Kill nodes at once; their files lose what was not synchronised."),
         Route(.writeBack, "POST", "/v1/power/writeback", "Count all that the nodes have written as synchronised."),
         Route(.reset, "POST", "/v1/reset", "Kill all nodes, delete their data and start them as new ones."),
@@ -93,7 +100,7 @@ package struct Route: Equatable, Sendable {
         Route(.faults, "GET", "/v1/faults", "The faults of the mesh."),
         Route(.setFaults, "PUT", "/v1/faults", "Replace the faults of the mesh by these."),
         Route(.heal, "DELETE", "/v1/faults", "Take every fault away."),
-        Route(.setTrap, "POST", "/v1/traps/{name}", "Wait for a message between nodes, and hold it."),
+        Route(.setTrap, "POST", "/v1/traps/{name}", "Wait for a message or a call on a file, and hold it."),
         Route(.releaseTrap, "DELETE", "/v1/traps/{name}", "Let the held message go on, or stop waiting for one."),
         Route(.down, "POST", "/v1/down", "Stop every node and the daemon, and delete the folders unless keep=true."),
         Route(.page, "GET", "/v1/ui", "The address of the page that shows the mesh in a browser."),

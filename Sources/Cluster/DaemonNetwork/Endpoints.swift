@@ -9,7 +9,7 @@ final class Endpoint {
     var state = NodeState.created
     /// The node's first process, until its group is empty.
     var pid: Int32?
-    let disk: SlowDisk
+    let disk: NodeDisk
     /// Whether the latest process has asked for io_uring, which the wire refuses.
     var wasRefusedRing = false
     /// The port that the latest process has not got, unless it has got one since.
@@ -17,7 +17,7 @@ final class Endpoint {
 
     init(_ settings: NodeSettings, _ loop: EventLoop) {
         self.settings = settings
-        disk = SlowDisk(loop)
+        disk = NodeDisk(loop)
     }
 
     var name: String { settings.name }

@@ -1,5 +1,6 @@
 import ClusterFiles
 import ControlAPI
+import Posix
 import WireCalls
 import WireModel
 
@@ -83,7 +84,26 @@ extension Network {
         intercepted.pageCache = root.map { PageCache(layout, within: $0, loop) }
     }
 
-    package func disk(of name: String) -> SlowDisk? { endpoints[name]?.disk }
+    /// Decides which calls on files the nodes' next processes have intercepted, besides those for power cuts and slow disks.
+    package func prepareDisks(forTraps: Bool, forErrors: Bool) {
+        intercepted.addedCalls = (forTraps ? [.sync, .file] : []) + (forErrors ? [.sync, .write] : [])
+        _ = traps.files.takeCounts()
+    }
+
+    package func requireFileTraps() throws(APIError) {
+        try require(.file, for: "traps for calls on files", option: "files")
+    }
+
+    package func requireDiskErrors() throws(APIError) { try require(.write, for: "failing disks", option: "errors") }
+
+    private func require(_ calls: InterceptedCall.Kind, for purpose: String, option: String) throws(APIError) {
+        guard plan.observesConnections, intercepted.addedCalls.contains(calls) else {
+            throw APIError(.conflict, "\(purpose) need `wire: all` in cluster.yaml, and a reset with \(option)=true")
+        }
+        try require(for: purpose)
+    }
+
+    package func disk(of name: String) -> NodeDisk? { endpoints[name]?.disk }
 
     var interceptsSyncs: Bool { pageCache != nil || plan.wire == .all && allowsSlowDisks }
 

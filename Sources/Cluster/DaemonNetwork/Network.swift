@@ -18,7 +18,8 @@ import WireModel
 //     Connections/   Connector refuses, holds or relays one connection, as the pure ConnectRules decide; GuardedDials
 //                    leads it through NATs and firewalls
 //     Links/         RelayedLinks turns connections and datagrams into the links of the mesh
-//     Disks/         SlowDisk delays a node's syncs, and PageCache knows what a power cut would lose
+//     Disks/         NodeDisk delays or fails a node's calls on files, FileTraps holds one of them, and PageCache knows
+//                    what a power cut would lose
 //
 // docs/internals/wire.md explains the mechanism.
 
@@ -40,7 +41,7 @@ package final class Network {
     let wire: WireSupervisor
     private(set) lazy var links = RelayedLinks(endpoints, loop) { [unowned self] in report($0) }
     private(set) lazy var connector = Connector(plan, layout, book, wire.process, links)
-    private(set) lazy var intercepted = InterceptedNodes(connector, wire, traps)
+    private(set) lazy var intercepted = InterceptedNodes(connector, wire, traps, layout)
     var lateness = LatenessHistory()
     /// The latest sync request, and the latest one that the wire process has answered.
     var syncs = (requested: 0, answered: 0)

@@ -162,6 +162,7 @@ enum linux_call_kind {
     LINUX_CALL_SYNC,
     LINUX_CALL_FILE,
     LINUX_CALL_RING_SETUP,
+    LINUX_CALL_WRITE,
     LINUX_CALL_OTHER,
 };
 
@@ -194,13 +195,16 @@ enum linux_call_kind linux_kind_of_call(const struct linux_call *call);
 int linux_duplicate_closes_on_exec(const struct linux_call *call);
 int linux_lowest_duplicate(const struct linux_call *call);
 
-/// What a call of the kinds LINUX_CALL_SYNC and LINUX_CALL_FILE does to files.
+/// What a call of the kinds LINUX_CALL_SYNC, LINUX_CALL_FILE and LINUX_CALL_WRITE does to files.
 enum linux_file_effect {
     LINUX_FILE_SYNC_ONE,
     LINUX_FILE_SYNC_ALL,
     LINUX_FILE_SYNCHRONOUS_WRITE,
     LINUX_FILE_OPEN,
-    LINUX_FILE_NEW_NAME,
+    LINUX_FILE_WRITE,
+    LINUX_FILE_RENAME,
+    LINUX_FILE_UNLINK,
+    LINUX_FILE_LINK,
     LINUX_FILE_ASYNCHRONOUS,
     LINUX_FILE_TRUNCATE,
     LINUX_FILE_TRUNCATE_BY_NAME,
@@ -215,11 +219,11 @@ int linux_has_writers(int file);
 /// lseek(2) with SEEK_HOLE.
 off_t linux_next_hole(int file, off_t offset);
 
-/// The arguments of a call with the effect LINUX_FILE_OPEN, or the folder of LINUX_FILE_TRUNCATE_BY_NAME.
+/// The arguments of a call with the effect LINUX_FILE_OPEN, or the folder of another call whose first path is wanted.
 struct linux_opening {
     /// The descriptor of the folder in which a relative path begins, or AT_FDCWD.
     int folder;
-    int writes, creates, is_synchronous;
+    int writes, creates, truncates, is_synchronous;
 };
 
 /// Reads the arguments from the caller's memory: 0, or -1 and errno.

@@ -2,18 +2,22 @@ import CLinux
 import Glibc
 
 extension InterceptedCall {
-    /// The effect of a `sync` or `file` call. The supervisor can open each path to reach the caller's file.
+    /// The effect of a `sync`, `file` or `write` call. The supervisor can open each path to reach the caller's file.
     package enum FileEffect: Equatable, Sendable {
         /// `fsync` or `fdatasync`.
         case sync(path: String)
         /// `sync`, `syncfs` or `msync`.
         case syncAll
         /// Opens a file for writing, or writes to it with `RWF_SYNC`. Synchronous writes are on the disk when they return.
-        case write(path: String, isSynchronous: Bool, mayCreate: Bool)
+        case open(path: String, isSynchronous: Bool, mayCreate: Bool, truncates: Bool)
+        /// Writes to a descriptor, which need not be that of a file.
+        case write(path: String)
         /// `truncate`, `ftruncate` or `fallocate`, of which the last never shrinks a file.
         case resize(path: String, bytes: Int, mayShrink: Bool)
-        /// `rename` or `link`.
-        case newName
+        /// The path is the old name.
+        case rename(path: String)
+        case unlink(path: String)
+        case link
         /// `io_setup`, after which a program can synchronise files without any further call that a filter could read.
         case asynchronous
     }
@@ -30,7 +34,10 @@ extension InterceptedCall {
         return switch withUnsafePointer(to: raw, linux_effect_on_files) {
         case LINUX_FILE_SYNC_ONE: .sync(path: path)
         case LINUX_FILE_SYNC_ALL: .syncAll
-        case LINUX_FILE_SYNCHRONOUS_WRITE: .write(path: path, isSynchronous: true, mayCreate: false)
+        case LINUX_FILE_SYNCHRONOUS_WRITE: .open(path: path, isSynchronous: true, mayCreate: false, truncates: false)
+        case LINUX_FILE_WRITE: .write(path: path)
+        case LINUX_FILE_RENAME: .rename(path: try self.path(in: readOpening()))
+        case LINUX_FILE_UNLINK: .unlink(path: try self.path(in: readOpening()))
         case LINUX_FILE_OPEN: try opening()
         case LINUX_FILE_TRUNCATE: .resize(path: path, bytes: Int(clamping: second), mayShrink: true)
         case LINUX_FILE_TRUNCATE_BY_NAME:
@@ -39,17 +46,18 @@ extension InterceptedCall {
             second & Self.keepSize != 0
                 ? nil : .resize(path: path, bytes: Int(clamping: third &+ fourth), mayShrink: false)
         case LINUX_FILE_ASYNCHRONOUS: .asynchronous
-        default: .newName
+        default: .link
         }
     }
 
     private func opening() throws(SystemCallError) -> FileEffect? {
         let opening = try readOpening()
         guard opening.arguments.writes != 0 else { return nil }
-        return .write(
+        return .open(
             path: try path(in: opening),
             isSynchronous: opening.arguments.is_synchronous != 0,
-            mayCreate: opening.arguments.creates != 0
+            mayCreate: opening.arguments.creates != 0,
+            truncates: opening.arguments.truncates != 0
         )
     }
 

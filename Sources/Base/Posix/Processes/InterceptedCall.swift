@@ -22,10 +22,12 @@ package struct InterceptedCall {
         case peerAddress
         /// Waits for the disk, as `fsync` does.
         case sync
-        /// Opens a file for writing, gives one a new name, or sets up asynchronous I/O.
+        /// Opens a file for writing, sizes, renames or deletes one, or sets up asynchronous I/O.
         case file
         /// `io_uring_setup`.
         case ringSetup
+        /// Writes to a descriptor that is not watched.
+        case write
         case other
     }
 
@@ -40,6 +42,8 @@ package struct InterceptedCall {
         package static let refused = failure(code: ECONNREFUSED)
         package static let addressNotAvailable = failure(code: EADDRNOTAVAIL)
         package static let interrupted = failure(code: EINTR)
+        package static let diskFull = failure(code: ENOSPC)
+        package static let diskBroken = failure(code: EIO)
         /// The kernel has the feature switched off.
         package static let switchedOff = failure(code: EOPNOTSUPP)
         /// The kernel seems to lack the call.

@@ -31,6 +31,13 @@ package struct InterceptedCalls: ~Copyable {
         }
     }
 
+    /// Whether a call that has been received stays suspended when its thread gets a signal, as it does since Linux 5.19.
+    package static let outlastSignals: Bool = {
+        let release = (try? File.read("/proc/sys/kernel/osrelease", limitInBytes: 256)) ?? []
+        let numbers = String(decoding: release, as: UTF8.self).split { !$0.isNumber }.compactMap { Int($0) }
+        return !numbers.lexicographicallyPrecedes([5, 19])
+    }()
+
     /// Takes the next call; nil if its thread was killed meanwhile. Waits if there is none.
     package func next() throws(SystemCallError) -> InterceptedCall? {
         var call = linux_call()
@@ -113,6 +120,13 @@ package struct InterceptedCalls: ~Copyable {
             throw SystemCallError("pidfd_open", "thread \(thread)", code: ESRCH)
         }
         return FileDescriptor(owning: try systemCall("pidfd_open", "process \(process)") { pidfd_open(process, 0) })
+    }
+}
+
+extension InterceptedCall {
+    /// The calling thread; nil if it has exited.
+    package var caller: ProcessThread? {
+        (try? statusNumber("Tgid:", of: thread)).map { ProcessThread(process: $0, id: thread) }
     }
 }
 

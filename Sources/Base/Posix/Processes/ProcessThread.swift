@@ -16,6 +16,11 @@ package struct ProcessThread {
     /// Stops the process by way of this thread. Does nothing if the thread has exited.
     package func stopProcess() { _ = linux_stop_thread(process, id) }
 
+    /// Undoes ``stopProcess()``. Does nothing if the thread has exited.
+    package func resumeProcess() {
+        if ThreadState(of: id) != nil { _ = kill(process, SIGCONT) }
+    }
+
     /// Writes to the process's memory as a debugger does, also where it is read-only. The thread has to be stopped.
     ///
     /// - Throws: EPERM if this process may not trace the thread, or if another one does.

@@ -55,12 +55,18 @@ extension ControlServer {
     /// Has the wire hold a message, and answers when it does.
     func setTrap(_ name: String, _ request: ControlRequest, on connection: Connection, _ reply: Reply) throws(APIError)
     {
+        let nth = try ordinal(request.head.query("nth") ?? "1")
+        if let call = request.head.query("call") {
+            return try network.traps.set(try fileTrap(for: call, nth: nth, request), named: name, for: connection.id) {
+                reply($0)
+            }
+        }
         let trap = Trap(
             id: network.traps.makeID(),
             type: request.head.query("type"),
             from: try request.head.query("from").map(findNode)?.name,
             to: try request.head.query("to").map(findNode)?.name,
-            nth: try ordinal(request.head.query("nth") ?? "1"),
+            nth: nth,
             deliversHalf: try request.flag("half"),
             holdsAll: try request.flag("all")
         )

@@ -3,6 +3,7 @@ import ControlAPI
 import DaemonNetwork
 import HTTP1
 import JSON
+import Posix
 import Supervision
 
 /// Requests about the faults of a node's machine: its clock, its disk and its power.
@@ -22,10 +23,34 @@ extension ControlServer {
     }
 
     func setDisk(of node: Node, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        let delay = try request.seconds("delay") ?? .zero
-        if delay > .zero { try network.requireSlowDisks() }
-        let delayed = network.disk(of: node.name)?.setDelay(delay) ?? 0
-        reply(.success(node.status().json.adding("delayed", .integer(delayed))))
+        let (delay, disk) = (try request.seconds("delay"), network.disk(of: node.name))
+        let fails = request.head.query("fail") == nil ? nil : try request.flag("fail")
+        if delay ?? .zero > .zero { try network.requireSlowDisks() }
+        if fails == true { try network.requireDiskErrors() }
+        // Each parameter leaves the other fault alone. A request without any ends the delay.
+        let delayed = (fails == nil ? delay ?? .zero : delay).flatMap { disk?.setDelay($0) } ?? 0
+        let failed = fails.flatMap { disk?.setFailing($0) } ?? 0
+        reply(.success(node.status().json.adding("delayed", .integer(delayed)).adding("failed", .integer(failed))))
+    }
+
+    /// - Parameter call: the parameter of that name.
+    func fileTrap(for call: String, nth: Int, _ request: ControlRequest) throws(APIError) -> FileTrap {
+        guard let operation = FileCall.Operation(rawValue: call) else {
+            let names = FileCall.Operation.allCases.map(\.rawValue).joined(separator: ", ")
+            throw APIError(.badRequest, "call is \"\(call)\"; expected one of \(names)")
+        }
+        try network.requireFileTraps()
+        let isAfter = try request.flag("after")
+        if isAfter, !InterceptedCalls.outlastSignals {
+            throw APIError(.conflict, "a trap after a call needs Linux 5.19")
+        }
+        return FileTrap(
+            id: network.traps.makeID(),
+            FileCall(operation, of: request.head.query("file") ?? "*"),
+            of: try request.head.query("from").map(findNode)?.name,
+            nth: nth,
+            isAfter: isAfter
+        )
     }
 
     func cutPower(_ request: ControlRequest, _ reply: Reply) throws(APIError) {

@@ -53,7 +53,9 @@ extension ControlServer {
             size: try request.count("nodes"),
             timeToForm: try request.seconds("formed") ?? .zero,
             allowsSlowDisks: try request.flag("disks", default: true),
-            allowsPowerCuts: try request.flag("power", default: parts.plan.allowsPowerCuts)
+            allowsPowerCuts: try request.flag("power", default: parts.plan.allowsPowerCuts),
+            allowsFileTraps: try request.flag("files"),
+            allowsDiskErrors: try request.flag("errors")
         )
         if reset.allowsPowerCuts, !parts.plan.observesConnections {
             throw APIError(.conflict, "power cuts need `power_cuts: true` or `wire: all` in cluster.yaml")

@@ -168,6 +168,7 @@ final class ControlServer: ConnectionDelegate {
             guard let node = parts.nodes[name] else { throw needOfNode(inPlaceOf: name, try findNodes(name)) }
             try remove(node, request, reply)
         case .cutPower: try cutPower(request, reply)
+        case .fileCalls: reply(.success(["calls": .array(network.traps.files.takeCounts().map(\.json))]))
         case .writeBack: try writeBack(request, reply)
         case .join, .leave: try advanceHooks(of: try findNode(name), joining: operation == .join, reply)
         case .setCommand: try setCommand(try request.otherCommand(), reply)

@@ -16,7 +16,7 @@ final class ClockChange {
     private static let headerBytes = 64
 
     private let node: Node
-    private let disk: SlowDisk?
+    private let disk: NodeDisk?
     private let seconds: Int32
     private let patch: ClockPatch
     private let deadline: Instant
@@ -25,7 +25,7 @@ final class ClockChange {
     /// Whether the kernel has refused to change code through `/proc/PID/mem`, as `proc_mem.force_override` may demand.
     private var needsTracer = false
 
-    init(of node: Node, with disk: SlowDisk?, to seconds: Int32, done: @escaping (APIError?) -> Void) throws(APIError) {
+    init(of node: Node, with disk: NodeDisk?, to seconds: Int32, done: @escaping (APIError?) -> Void) throws(APIError) {
         guard node.lifecycle.process != nil, let process = try? node.spawner.record?.identity() else {
             throw Self.refusal(node, "it is not running")
         }

@@ -9,7 +9,7 @@ import Posix
 //     what they affected      FaultContacts gathers it from both, for the reply to the next change
 //     single messages         TrapRequests arms traps in the wire process
 //     a node's clock          ClockChange writes a ClockPatch into each of the node's processes
-//     a node's disk           SlowDisk delays the answer to intercepted calls of `fsync`
+//     a node's disk           NodeDisk delays or fails intercepted calls such as `fsync`
 //     a node's power          PowerCut kills the node, and its files lose what was not synchronised
 
 /// Keeps the faults between nodes, saves them, and reports each change.

@@ -18,6 +18,8 @@ struct Reset: Operation {
         /// Whether the new processes can be given a slow disk, for which their syncs have to be intercepted.
         var allowsSlowDisks = true
         var allowsPowerCuts = false
+        var allowsFileTraps = false
+        var allowsDiskErrors = false
     }
 
     enum Step {
@@ -151,6 +153,7 @@ struct Reset: Operation {
         }
         try store.requireOwnFolders(of: nodes.map(\.stored))
         parts.followFiles(request.allowsPowerCuts)
+        parts.network.prepareDisks(forTraps: request.allowsFileTraps, forErrors: request.allowsDiskErrors)
         try onDisk(parts.copy?.restore())
         let all = parts.nodes.planned
         for node in nodes {

@@ -9,6 +9,7 @@ import WireCalls
 final class InterceptedNodes {
     let loop: EventLoop
     let book: AddressBook
+    let layout: Layout
     let endpoints: Endpoints
     let wire: WireSupervisor
     let connector: Connector
@@ -16,12 +17,15 @@ final class InterceptedNodes {
     let report: (NetworkEvent) -> Void
     /// Nil unless power cuts are allowed.
     var pageCache: PageCache?
+    /// The calls on files that new processes have intercepted for traps and for failing disks.
+    var addedCalls: [InterceptedCall.Kind] = []
     /// By the pid of the node's first process. A node may have two entries while its old processes are exiting.
     private var calls: [Int32: NodeCalls] = [:]
     /// The nodes whose sockets the daemon may not inspect, with the reason.
     private var unobserved: [String: String] = [:]
 
-    init(_ connector: Connector, _ wire: WireSupervisor, _ traps: TrapRequests) {
+    init(_ connector: Connector, _ wire: WireSupervisor, _ traps: TrapRequests, _ layout: Layout) {
+        self.layout = layout
         self.connector = connector
         self.wire = wire
         self.traps = traps
@@ -50,6 +54,7 @@ final class InterceptedNodes {
     func spawn(_ request: SpawnRequest, for node: String, interceptingSyncs: Bool) throws(SpawnError) -> ProcessHandle {
         let kinds =
             book.loopback.interceptedCalls + (interceptingSyncs ? [.sync] : []) + (pageCache == nil ? [] : [.file])
+            + addedCalls
         pageCache?.willSpawn(node)
         return try request.spawn(intercepting: kinds) { pid, intercepted in
             add(intercepted, of: node, pid: pid, isComplete: true)

@@ -1,5 +1,6 @@
 import ClusterConfig
 import ClusterFiles
+import ControlAPI
 import EventLoop
 import Posix
 import WireCalls
@@ -25,7 +26,7 @@ final class NodeCalls: EventSource {
     var latest: UInt64?
     private var announced: UInt64?
     private var isWithWire = false
-    /// The calls that wait for the slow disk.
+    /// The calls that wait for the slow disk, or in a trap.
     private var heldSyncs: Set<UInt64> = []
 
     init(
@@ -72,8 +73,8 @@ final class NodeCalls: EventSource {
     }
 
     func answer(_ call: InterceptedCall) {
-        if call.kind == .sync, let disk = endpoint?.disk, disk.isSlow { return hold(call, on: disk) }
-        if call.kind == .sync || call.kind == .file { return proceed(call) }
+        if call.kind == .write { return passToDisk(call) }
+        if call.kind == .sync || call.kind == .file { return isTrapped(call) ? () : passToDisk(call) }
         if call.kind == .ringSetup, call.mayNeedRing { endpoint?.wasRefusedRing = true }
         do {
             try sockets.answer(call)
@@ -88,13 +89,60 @@ final class NodeCalls: EventSource {
 
     // MARK: The disk
 
+    /// Holds a call if a trap waits for it, and returns whether one does.
+    private func isTrapped(_ call: InterceptedCall) -> Bool {
+        guard all.addedCalls.contains(.file), let named = FileCall(call, of: node, in: all.layout),
+            let caller = call.caller,
+            let trap = all.traps.files.trap(for: named, of: node)
+        else { return false }
+        let report = { [traps = all.traps, node] in
+            traps.sprung(trap.id, from: node, to: node, type: "", summary: named.file)
+        }
+        if trap.isAfter {
+            // The kernel carries the call out, and delivers the signal before the thread runs any more of its program.
+            caller.stopProcess()
+            all.traps.files.hold(trap, release: caller.resumeProcess)
+            passToDisk(call)
+            awaitStop(of: caller, in: trap, then: report)
+            return true
+        }
+        heldSyncs.insert(call.id)
+        announce(heldSync: call.id)
+        all.traps.files.hold(trap) { [weak self] in
+            self?.heldSyncs.remove(call.id)
+            self?.passToDisk(call)
+        }
+        report()
+        return true
+    }
+
+    /// Polls, because only a parent hears of a stop, and the caller may be a grandchild.
+    private func awaitStop(of caller: ProcessThread, in trap: FileTrap, then report: @escaping () -> Void) {
+        guard all.traps.files.isHolding(trap), let state = ThreadState(of: caller.id) else { return }
+        if state == .stopped { return report() }
+        _ = all.loop.schedule(after: .milliseconds(1)) { [weak self] in
+            self?.awaitStop(of: caller, in: trap, then: report)
+        }
+    }
+
+    private func passToDisk(_ call: InterceptedCall) {
+        guard let disk = endpoint?.disk else { return proceed(call) }
+        if disk.isFailing, let error = call.diskError(in: all.layout), sockets.calls.isWaiting(call) {
+            disk.failedCount += 1
+            return sockets.calls.end(call.id, error)
+        }
+        if call.kind == .sync, disk.isSlow { hold(call, on: disk) } else { proceed(call) }
+    }
+
     /// Lets a call on files proceed. A sync counts from here on, and not while it waits for a slow disk.
     private func proceed(_ call: InterceptedCall) {
-        if let cache = all.pageCache, sockets.calls.isWaiting(call) { cache.notice(call, of: node) }
+        if call.kind != .write, let cache = all.pageCache, sockets.calls.isWaiting(call) {
+            cache.notice(call, of: node)
+        }
         sockets.calls.proceed(call.id)
     }
 
-    private func hold(_ sync: InterceptedCall, on disk: SlowDisk) {
+    private func hold(_ sync: InterceptedCall, on disk: NodeDisk) {
         let id = sync.id
         heldSyncs.insert(id)
         announce(heldSync: id)

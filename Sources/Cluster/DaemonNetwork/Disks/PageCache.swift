@@ -54,7 +54,7 @@ package final class PageCache {
             switch try call.fileEffect() {
             case .sync(let path): try synchronise(path, for: node)
             case .syncAll: writeBack(node)
-            case .write(let path, let isSynchronous, let mayCreate):
+            case .open(let path, let isSynchronous, let mayCreate, _):
                 // If an open without O_CREAT fails, whoever creates the file later is not this node.
                 if !mayCreate, try FileInfo.ifExists(at: Directory.resolved(path)) == nil { return }
                 try open(path, for: node, isSynchronous: isSynchronous)
@@ -62,7 +62,7 @@ package final class PageCache {
                 guard let file = files[try FileInfo(at: path, followingLinks: true).identity] else { return }
                 file.presetSize = mayShrink ? bytes : max(bytes, file.presetSize)
             case .asynchronous: loseTrack(of: node, because: "it uses asynchronous I/O, whose syncs cannot be seen")
-            case .newName, nil: break
+            case .write, .rename, .unlink, .link, nil: break
             }
         }
     }
@@ -145,11 +145,7 @@ package final class PageCache {
         try add(path, info, new, isEmptyOnDisk: false)
     }
 
-    /// Logs belong to the supervisor, and Python never checks its caches for damage.
-    private func isVolatile(_ path: String) -> Bool {
-        path.isBelow(root) && !path.isBelow(layout.stateFolder) && File.split(path).name != "node.log"
-            && !path.contains("/__pycache__/")
-    }
+    private func isVolatile(_ path: String) -> Bool { path.isBelow(root) && layout.isData(path) }
 
     private func watchCloses(at path: String) throws(SystemCallError) {
         if closes == nil { closes = try FileWatch() }

@@ -3,7 +3,7 @@ import ControlAPI
 import JSON
 import WireModel
 
-/// The traps that clients have set in the wire process, by the names that they have chosen.
+/// The traps that clients have set for messages and for calls on files, by the names that they have chosen.
 package final class TrapRequests {
     package typealias Answer = (Result<JSONValue, APIError>) -> Void
 
@@ -16,6 +16,7 @@ package final class TrapRequests {
         var waiting: (client: UInt64, reply: Answer)?
     }
 
+    package let files = FileTraps()
     private let process: WireHandle
     private var requests: [String: Request] = [:]
     private var lastID = 0
@@ -33,14 +34,26 @@ package final class TrapRequests {
 
     /// Arms a trap, and replies when it holds a message or is released.
     package func set(_ trap: Trap, named name: String, for client: UInt64, _ reply: @escaping Answer) throws(APIError) {
+        try add(Request(id: trap.id, waiting: (client, reply)), named: name)
+        process.send(.trap(trap))
+    }
+
+    /// Arms a trap, and replies when it holds a call or is released.
+    package func set(_ trap: FileTrap, named name: String, for client: UInt64, _ reply: @escaping Answer)
+        throws(APIError)
+    {
+        try add(Request(id: trap.id, waiting: (client, reply)), named: name)
+        files.arm(trap)
+    }
+
+    private func add(_ request: Request, named name: String) throws(APIError) {
         guard requests[name] == nil else {
             throw APIError(.conflict, "the trap \(name) is already set; release it, or choose another name")
         }
         guard requests.count < Self.maxTraps else {
             throw APIError(.conflict, "\(Self.maxTraps) traps are already set; release some first")
         }
-        requests[name] = Request(id: trap.id, waiting: (client, reply))
-        process.send(.trap(trap))
+        requests[name] = request
     }
 
     func sprung(_ id: Int, from: String, to: String, type: String, summary: String) {
@@ -61,7 +74,7 @@ package final class TrapRequests {
     @discardableResult
     package func release(_ name: String) -> Bool {
         guard let request = requests.removeValue(forKey: name) else { return false }
-        process.send(.release(trap: request.id))
+        if !files.release(request.id) { process.send(.release(trap: request.id)) }
         request.waiting?.reply(.failure(APIError(.conflict, "the trap \(name) was released before it held a message")))
         return true
     }

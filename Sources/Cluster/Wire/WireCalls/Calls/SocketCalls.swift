@@ -78,7 +78,7 @@ package final class SocketCalls {
         case .ownAddress: try tellOwnAddress(call)
         case .peerAddress: try tellPeerAddress(call)
         case .ringSetup: calls.end(call.id, .unsupported)
-        case .sync, .file, .other: calls.proceed(call.id)
+        case .sync, .file, .write, .other: calls.proceed(call.id)
         }
     }
 

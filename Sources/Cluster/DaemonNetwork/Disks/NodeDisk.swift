@@ -2,8 +2,8 @@ import Basics
 import EventLoop
 import Posix
 
-/// Delays a node's calls that wait for the disk, such as `fsync`.
-package final class SlowDisk {
+/// The faults of a node's disk. A slow one delays calls such as `fsync`, and a failing one ends them and writes with errors.
+package final class NodeDisk {
     private let loop: EventLoop
     /// The oldest first. Each call suspends its thread, so a thread adds only one.
     private var waiting: [(thread: Int32, since: Instant, proceed: () -> Void)] = []
@@ -11,6 +11,9 @@ package final class SlowDisk {
     private var delay = Duration.zero
     /// How many calls have begun to wait since the delay was last set.
     private var delayedCount = 0
+    private(set) var isFailing = false
+    /// How many calls have failed since ``setFailing(_:)``.
+    var failedCount = 0
 
     init(_ loop: EventLoop) {
         self.loop = loop
@@ -27,8 +30,17 @@ package final class SlowDisk {
         return exchange(&delayedCount, with: 0)
     }
 
-    /// Ends the delay, and forgets the delayed calls.
-    package func reset() { _ = setDelay(.zero) }
+    /// Returns how many calls have failed since the last change.
+    package func setFailing(_ fails: Bool) -> Int {
+        isFailing = fails
+        return exchange(&failedCount, with: 0)
+    }
+
+    /// Ends both faults, and forgets the calls that they have affected.
+    package func reset() {
+        _ = setDelay(.zero)
+        _ = setFailing(false)
+    }
 
     /// Lets a thread's call proceed after the delay.
     func hold(_ thread: Int32, _ proceed: @escaping () -> Void) {

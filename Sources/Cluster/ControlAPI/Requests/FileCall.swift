@@ -1,0 +1,75 @@
+import JSON
+
+/// A call with which a node changes one of its files, or waits for the disk.
+package struct FileCall: Hashable, Sendable {
+    package enum Operation: String, CaseIterable, Sendable {
+        case create, sync, rename, truncate, unlink
+    }
+
+    package let operation: Operation
+    /// A path that begins in the node's folder, or a shell's pattern for such paths. Of a rename, this is the old name.
+    package let file: String
+
+    package init(_ operation: Operation, of file: String) {
+        self.operation = operation
+        self.file = file
+    }
+
+    /// The call with `*` for the parts of the path that may differ next time: numbers, and words with digits. It also
+    /// stands for characters that a pattern or a story would misread.
+    package var generalised: FileCall {
+        var pattern = ""
+        var rest = file[...]
+        while !rest.isEmpty {
+            let word = rest.prefix { $0.isASCII && ($0.isLetter || $0.isNumber) }
+            let piece = word.isEmpty ? rest.prefix(1) : word
+            rest = rest[piece.endIndex...]
+            if word.isEmpty ? "._-/".contains(piece) : word.allSatisfy(\.isLetter) {
+                pattern += piece
+                continue
+            }
+            // `log12` keeps its letters, but a hexadecimal number does not.
+            let letters = word.prefix(while: \.isLetter)
+            if !letters.allSatisfy(\.isHexDigit), word.dropFirst(letters.count).allSatisfy(\.isNumber) {
+                pattern += letters
+            }
+            if pattern.last != "*" { pattern += "*" }
+        }
+        return FileCall(operation, of: pattern)
+    }
+}
+
+/// How often the nodes have made a ``FileCall/generalised`` call.
+package struct FileCallCount: Equatable, Sendable {
+    package let call: FileCall
+    package var count: Int
+    /// The time of the first, in microseconds since 1970.
+    package let first: Int64
+
+    package init(_ call: FileCall, count: Int, first: Int64) {
+        self.call = call
+        self.count = count
+        self.first = first
+    }
+
+    /// Reads the answer to `POST /v1/files/calls`.
+    package static func list(parsing bytes: [UInt8]) throws(DocumentError) -> [FileCallCount] {
+        try FieldReader(parsing: bytes).objects("calls").map { fields throws(DocumentError) in
+            guard let operation = FileCall.Operation(rawValue: try fields.string("call")) else {
+                throw fields.bad("call", "a call on files")
+            }
+            return FileCallCount(
+                FileCall(operation, of: try fields.string("file")),
+                count: try fields.integer("count", in: 0...Int.max),
+                first: Int64(try fields.integer("first", in: 0...Int.max))
+            )
+        }
+    }
+
+    package var json: JSONValue {
+        [
+            "call": .string(call.operation.rawValue), "file": .string(call.file), "count": .integer(count),
+            "first": .integer(first),
+        ]
+    }
+}

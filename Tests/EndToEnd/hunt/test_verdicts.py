@@ -47,7 +47,8 @@ def test_the_report_says_how_the_program_was_shaken(store):
 
 def test_the_summary_says_it_in_words(store):
     store.runs("redirects")
-    first, second = store.run(*SEARCH, "--faults", "pause", "--clusters", 2).stdout.splitlines()
+    first, second, third = store.run(*SEARCH, "--faults", "pause", "--clusters", 2).stdout.splitlines()
+    assert re.fullmatch(r"  the largest life had \d+ writes", third)
     assert re.fullmatch(r"no promise broken in \d+ lives \(.*\), with \d+ acknowledged writes and \d+ pauses?", first)
     assert re.fullmatch(r"  the leader never changed; 0 restarts; 0 writes refused, 0 with an unknown outcome; the longest fault took .*s", second)
 

@@ -118,9 +118,10 @@ class Store:
         return history
 
     def witnesses(self) -> list[Document]:
-        """Returns the calls that the saved history marks, without their mark."""
+        """Returns the calls that the saved history marks, without their marks."""
         history = self.history()
-        return [call for call in history["calls"] + history["after"] if call.pop("witness", False)]
+        marked = [call for call in history["calls"] + history["after"] if call.get("witness")]
+        return [{name: value for name, value in call.items() if name not in ("witness", "burst")} for call in marked]
 
     def junit(self, path: str = "result.xml") -> dict[str, tuple[str, str]]:
         """Returns the result and the message of each test case, after checking what Jenkins' junit-10.xsd requires."""

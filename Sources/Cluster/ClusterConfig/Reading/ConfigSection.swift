@@ -112,7 +112,7 @@ package struct ConfigSection {
     /// Returns the entries of a mapping whose keys the user chooses; nil if it is absent or no mapping.
     ///
     /// - Parameter keys: a regular expression for the schema. The caller checks the keys itself.
-    func mapping(_ key: String, keys: @autoclosure () -> String, example: String) -> [YAMLEntry]? {
+    package func mapping(_ key: String, keys: @autoclosure () -> String, example: String) -> [YAMLEntry]? {
         guard let node = values[key] else { return nil }
         if let sample = node.entries?.first?.key { record(.mapping(keys: keys(), sample: sample), of: key) }
         if let entries = node.entries { return entries }

@@ -200,11 +200,13 @@ package struct CopyContents: Sendable {
         guard let names = try? Directory.list(folder) else { return nil }
         let wanted =
             folder == layout.directory ? names.filter { !Self.isClustersOwn($0) && $0 != "cluster.yaml" } : names
-        return wanted.prefix(max(0, count) + 1).compactMap { name in
-            let path = Directory.path(of: name, in: folder)
-            // The user's running cluster may delete a file at any time.
-            return (try? FileInfo(at: path)).map { (path, $0) }
-        }
+        let isOfHunt = folder == "\(layout.directory)/hunt"
+        return wanted.filter { !isOfHunt || !$0.hasSuffix(Layout.suffixOfKeptFolders) }.prefix(max(0, count) + 1)
+            .compactMap { name in
+                let path = Directory.path(of: name, in: folder)
+                // The user's running cluster may delete a file at any time.
+                return (try? FileInfo(at: path)).map { (path, $0) }
+            }
     }
 
     private mutating func link(_ path: String) {
@@ -229,4 +231,9 @@ package struct CopyContents: Sendable {
     package static func isClustersOwn(_ name: String) -> Bool {
         name == ".supervisor" || name == Layout.failedRunsName || NodeName.number(ofName: name) != nil
     }
+}
+
+extension Layout {
+    /// The end of the name of a folder in `hunt` that holds the nodes' files of a finding. No copy needs these.
+    package static let suffixOfKeptFolders = ".nodes"
 }

@@ -12,13 +12,16 @@ package struct MessageCensus: Sendable {
         /// The messages that directly followed one of their type to another node.
         var fannedOut = 0
         var senders: Set<String> = []
+        /// False while the type has been sent only when a cluster was being set up.
+        var isInStories = false
     }
 
     private var counts: [String: Count] = [:]
     /// Whether the nodes have sent each other anything. Otherwise a fault that waits for a message would be wasted.
     package private(set) var hasMessages = false
 
-    mutating func count(_ messages: [NodeMessage]) {
+    /// - Parameter start: the time at which the story began, in the form of a message's.
+    mutating func count(_ messages: [NodeMessage], since start: String) {
         var previous: [String: NodeMessage] = [:]
         // No fault affects the messages of Maelstrom's services.
         for message in messages where [message.from, message.to].allSatisfy({ NodeName.number(ofName: $0) != nil }) {
@@ -29,16 +32,18 @@ package struct MessageCensus: Sendable {
             else { continue }
             counts[type, default: Count()].all += 1
             counts[type]?.senders.insert(message.from)
+            if message.time >= start { counts[type]?.isInStories = true }
             if before?.type == type, before?.to != message.to { counts[type]?.fannedOut += 1 }
         }
     }
 
     package var types: [String] { counts.keys.sorted() }
-    /// The rarest first.
-    package var typesByRarity: [String] { counts.sorted(on: { ($0.value.all, $0.key) }, by: <).map(\.key) }
+    /// The types for which a fault can wait, the rarest first.
+    package var typesByRarity: [String] { allByRarity.filter { counts[$0]?.isInStories == true } }
+    private var allByRarity: [String] { counts.sorted(on: { ($0.value.all, $0.key) }, by: <).map(\.key) }
 
     /// The types that several nodes send, the rarest first. Only these can race.
-    package var contestedTypes: [String] { typesByRarity.filter { counts[$0]?.senders.count ?? 0 > 1 } }
+    package var contestedTypes: [String] { allByRarity.filter { counts[$0]?.senders.count ?? 0 > 1 } }
 
     /// Returns whether nodes usually broadcast this type, as candidates do with their requests for votes.
     package func isBroadcast(_ type: String) -> Bool { counts[type].map { 3 * $0.fannedOut > $0.all } ?? false }

@@ -29,6 +29,10 @@ package struct Profile: FaultProfile {
     package var reads = false
     /// The `life` of hunt.yaml.
     package var life: Duration?
+    /// The operator's commands in hunt.yaml, each with the roles that take it; nil for all.
+    package var commands: [String: Set<String>?] = [:]
+    /// How many nodes one kill may take.
+    package var maxDown: Int
     package var cast = Cast()
     package var nodesBehindNAT: [Int] = []
     /// The longest time that the network of cluster.yaml adds to a message and its answer.
@@ -55,6 +59,8 @@ package struct Profile: FaultProfile {
     package var traffic = Traffic.connections
     /// Why kinds of fault are not possible.
     package var obstacles: [Fault.Kind: String] = [:]
+    /// Whether a fault can begin just after a call on a file. Old kernels allow only the moment before it.
+    package var stopsAfterCalls = true
     /// The time from a reset until all nodes have a first write.
     package var startTime = Duration.zero
     /// The part of the start in which the nodes were ready, but acknowledged no write.
@@ -69,6 +75,9 @@ package struct Profile: FaultProfile {
 
     package private(set) var lives = 0
     package private(set) var census = MessageCensus()
+    package var volume = Volume()
+    package var files = FileCensus()
+    package var aims = Aims()
     package private(set) var hasLeaderChanged = false
     /// How long a new leader has taken, if that was longer than the usual faults.
     package private(set) var slowFailover: Duration?
@@ -77,6 +86,7 @@ package struct Profile: FaultProfile {
 
     package init(nodes: Int, settle: Duration) {
         self.nodes = nodes
+        maxDown = nodes
         self.settle = settle
         maxClockLead = settle / 2
     }
@@ -86,15 +96,18 @@ package struct Profile: FaultProfile {
         canTrigger && (lives < Self.censusInterval || lives.isMultiple(of: Self.censusInterval))
     }
 
-    /// - Parameter messages: empty if they were not read.
-    package mutating func countLife(with messages: [NodeMessage]) {
+    /// - Parameters:
+    ///   - messages: empty if they were not read.
+    ///   - start: the time at which the story began, in the form of a message's.
+    package mutating func countLife(with messages: [NodeMessage], since start: String = "") {
         lives += 1
-        census.count(messages)
+        census.count(messages, since: start)
     }
 
     /// Learns from a life that has kept the promise how long the nodes take to agree, and to replace their leader.
     package mutating func learn(from history: History, lull: Duration) {
-        longestLull = max(longestLull, lull)
+        // A life with a burst has waits of its own.
+        if history.burstTime == .zero { longestLull = max(longestLull, lull) }
         guard hasLeader, let change = history.leaderChanges.first else { return }
         hasLeaderChanged = true
         guard let fault = history.faults.first, history.faults.count == 1, slowFailover == nil,
@@ -137,6 +150,8 @@ package struct Profile: FaultProfile {
     package var isSlow: Bool { max(startTime, slowFailover ?? .zero) >= Self.slowStart }
     /// Whether a fault can begin at a message.
     package var canTrigger: Bool { obstacles[.hold] == nil }
+    /// Whether a fault can begin at a call on a file.
+    package var canTrapFileCalls: Bool { obstacles[.disk] == nil }
     /// Whether each write gets a key of its own, so that none replaces another.
     package var hasKeyForEachWrite: Bool { writesKeys && habits.contains(.replacesValues) }
     package var writers: [Int] { cast.nodes(in: cast.ofWrites, among: 1...nodes) }
@@ -185,6 +200,11 @@ package struct Profile: FaultProfile {
 
     /// Returns why a fault of a written story cannot happen; nil if it may.
     package func obstacle(to fault: Fault) -> String? {
+        if let name = fault.command, commands[name] == nil { return "hunt.yaml has no \(name) among its `commands`" }
+        if fault.trigger?.isAfterCall == true, !stopsAfterCalls { return "`after` needs Linux 5.19" }
+        if let trigger = fault.trigger, let obstacle = obstacles[trigger.fileCall == nil ? .hold : .disk] {
+            return obstacles[fault.kind] ?? obstacle
+        }
         guard fault.kind.needs.contains(.nat) else { return obstacles[fault.kind] }
         guard case .node(let node) = fault.titles.first, node <= nodes else { return reason(against: fault.kind) }
         return nodesBehindNAT.contains(node) ? nil : "\(nodeName(node)) has no `nat` in cluster.yaml"
@@ -196,6 +216,7 @@ package struct Profile: FaultProfile {
                 ?? "no role has enough nodes"
         }
         if kind.needs.contains(.nat), nodesBehindNAT.isEmpty { return "no node has a `nat` in cluster.yaml" }
+        if kind.needs.contains(.commands), commands.isEmpty { return "hunt.yaml has no `commands`" }
         return kind.needsDatagrams && !traffic.hasSingleMessages ? "the nodes have sent no datagrams" : obstacles[kind]
     }
 }

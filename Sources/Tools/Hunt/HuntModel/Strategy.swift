@@ -14,9 +14,19 @@ package enum Strategy: String, CaseIterable, Sendable {
     case absences
     /// Elections in which the requests for votes race.
     case elections
+    /// Kills of a majority or of all nodes, sometimes again while they recover.
+    case reboots
+    /// Bursts of thousands of writes, before and during faults.
+    case volume
+    /// A story that has caused a call on a file is played again, with a crash at that call.
+    case fileCalls = "file-calls"
+    /// Faults stop waiting for messages that have rarely come.
+    case aims
 
     // MARK: Guessing the short story
 
+    /// The story without the steps that came after its breach.
+    case untilBreach = "until-breach"
     /// A node is cut off and then read, whatever has caused the first stale read.
     case staleRead = "stale-read"
     /// Only the witnesses of the breach, and the faults next to them.
@@ -43,5 +53,6 @@ package enum Strategy: String, CaseIterable, Sendable {
 
     case fewerFaults = "fewer-faults"
     case fewerRequests = "fewer-requests"
+    case smallerBursts = "smaller-bursts"
     case simplerFaults = "simpler-faults"
 }

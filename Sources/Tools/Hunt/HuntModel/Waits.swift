@@ -37,6 +37,9 @@ package struct Waits: Equatable, Sendable {
     package private(set) var quiet: Duration
     /// The time after healing at which any breach stands; nil if the other rules decide.
     private var end: Duration?
+    /// How long the bursts of a life have taken. A node that has missed them needs time to catch up, and may show no
+    /// progress while it gets a snapshot.
+    package var burstTime = Duration.zero
 
     /// - Parameters:
     ///   - start: how long the program is known to take for starting, or for choosing a leader.
@@ -105,6 +108,7 @@ package struct Waits: Equatable, Sendable {
         case .availability: needed = recovery
         }
         if let end { return sinceHealing > end }
-        return sinceChange > needed || sinceHealing > max(needed, settle) * Self.maxSettlings
+        return sinceChange > needed + burstTime / 2
+            || sinceHealing > (max(needed, settle) + burstTime) * Self.maxSettlings
     }
 }

@@ -2,6 +2,7 @@ import Basics
 import CommandKit
 import ControlAPI
 import HuntModel
+import HuntStories
 import Inspect
 import JSON
 import Posix
@@ -26,22 +27,30 @@ struct Evidence {
         self.breach = plan.dialect.qualified(breach, in: life.history)
         overload = life.load.caveat(on: breach)
         history = life.history.json(keep: plan.keep.name, breach: breach)
-        let steps = life.history.sentences(witnesses: breach.witnesses, writes: plan.keep.needs.writes)
+        let writes = plan.keep.needs.writes
+        let end = breach.time ?? .seconds(Int.max)
+        let past = life.history.until(end)
+        func steps(of history: History) -> [Sentence] {
+            history.sentences(witnesses: breach.witnesses, writes: writes).filter { $0.at <= end }
+        }
+        let all = steps(of: past)
         let ending = ReadableText.onOneLine(Self.time(of: breach, in: life) + breach.text)
-        let told = (Self.decisiveRound(of: life, breach) ?? steps.map(\.text)).map(ReadableText.onOneLine)
-        sentences = life.history.namingRoles(in: told + [ending])
-        let around = life.history.excerpt(around: breach)
-        let nearest = around.sentences(witnesses: breach.witnesses, writes: plan.keep.needs.writes)
-        outline = life.history.namingRoles(in: nearest.map { ReadableText.onOneLine($0.text) } + [ending])
+        let told = (Self.decisiveRound(of: life, breach) ?? all.map(\.text)).map(ReadableText.onOneLine)
+        sentences = past.namingRoles(in: told + [ending])
+        outline = past.namingRoles(
+            in: steps(of: past.excerpt(around: breach)).map { ReadableText.onOneLine($0.text) } + [ending]
+        )
+        let shown = (past.forbidden == nil ? life.history : past).condensed(keeping: breach.witnesses, writes: writes)
         let start = Timestamp(milliseconds: life.storyStart / 1_000)
         var (run, status) = try Record.recorded(since: start, layout, setup.invocation)
-        for (time, text) in steps { run.add(step: text, atMicroseconds: life.storyStart + time.nanoseconds / 1_000) }
+        for (time, text) in all { run.add(step: text, atMicroseconds: life.storyStart + time.nanoseconds / 1_000) }
         run.add(step: ending, atMicroseconds: Timestamp.microsecondsNow())
         let promise = (plan.checkers + [Checkers.afterHealing]).first { $0.name == breach.promise }?.promise
         run.tell(finding: [
             "start": .string(Timestamp.text(microseconds: life.storyStart)),
             "promise": .string(self.breach.marking(promise ?? "every node answers reads again after healing")),
-            "story": .string(life.story.text(comments: [])), "history": history,
+            "story": .string(life.story.text(comments: [])),
+            "history": shown.json(keep: plan.keep.name, breach: breach),
         ])
         self.run = run.document(status, configuration: PublicConfiguration.text(in: setup.layout), savedAt: .now())
     }

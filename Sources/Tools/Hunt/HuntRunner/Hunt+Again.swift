@@ -7,6 +7,8 @@ import Posix
 
 /// Runs saved stories.
 extension Hunt {
+    private var shrinks: Bool { invocation.arguments.has(Self.shrink) }
+
     func again(_ names: ArraySlice<String>) throws(Failure) {
         let lives =
             try invocation.arguments.number(Self.times, in: 1...100_000, of: invocation.verb) ?? Shrinker.repetitions
@@ -16,6 +18,12 @@ extension Hunt {
                 .usage,
                 "there is no story in \(StoryFile.folder(in: setup.layout))",
                 advice: "Look for one with: supervisor hunt"
+            )
+        }
+        if shrinks, files.count > 1 {
+            throw .usage(
+                "--shrink takes one story, as in: supervisor hunt again \(files[0].argument) --shrink",
+                of: invocation.verb
             )
         }
         let start = MonotonicClock.now()
@@ -29,7 +37,9 @@ extension Hunt {
             let result = Result { () throws(Failure) in try self.run(story, in: file, lives: lives) }
             report.duration = MonotonicClock.now() - start
             // The lives that have ended are shown even if Ctrl-C has come before the last one.
-            if report.stories.count > earlier { try show(report.stories[earlier], of: lives) }
+            if report.stories.count > earlier, !(shrinks && report.isBroken) {
+                try show(report.stories[earlier], of: lives)
+            }
             try result.get()
         }
         if !report.isBroken, let line = report.coverage.lineOnExcuses { report.notes.append(line) }
@@ -49,11 +59,8 @@ extension Hunt {
             if setup.oldVersion == nil { throw Failure(.configuration, "\(file.path) \(HuntSetup.lackOfOldVersion)") }
         }
         try Hunter.with(setup, line) { hunter throws(Failure) in
-            let obstacles = hunter.profile.obstacles
             for fault in story.faults {
-                guard
-                    let reason = hunter.profile.obstacle(to: fault) ?? fault.trigger.flatMap({ _ in obstacles[.hold] })
-                else { continue }
+                guard let reason = hunter.profile.obstacle(to: fault) else { continue }
                 throw Failure(
                     .configuration,
                     "\(file.path): the fault \(fault.kind.name) is not possible: \(reason)"
@@ -62,7 +69,8 @@ extension Hunt {
             let earlier = report.stories
             while true {
                 var entry = HuntReport.Entry(file: file, story: story)
-                var wantsMore: Bool { entry.evidence == nil || !invocation.arguments.has(Self.slow) }
+                var first: Life?
+                var wantsMore: Bool { entry.evidence == nil || !invocation.arguments.has(Self.slow) && !shrinks }
                 try hunter.run { running in
                     wantsMore && entry.trial.lives + running.count < lives
                         ? Attempt(story, for: .repetition(candidate: 0)) : nil
@@ -71,7 +79,12 @@ extension Hunt {
                 } ended: { life throws(Failure) in
                     entry.trial.count(isBroken: life.breach != nil, life.history)
                     if let breach = life.breach {
-                        if entry.evidence == nil { entry.evidence = try Evidence(of: breach, in: life, setup) }
+                        if entry.evidence == nil {
+                            let evidence = try Evidence(of: breach, in: life, setup)
+                            if !shrinks { keepFolders(of: life, evidence, beside: file) }
+                            entry.evidence = evidence
+                            first = life
+                        }
                         hunter.giveSecondChance(to: life, accusedOf: breach)
                     }
                     report.stories = earlier + [entry]
@@ -81,10 +94,15 @@ extension Hunt {
                     report.isUnconfirmed = hunter.hasSuspect
                 }
                 try noteRemarks(hunter)
+                if shrinks, let first, let evidence = entry.evidence {
+                    if try follow(first, evidence, hunter) { return }
+                    continue
+                }
                 if hunter.isSuspectPending, let breach = entry.evidence?.breach {
                     try print("\(file.path): \(ReadableText.onOneLine(breach.text))")
                 }
                 if try isConfirmed(hunter) { return }
+                _ = try reporting(file.folders.delete())
                 report.stories = earlier
             }
         }

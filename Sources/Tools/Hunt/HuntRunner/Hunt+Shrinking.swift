@@ -16,6 +16,7 @@ extension Hunt {
         try print(style(.bad, "✗ life \(report.coverage.lives + 1): ") + ReadableText.onOneLine(evidence.breach.text))
         let file = try save(life.story, evidence)
         report.stories = [.init(file: file, story: life.story, trial: Trial(lives: 1, breaches: 1), evidence: evidence)]
+        keepFolders(of: life, evidence, beside: file)
         report.isUnconfirmed = hunter.hasSuspect
         let isLong = evidence.sentences.count > Self.maxFirstSteps
         if isLong { try print("  in outline, without the other requests and faults:") }
@@ -46,6 +47,7 @@ extension Hunt {
         var evidence = [0: original]
         var saved: Int? = 0
         var told: Int?
+        var storyOfFolders = first.story
         func keep(_ place: Int) throws(Failure) {
             let candidate = shrinker.candidates[place]
             if saved != place { try file.save(candidate.story, evidence[place] ?? original) }
@@ -81,6 +83,16 @@ extension Hunt {
             if let place = shrinker.count(life.attempt, life.breach, took: life.duration), let breach = life.breach {
                 evidence[place] = try Evidence(of: breach, in: life, setup)
                 if saved == place { saved = nil }
+            }
+            // The folders can be copied only now, so the page and the history are taken from the same life.
+            if case let place = told ?? shrinker.best, let breach = life.breach, !life.attempt.isProbe,
+                life.story == shrinker.candidates[place].story, life.story != storyOfFolders
+            {
+                let latest = try Evidence(of: breach, in: life, setup)
+                keepFolders(of: life, latest, beside: file)
+                storyOfFolders = life.story
+                evidence[place] = latest
+                saved = nil
             }
             try keep(told ?? shrinker.best)
         }

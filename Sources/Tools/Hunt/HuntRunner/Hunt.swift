@@ -16,7 +16,8 @@ import Workload
 //     Hunter          runs lives side by side, in as many clusters of a ClusterPool as its Crowd admits
 //     StoryGenerator  draws the stories, from the seed and the Profile, each by a Strategy
 //     Life            one run: a reset, then WarmUp, StoryPlayer, and reads until the verdict is final
-//     StoryPlayer     sends the calls of a FaultLedger; StoryClients make the requests, and a RacePlayer plays a race
+//     StoryPlayer     sends the calls of a FaultLedger; StoryClients make the requests, a BurstPlayer plays a burst, and a
+//                     RacePlayer a race
 //     RemovalReader   finds out which writes a leave or a wipe may take along
 //     Settling        asks the Checkers what is wrong, and Waits whether it has been wrong for long enough
 //     Coverage        counts what the faults have affected, and decides between "not broken" and "unknown"
@@ -71,11 +72,12 @@ final class Hunt {
     )
     static let times = CommandOption("times", value: "N", "with again: how often to run each story (10)")
     static let slow = CommandOption("slow", "with again: show the story step by step on a page")
+    static let shrink = CommandOption("shrink", "with again: look for a shorter story, and save it as a new one")
     static let clusters = CommandOption("clusters", value: "N", "how many run side by side (as many as fit)")
     static let schema = CommandOption("schema", "print the JSON Schema of hunt.yaml, for editors")
     static let junit = CommandOption("junit", value: "FILE", "also write the result as JUnit XML")
     fileprivate static let searchOptions = [seconds, seed, faults, nodes]
-    fileprivate static let againOptions = [times, slow]
+    fileprivate static let againOptions = [times, slow, shrink]
     fileprivate static let runOptions = [from, clusters, TemporaryMesh.copy, TemporaryMesh.freePorts]
 
     var setup: HuntSetup
@@ -171,6 +173,20 @@ final class Hunt {
         report.printedNotes.append(note)
     }
 
+    /// Keeps the nodes' folders beside a story. Call this before the life's cluster is reset. The finding stands without them.
+    func keepFolders(of life: Life, _ evidence: Evidence, beside file: StoryFile) {
+        let path = file.folders.path
+        do {
+            let story = life.story.text(comments: evidence.sentences)
+            guard try file.folders.save(from: life.cluster.mesh.layout, story: story) else {
+                return report.notes.append("the nodes' folders were not kept, because \(path) is not the hunt's")
+            }
+            report.keptFolders.insert(path)
+        } catch {
+            report.notes.append("the nodes' folders were not kept: \(error)")
+        }
+    }
+
     /// Waits for the cluster that has got a second chance, if any has, and returns whether the finding stands.
     func isConfirmed(_ hunter: Hunter) throws(Failure) -> Bool {
         if hunter.isSuspectPending {
@@ -216,11 +232,13 @@ final class Hunt {
         if let reason = report.interruption { invocation.console.note("the hunt has ended early: \(reason)") }
         let again = "supervisor hunt again \(ReadableText.forShell(first.argument))"
         let steps = invocation.arguments.has(Self.slow) ? try showSteps(of: first) : "\(again) --slow"
+        let folders = broken.map(\.folders.path).filter(report.keptFolders.contains).joined(separator: " ")
         throw Failure(
             .failed,
             "a promise is broken by \(ReadableText.list(broken.map(\.path)))",
             advice:
                 "Again:         \(again)\nSee it:        \(broken.map(\.pagePath).joined(separator: " "))\nStep by step:  \(steps)"
+                + (folders.isEmpty ? "" : "\nNodes' files:  \(folders)")
         )
     }
 

@@ -42,6 +42,8 @@ struct HuntReport {
     /// Whether the saved story has so far broken the promise only with the shortened waits of shrinking.
     var needsWholeWait = false
     var stories: [Entry] = []
+    /// The paths of the nodes' folders that were kept.
+    var keptFolders: Set<String> = []
 
     var isBroken: Bool { stories.contains { $0.evidence != nil } }
     /// Why "not broken" would say too much.
@@ -129,11 +131,11 @@ struct HuntReport {
         for (name, value) in coverage.members(profile).members.map({ ($0.key, $0.value) }) { members[name] = value }
         members["interruption"] = .optional(interruption, JSONValue.string)
         members["notes"] = .strings(printedNotes + closingNotes)
-        members["stories"] = .array(stories.map(Self.json))
+        members["stories"] = .array(stories.map(json))
         return .object(members)
     }
 
-    private static func json(_ entry: Entry) -> JSONValue {
+    private func json(_ entry: Entry) -> JSONValue {
         let evidence = entry.evidence
         return [
             "file": .string(entry.file.path), "lives": .integer(entry.trial.lives),
@@ -143,6 +145,7 @@ struct HuntReport {
             "steps": .strings(evidence?.sentences ?? []),
             "page": evidence == nil ? .null : .string(entry.file.pagePath),
             "history": evidence == nil ? .null : .string(entry.file.historyPath),
+            "folders": keptFolders.contains(entry.file.folders.path) ? .string(entry.file.folders.path) : .null,
         ]
     }
 

@@ -64,6 +64,7 @@ struct HuntSetup {
         usersFiles = names.map { Directory.resolved("\(directory)/\($0)") }.filter { $0.isBelow(directory) }
         let words = try Self.faults(in: arguments[Hunt.faults], roles: cluster.roleNames, of: verb)
         kinds = words.map(Fault.Kind.named) ?? plan.faults ?? Fault.Kind.usual
+        if words == nil, !plan.rolesOfCommands.isEmpty, !kinds.contains(.command) { kinds.append(.command) }
         if let words { plan.rolesOfFaults = Fault.Kind.roles(in: words) }
         let omitted = getenv("SUPERVISOR_HUNT_WITHOUT").map { String(cString: $0).split(separator: ",") }
         omittedStrategies = try omitted?.map { word throws(Failure) in
@@ -91,6 +92,10 @@ struct HuntSetup {
         profile.compares = plan.traits.canCompare
         profile.reads = plan.keep.needs.readsDuringFaults
         profile.life = plan.life
+        profile.volume = Volume(wanted: plan.volume)
+        profile.maxDown = plan.maxDown ?? cluster.nodes
+        profile.commands = plan.rolesOfCommands
+        profile.stopsAfterCalls = InterceptedCalls.outlastSignals
         profile.cast = cast
         profile.nodesBehindNAT = (1...cluster.nodes).filter { cluster.node($0).place.nat != nil }
         let joins = kinds.contains(.join) ? Story.maxJoins : 0

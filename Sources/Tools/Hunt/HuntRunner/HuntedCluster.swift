@@ -18,13 +18,19 @@ final class HuntedCluster {
     /// only for faults that need it.
     struct Preparation: Equatable {
         let interceptsSyncs: Bool
+        let interceptsFileCalls: Bool
+        let interceptsWrites: Bool
         let tracksWrites: Bool
         let startsOld: Bool
 
-        init(for story: Story) {
+        init(for attempt: Attempt) {
+            let story = attempt.story
+            func needs(_ need: Fault.Need) -> Bool { story.faults.contains { $0.kind.needs.contains(need) } }
             startsOld = story.startsOld
-            interceptsSyncs = story.faults.contains { $0.kind.needs.contains(.interceptedSyncs) }
-            tracksWrites = story.faults.contains(where: \.kind.losesWrites)
+            interceptsSyncs = needs(.interceptedSyncs)
+            interceptsFileCalls = attempt.countsFileCalls || story.faults.contains { $0.fileCall != nil }
+            interceptsWrites = needs(.interceptedWrites)
+            tracksWrites = needs(.trackedWrites)
         }
     }
 
@@ -43,6 +49,8 @@ final class HuntedCluster {
     private let daemon: DaemonStart
     /// The hunter's profile at the latest reset.
     private(set) var profile: Profile
+    /// That of the latest reset.
+    private(set) var preparation: Preparation?
     /// The files that power cuts have spared, a sentence each.
     var notesOnPower: Set<String> = []
     /// The last event before the latest reset.
@@ -97,14 +105,15 @@ final class HuntedCluster {
     }
 
     /// Starts the nodes anew, with empty folders, and prepared for a story.
-    func reset(_ profile: Profile, for story: Story, done: @escaping (Result<ResetResult, Failure>) -> Void) {
+    func reset(_ profile: Profile, for attempt: Attempt, done: @escaping (Result<ResetResult, Failure>) -> Void) {
         self.profile = profile
         client.countsRepeats = !profile.habits.contains(.repeatsValues)
         client.extraTime = profile.waits.allowance / 2
         client.missingKeyAnswer = profile.missingKeyAnswer
         isResting = false
         let formation = profile.formsLinks ? Self.formationTime + profile.waits.allowance : .zero
-        let preparation = Preparation(for: story)
+        let preparation = Preparation(for: attempt)
+        self.preparation = preparation
         client.syncObserver = nil
         if preparation.tracksWrites {
             client.syncObserver = { [control] path, done in
@@ -116,10 +125,10 @@ final class HuntedCluster {
             .reset,
             [
                 "formed": formation.seconds, "disks": preparation.interceptsSyncs, "power": preparation.tracksWrites,
-                "nodes": nodes.count,
+                "files": preparation.interceptsFileCalls, "errors": preparation.interceptsWrites, "nodes": nodes.count,
             ]
         )
-        let roster = Roster(profile, startsOld: story.startsOld)
+        let roster = Roster(profile, startsOld: preparation.startsOld)
         var versions: Result<[UInt8], Failure>?
         if let call = roster.versionCall { control.send(call) { versions = $0 } }
         control.send(call) { [unowned self] answer in
@@ -164,6 +173,12 @@ final class HuntedCluster {
         client.cancelAll()
     }
 
+    /// Returns the keys that have to be read to see all writes of a story, and of these calls.
+    func keys(of story: Story, _ calls: [Call]) -> [String] {
+        let others = calls.filter { !$0.isOfBurst }.map(\.key)
+        return Set(story.keys + others).sorted() + (profile.habits.contains(.readsAllKeys) ? [] : calls.keysOfBursts)
+    }
+
     // MARK: Questions that the daemon answers at once
 
     func status() throws(Failure) -> ClusterStatus { try ControlClient(mesh.layout, waiter).status() }
@@ -173,6 +188,13 @@ final class HuntedCluster {
         let stream = try EventStream<MessageEvent>(mesh.layout, waiter, after: cursor, follows: false)
         try stream.readAll { if case .message(let message) = $0 { messages.append(message) } }
         return messages
+    }
+
+    /// Returns the nodes' calls on files since the story began; none unless they are intercepted.
+    func fileCalls() throws(Failure) -> [FileCallCount] {
+        guard preparation?.interceptsFileCalls == true else { return [] }
+        let answer = try ControlClient(mesh.layout, waiter).request(APICall(.fileCalls))
+        return try ControlClient.read(FileCallCount.list(parsing: answer))
     }
 
     /// Returns how the nodes' messages have travelled so far.
@@ -273,12 +295,12 @@ final class HuntedCluster {
             guard wireObstacle == nil, nodes.count > 1 else { return wireObstacle ?? "one node has no links" }
             let network = ActiveFault.network(under: [.slightDelay], nodes: nodes)
             return try refusal(of: APICall(.setFaults, body: network.json.bytes()))
-        case .interceptedSyncs, .trackedWrites: return wireObstacle ?? mesh.obstacle
+        case .interceptedSyncs, .trackedWrites, .interceptedWrites: return wireObstacle ?? mesh.obstacle
         case .clocks: return try refusal(of: APICall(.clock, on: "node-1", ["seconds": 0]))
         case .changingMembers:
             return mesh.plan.carrier.hasConnections ? mesh.obstacle : "Maelstrom's nodes are fixed at their start"
         // The profile, the kind and the setup check these without a daemon.
-        case .datagrams, .nat, .nodes, .oldVersion: return nil
+        case .datagrams, .nat, .nodes, .oldVersion, .commands: return nil
         }
     }
 

@@ -58,8 +58,9 @@ final class Hunter {
         if case .failure(let failure) = surveyed { try checkForRefusedWrite(in: cluster, after: failure.message) }
         let survey = try surveyed.get()
         profile = survey.findings.profile
+        if setup.kinds.contains(.command) { try survey.tryCommands() }
         if setup.kinds.contains(.leave), plan.traits.canRead { profile.readsLocally = try survey.readsLocally() }
-        for kind in Set(setup.kinds + [.hold]) { profile.obstacles[kind] = try cluster.obstacle(to: kind) }
+        for kind in Set(setup.kinds + [.hold, .disk]) { profile.obstacles[kind] = try cluster.obstacle(to: kind) }
         // This life notices if the survey's writes have survived the reset. Only the verdict of a command matters here, so
         // other checkers get the short waits of a probe.
         let story = Story(
@@ -149,7 +150,7 @@ final class Hunter {
 
     private func begin(_ attempt: Attempt, beside running: [Life]) throws(Failure) -> Life {
         let member = pool.crowd.admit(attempt.story, isSearch: attempt.purpose == .search)
-        if let index = spares.firstIndex(where: { $0.isPrepared(for: attempt.story) }) {
+        if let index = spares.firstIndex(where: { $0.isPrepared(for: attempt) }) {
             let life = spares.remove(at: index)
             life.resume(with: attempt, profile, as: member)
             return life
@@ -187,7 +188,14 @@ final class Hunter {
         try checkForRefusedWrite(in: life.cluster, after: life.problem)
         if try life.result?.get() == nil { profile.learn(from: life.history, lull: life.settling.longestLull) }
         let messages = profile.wantsMessages || setup.plan.needsMessages ? try life.messages() : []
-        profile.countLife(with: messages)
+        profile.countLife(with: messages, since: Timestamp.text(microseconds: life.storyStart))
+        guard life.attempt.purpose == .search else { return }
+        profile.aims.learn(from: life.history, of: life.story)
+        profile.volume.learn(from: life.history, of: life.story)
+        let calls = try life.cluster.fileCalls().map {
+            ($0.call, $0.count, Duration.microseconds($0.first - life.storyStart))
+        }
+        profile.files.learn(calls, from: life.story, life.history, profile.aims)
     }
 
     /// Looks for a refused write in the first life, and in each that has gone wrong. Otherwise a program that could not

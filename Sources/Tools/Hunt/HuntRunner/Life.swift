@@ -64,7 +64,7 @@ final class Life {
             nodes: profile.writers.count,
             attempt.isProbe ? profile.shortWaits : profile.waits
         )
-        cluster.reset(profile, for: story) { [unowned self] in proceed(after: $0, to: wasReset) }
+        cluster.reset(profile, for: attempt) { [unowned self] in proceed(after: $0, to: wasReset) }
     }
 
     /// Lets the cluster go on starting, but keeps the story from beginning. Returns false if it has begun.
@@ -74,9 +74,7 @@ final class Life {
     }
 
     /// Returns whether the nodes were started as another story needs them.
-    func isPrepared(for other: Story) -> Bool {
-        HuntedCluster.Preparation(for: story) == HuntedCluster.Preparation(for: other)
-    }
+    func isPrepared(for other: Attempt) -> Bool { cluster.preparation == HuntedCluster.Preparation(for: other) }
 
     /// Gives a suspended life another story.
     func resume(with attempt: Attempt, _ profile: Profile, as new: Crowd.Member) {
@@ -138,9 +136,12 @@ final class Life {
 
     func play() {
         guard let start else { preconditionFailure("the cluster is not warmed up") }
-        (origin, storyStart, member.phase) = (MonotonicClock.now(), Timestamp.microsecondsNow(), .playing)
-        player = StoryPlayer(story.unrolled, in: cluster, after: start, at: origin) { [unowned self] in
-            proceed(after: $0, to: wasPlayed)
+        proceed(after: Result { () throws(Failure) in story.ranksTraffic ? try messages() : [] }) { messages in
+            (origin, storyStart, member.phase) = (MonotonicClock.now(), Timestamp.microsecondsNow(), .playing)
+            player = StoryPlayer(story.unrolled, in: cluster, after: start, hearing: messages, at: origin) {
+                [unowned self] in
+                proceed(after: $0, to: wasPlayed)
+            }
         }
     }
 
@@ -148,6 +149,7 @@ final class Life {
         (observation.history, leader) = played
         member.phase = .settling
         observation.history.healed = MonotonicClock.now() - origin
+        settling.waits.burstTime = history.burstTime
         settling.nodes = cluster.client.writers.count
         if history.hookFailure == nil { takeNextStep() } else { follow(.decided) }
     }
@@ -178,7 +180,10 @@ final class Life {
             }
         }
         guard keep.needs.finalReads else { return looked() }
-        cluster.client.readEverywhere(Set(story.keys + writes.map(\.key)).sorted(), since: origin) {
+        cluster.client.readEverywhere(
+            cluster.keys(of: story, history.calls.filter(\.isOfBurst) + writes),
+            since: origin
+        ) {
             [unowned self] reads in
             if settling.hasWritten { observation.history.calls = untilWrite.calls + writes }
             observation.history.after = reads
@@ -220,20 +225,32 @@ final class Life {
     }
 
     private func forbiddenEvent() throws(Failure) -> ForbiddenEvent? {
-        try watch?.event(since: origin) { () throws(Failure) in try cluster.crashes(origin: storyStart) }
+        try watch?.event(since: origin) { () throws(Failure) in try crashes() }
+    }
+
+    /// Returns the exits that no fault allows.
+    private func crashes() throws(Failure) -> [History.Crash] {
+        try cluster.crashes(origin: storyStart).filter { crash in
+            !history.faults.contains { $0.excusesExit(of: crash.node, at: crash.at) }
+        }
     }
 
     private func verdict() throws(Failure) -> Breach? {
         if cluster.plan.needsMessages { observation.messages = try messages() }
-        observation.history.crashes = try cluster.crashes(origin: storyStart).filter { $0.at >= .zero }
+        observation.history.crashes = try crashes().filter { $0.at >= .zero }
         observation.history.forbidden = try forbiddenEvent()
         observation.unreadLog = watch?.unreadLog
         let (all, breach) = settling.verdicts(on: observation)
         verdicts = all
         let sent = breach?.messages.last.flatMap { Timestamp.microseconds(in: $0.time) }
-        guard var found = breach, let time = history.forbidden?.at ?? sent.map({ .microseconds($0 - storyStart) })
-        else { return breach }
-        found.precedingFault = story.latestFault(before: time, in: history)
+        guard var found = breach else { return nil }
+        let event = history.forbidden?.at ?? sent.map { .microseconds($0 - storyStart) }
+        if let event { found.precedingFault = story.latestFault(before: event, in: history) }
+        // The times of exits are rounded down to milliseconds.
+        found.time =
+            event.map { $0 + .milliseconds(1) }
+            ?? (found.property == .safety ? found.witnesses.map(\.ended).max() : nil)
+        found.lastStep = found.time.flatMap { story.lastStep(before: $0, in: history) }
         return found
     }
 }

@@ -8,7 +8,7 @@ import Workload
 /// Reads the nodes before and after each leave and wipe of a story, so that a ``Removal`` excuses as little as possible.
 final class RemovalReader {
     private let cluster: HuntedCluster
-    private let keys: [String]
+    private let keys: () -> [String]
     private let start: Instant
     /// The reads before each fault, by its number.
     private var preludes: [Int: Removal.Prelude] = [:]
@@ -17,7 +17,7 @@ final class RemovalReader {
 
     private(set) var removals: [Removal] = []
 
-    init(in cluster: HuntedCluster, keys: [String], since start: Instant) {
+    init(in cluster: HuntedCluster, since start: Instant, keys: @escaping () -> [String]) {
         self.cluster = cluster
         self.keys = keys
         self.start = start
@@ -63,6 +63,6 @@ final class RemovalReader {
     }
 
     private func read(_ nodes: [Int], done: @escaping ([Call]) -> Void) {
-        cluster.client.readEverywhere(keys, among: cluster.plan.traits.canRead ? nodes : [], since: start, done: done)
+        cluster.client.readEverywhere(keys(), among: cluster.plan.traits.canRead ? nodes : [], since: start, done: done)
     }
 }

@@ -15,6 +15,12 @@ final class StoryClients {
     /// The timers of the attempts that are still to come, by their numbers.
     private var retries: [Int: DeadlineTimer] = [:]
     private var retryCount = 0
+    private var bursts: [BurstPlayer] = []
+    /// The number of writes that the bursts have sent.
+    private var burstWrites = 0
+    /// Those that are not at once.
+    private var runningBursts = 0
+    private var lastBurstEnd = Instant.origin
 
     var leader: Int { view.leader }
     var calls: [Call] { view.calls }
@@ -33,11 +39,42 @@ final class StoryClients {
 
     func ask(_ request: ClientRequest, _ roster: Roster) {
         unanswered += 1
-        send(view.firstAttempt(at: request, roster), since: MonotonicClock.now())
+        let attempt = view.firstAttempt(at: request, roster)
+        if request.isBurst {
+            beginBurst(request, at: attempt.order[0])
+        } else {
+            send(attempt, since: MonotonicClock.now())
+        }
+    }
+
+    private func beginBurst(_ step: ClientRequest, at node: Int) {
+        if !step.isAtOnce { runningBursts += 1 }
+        let timeoutStart = step.isAtOnce ? timeoutStart(of: step) : nil
+        let burst = BurstPlayer(of: step, at: node, in: cluster, since: start, timeoutStart: timeoutStart) {
+            [unowned self] in
+            burstWrites += 1
+            return burstWrites
+        } answered: { [unowned self] in
+            view.record($0, of: step)
+        } done: { [unowned self] in
+            if !step.isAtOnce {
+                runningBursts -= 1
+                lastBurstEnd = MonotonicClock.now()
+            }
+            unanswered -= 1
+            answered(step)
+        }
+        bursts.append(burst)
+    }
+
+    /// A node that was cut off during a burst may answer only when it has caught up, so its clients wait that long.
+    private func timeoutStart(of step: ClientRequest) -> (() -> Instant)? {
+        step.isAwaited ? nil : { [unowned self] in runningBursts == 0 ? lastBurstEnd : MonotonicClock.now() }
     }
 
     private func send(_ attempt: ClientView.Try, since began: Instant) {
-        cluster.client.call(attempt.operation, key: attempt.step.key, trying: attempt.order, since: start) {
+        let manner = ClientManner(timeoutStart: timeoutStart(of: attempt.step))
+        cluster.client.call(attempt.operation, key: attempt.step.key, trying: attempt.order, since: start, in: manner) {
             [unowned self] call in
             let waited = MonotonicClock.now() - began
             guard let next = view.answered(attempt, with: call, waited: waited) else {

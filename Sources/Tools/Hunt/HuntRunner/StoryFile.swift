@@ -20,6 +20,7 @@ struct StoryFile {
     /// These are in the folder hunt wherever the story is, because they replace what has their name.
     let pagePath: String
     let historyPath: String
+    let folders: KeptFolders
 
     /// - Parameter name: `1` for hunt/1.story, or the path of a story.
     init(_ name: String, in layout: Layout) {
@@ -28,6 +29,7 @@ struct StoryFile {
         let stem = File.split(path).name.replacing(Self.suffix, with: "")
         argument = path == "\(folder)/\(stem)\(Self.suffix)" ? stem : path
         (pagePath, historyPath) = ("\(folder)/\(stem).html", "\(folder)/\(stem).json")
+        folders = KeptFolders(path: "\(folder)/\(stem)\(Layout.suffixOfKeptFolders)")
     }
 
     /// Relative, if the user stands in the cluster's directory.
@@ -74,6 +76,7 @@ struct StoryFile {
     /// Deletes the files of a finding that is withdrawn.
     func delete() throws(Failure) {
         for file in [path, pagePath, historyPath] { _ = try reporting(File.remove(file)) }
+        _ = try reporting(folders.delete())
         // This fails, as it should, if the folder holds anything else.
         _ = rmdir(File.split(path).folder)
     }

@@ -15,6 +15,7 @@ import Workload
 final class StoryPlayer {
     /// How long after the story's end a fault still waits for its message.
     private static let lastChance: Milliseconds = 50
+    private static let lastChanceOfCall: Milliseconds = 500
     private static let maxUnnotedDelay: Duration = .milliseconds(20)
     /// If the daemon takes longer than this to answer, the story adds the wait to the length of the active faults.
     private static let maxUnnotedCall: Duration = .milliseconds(200)
@@ -49,27 +50,41 @@ final class StoryPlayer {
     /// The story's time at the latest step, and when that step was complete.
     private lazy var clock: (time: Milliseconds, since: Instant) = (0, start)
     private var unconfirmed = 0
+    /// The node from which each trap takes its message or call, if it does not take any node's.
+    private var senders: [Int: Int] = [:]
+    private var runningCommands = 0
     private var awaited: Wait?
     /// The current race. `index` and `restart` are the places in ``script`` of the race and of its latest restart.
     private var race: (index: Int, player: RacePlayer, restart: Int?)?
     private let warmUp: WarmUp.Start
     private lazy var clients = StoryClients(in: cluster, after: warmUp, since: start) { [unowned self] in answered($0) }
-    private lazy var faults = FaultLedger(cluster.profile, startsOld: story.startsOld)
+    private var faults: FaultLedger
     private lazy var hookTimer = DeadlineTimer(cluster.loop) { [unowned self] in followHooks() }
     /// The joins and leaves that wait for an earlier one.
     private var postponed: [Step] = []
-    private lazy var removalReader = RemovalReader(in: cluster, keys: story.keys, since: start)
+    private lazy var removalReader = RemovalReader(in: cluster, since: start) { [unowned self] in
+        cluster.keys(of: story, clients.calls)
+    }
     private var elapsed: Duration { MonotonicClock.now() - start }
     private var leader: Int { clients.leader }
 
-    /// - Parameter done: called when all faults are over and all requests are answered.
-    init(_ story: Story, in cluster: HuntedCluster, after warmUp: WarmUp.Start, at start: Instant, done: @escaping Done)
-    {
+    /// - Parameters:
+    ///   - messages: those of the warm-up, if the story names a node by its traffic.
+    ///   - done: called when all faults are over and all requests are answered.
+    init(
+        _ story: Story,
+        in cluster: HuntedCluster,
+        after warmUp: WarmUp.Start,
+        hearing messages: [NodeMessage] = [],
+        at start: Instant,
+        done: @escaping Done
+    ) {
         self.story = story
         self.cluster = cluster
         self.start = start
         self.done = done
         self.warmUp = warmUp
+        faults = FaultLedger(cluster.profile, startsOld: story.startsOld, after: messages)
         script = story.faults
         for (index, fault) in story.faults.enumerated() {
             plan(fault.trigger.map { .arm(index, $0) } ?? .begin(index, nil), at: fault.at)
@@ -77,6 +92,8 @@ final class StoryPlayer {
         for request in story.requests { plan(.request(request), at: request.at) }
         // A power cut may take only what the story has written.
         if story.faults.contains(where: \.kind.losesWrites) { send(APICall(.writeBack)) }
+        // The calls of the first start say nothing about the story.
+        if cluster.preparation?.interceptsFileCalls == true { send(APICall(.fileCalls)) }
         timer.set(to: start)
     }
 
@@ -118,7 +135,9 @@ final class StoryPlayer {
                 if race?.restart == index { race?.player.restarted() }
             }
         }
-        guard agenda.isEmpty, unconfirmed == 0, clients.unanswered == 0, faults.change == nil else { return }
+        guard agenda.isEmpty, unconfirmed == 0, clients.unanswered + runningCommands == 0, faults.change == nil else {
+            return
+        }
         var history = historyOfCalls
         history.enter(script, from: faults)
         if cluster.profile.oldVersion != nil { history.version = story.startsOld ? .old : .new }
@@ -156,16 +175,25 @@ final class StoryPlayer {
     // MARK: Messages
 
     private func arm(_ index: Int, _ trigger: Fault.Trigger) {
-        let sender = trigger.from?.number(leader: leader, in: faults.roster)
+        let fault = script[index]
+        let title = trigger.fileCall == nil ? trigger.from : fault.titles.first.flatMap { $0 == .caller ? nil : $0 }
+        let sender = title?.number(leader: leader, in: faults.roster)
         guard sender.map(faults.roster.present.contains) != false else { return }
         let call = APICall(
             .setTrap,
             on: trap(of: index),
-            ["nth": trigger.nth, "half": script[index].kind.tearsMessage, "type": trigger.type, "from": sender]
+            [
+                "nth": trigger.nth, "half": fault.kind.tearsMessage, "type": trigger.type, "from": sender,
+                "call": trigger.fileCall?.operation.rawValue, "file": trigger.fileCall?.file,
+                "after": trigger.isAfterCall,
+            ]
         )
+        senders[index] = sender
         // The wait starts after the requests of this millisecond, because one of them may cause the message.
         if let timeout = trigger.timeout { plan(.awaitMessage(index, timeout), at: clock.time) }
-        plan(.disarm(index), at: story.end + Self.lastChance)
+        // Nodes make many of their calls while they start and catch up, after the last step.
+        let recovery = trigger.fileCall == nil ? 0 : Self.lastChanceOfCall + 2 * cluster.profile.tempo
+        plan(.disarm(index), at: story.end + Self.lastChance + recovery)
         cluster.control.sendAside(call) { [unowned self] in sprang(index, $0) }
     }
 
@@ -183,7 +211,7 @@ final class StoryPlayer {
         } catch {
             // A trap is set aside from the other calls, so its sender may have left just before.
             let mayHaveLeft =
-                script[index].trigger?.from != nil && !cluster.nodes.allSatisfy(faults.roster.present.contains)
+                senders[index] != nil && !cluster.nodes.allSatisfy(faults.roster.present.contains)
             if !mayHaveLeft { done.take()?(.failure(error)) }
         }
     }
@@ -295,12 +323,26 @@ final class StoryPlayer {
         {
             return readBeforeRemoval(index)
         }
-        let active = ActiveFault(planned, leader: leader, in: faults.roster, message: message)
+        var active = ActiveFault(planned, leader: leader, in: faults.roster, message: message)
+        // A title may have passed to another node since the trap was set.
+        if planned.fileCall != nil, let caller = message?.from, !active.nodes.isEmpty, !active.nodes.contains(caller) {
+            active.nodes[0] = caller
+        }
         carryOut(faults.begin(active, numbered: index, at: elapsed))
         plan(.end(index), at: clock.time + planned.length)
         if faults.change?.number == index { followHooks() }
+        if let name = planned.command, let node = faults[index]?.nodes.first { run(name, at: node, for: index) }
         if let order = planned.race, let fault = faults[index] { begin(order, index, of: fault) }
         if message != nil, !planned.kind.holdsMessage { release(index) }
+    }
+
+    private func run(_ command: String, at node: Int, for index: Int) {
+        runningCommands += 1
+        cluster.client.perform(command: command, at: node) { [unowned self] answer in
+            if answer.isAcknowledged { faults.commandSucceeded(index) }
+            runningCommands -= 1
+            advance()
+        }
     }
 
     private func end(_ index: Int) {
@@ -321,7 +363,7 @@ final class StoryPlayer {
         cluster.control.send(call) { [unowned self, sent = elapsed] result in
             do throws(Failure) {
                 let answer = try result.get()
-                if let order { try ControlClient.read(faults.answered(order, with: answer)) }
+                if let order { try ControlClient.read(faults.answered(order, with: answer, at: elapsed)) }
             } catch {
                 let canGoOn = if let order, error.exitCode == .failed { faults.refused(order) } else { false }
                 guard canGoOn else { return done.take()?(.failure(error)) ?? () }

@@ -32,8 +32,10 @@ struct Survey {
         findings = SurveyFindings(known, cluster.plan.keep.needs, cluster.plan.traits)
         (self.cluster, self.loop) = (cluster, loop)
         defer { cluster.cancel() }
-        findings.profile.formsLinks = try loop.wait { cluster.reset(known, for: Story(nodes: known.nodes), done: $0) }
-            .get().isFormed
+        findings.profile.formsLinks = try loop.wait {
+            cluster.reset(known, for: Attempt(Story(nodes: known.nodes), for: .search), done: $0)
+        }
+        .get().isFormed
         var warmUp: WarmUp?
         let first = try loop.wait { warmUp = WarmUp(cluster, known.waits, habits: Self.allHabits, done: $0) }
             .get()
@@ -46,6 +48,28 @@ struct Survey {
         }
         let writer = try surveyWrites(since: working)
         if findings.wantsValues { try surveyValues(writingAt: writer, earlier: first.history.earlier) }
+    }
+
+    /// Throws unless each of the operator's commands succeeds at some node.
+    func tryCommands() throws(Failure) {
+        defer { cluster.cancel() }
+        for (name, roles) in plan.rolesOfCommands.sorted(on: \.key) {
+            let nodes = findings.profile.cast.nodes(in: roles, among: cluster.nodes)
+            var turn = 0
+            let answers = try attempts(for: Waits.surveyTime) { () throws(Failure) in
+                turn += 1
+                return try loop.wait { cluster.client.perform(command: name, at: nodes[turn % nodes.count], done: $0) }
+            } until: {
+                $0.isAcknowledged
+            }
+            guard let last = answers.last, !last.isAcknowledged else { continue }
+            throw Failure(
+                .configuration,
+                "\(plan.places["commands"] ?? "commands"): even without faults, the command \(name) fails\n"
+                    + "\(nodeName(nodes[turn % nodes.count])): \(last.text)",
+                advice: "Try it by hand, after: supervisor up"
+            )
+        }
     }
 
     /// Returns whether each node answers a read with a value while the others are paused. That may cause an election, so

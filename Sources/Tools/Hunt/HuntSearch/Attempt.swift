@@ -15,6 +15,8 @@ package struct Attempt: Sendable {
     package let purpose: Purpose
     /// The strategies that have led to the story.
     package let strategies: Set<Strategy>
+    /// Whether the life counts the nodes' calls on files, even if its story waits for none.
+    package var countsFileCalls = false
 
     package init(_ story: Story, for purpose: Purpose, by strategies: Set<Strategy> = []) {
         self.story = story

@@ -32,6 +32,8 @@ package struct Coverage: Sendable {
 
     package private(set) var lives = 0
     private var writes: [Outcome: Int] = [:]
+    /// The most acknowledged writes in one life.
+    private var mostWrites = 0
     /// The acknowledged writes that a fault could have harmed.
     private var endangeredWrites = 0
     /// Only faults that have affected a message or a process.
@@ -46,6 +48,8 @@ package struct Coverage: Sendable {
     private var writesBesideRemovals = 0
     private var excusedWrites = 0
     private var hookFailure: String?
+    private var faultsAtFileCalls = 0
+    private var reboots = 0
     private var cutsWithLosses = 0
     private var typesAtFaults: Set<String> = []
     private var crashedLives = 0
@@ -81,6 +85,9 @@ package struct Coverage: Sendable {
             let isEndangered = effective.contains { $0.time.lowerBound <= call.ended || $0.kind.kills }
             if call.isAcknowledged, isEndangered { endangeredWrites += 1 }
         }
+        mostWrites = max(mostWrites, history.calls.count { !$0.isRead && $0.isAcknowledged })
+        faultsAtFileCalls += effective.count { $0.active.fault.fileCall != nil }
+        reboots += effective.count { $0.kind.kills && $0.active.nodes.count > 1 }
         longestFault = (effective.map(\.length) + [longestFault]).max() ?? .zero
         if let outage = effective.filter(\.kind.isOutage).map(\.length).max() {
             outages = Array((outages + [outage]).sorted(by: >).prefix(2))
@@ -220,6 +227,7 @@ package struct Coverage: Sendable {
         let idle = idleFaults.values.reduce(0, +)
         return [
             shaken.compactMap(\.self).joined(separator: "; "),
+            recovery(profile).joined(separator: "; "),
             faults[.power].map {
                 "files have lost unsynchronised data in \(cutsWithLosses) of \(ReadableText.count($0, "power cut"))"
             },
@@ -233,6 +241,14 @@ package struct Coverage: Sendable {
                 : nil,
             suggestsRebind ? "not tried: NATs that forget their mappings; add them with --faults usual,rebind" : nil,
         ].compactMap(\.self)
+    }
+
+    /// Says how far the lives have reached into snapshots and recovery.
+    private func recovery(_ profile: Profile) -> [String] {
+        let volume = "the largest life had \(ReadableText.count(mostWrites, "write"))"
+        guard profile.kinds.contains(where: \.kills) else { return [volume] }
+        return [volume] + (profile.nodes > 1 ? ["several nodes died together \(ReadableText.times(reboots))"] : [])
+            + ["\(ReadableText.count(faultsAtFileCalls, "fault")) began at a call on a file"]
     }
 
     package var lineOnExcuses: String? {
@@ -267,6 +283,8 @@ package struct Coverage: Sendable {
                 "longest_fault_seconds": .seconds(longestFault.seconds),
                 "power_cuts_with_losses": .integer(cutsWithLosses),
                 "idle_faults": .integer(idleFaults.values.reduce(0, +)),
+                "most_writes": .integer(mostWrites), "group_kills": .integer(reboots),
+                "faults_at_file_calls": .integer(faultsAtFileCalls),
                 "untouched_types": .strings(untouchedTypes(profile)),
             ],
             "crashes": .array(crashes.map { ["reason": .string($0.first.reason), "count": .integer($0.count)] }),

@@ -10,6 +10,7 @@ package struct Trial: Sendable {
     private var wereMovesComplete = false
     private var hadEffect = false
     private var hasLastingFaults = false
+    private var lacksFileCall = false
 
     package init(lives: Int = 0, breaches: Int = 0) {
         self.lives = lives
@@ -24,6 +25,7 @@ package struct Trial: Sendable {
         if history.omittedFaults.isEmpty { wereFaultsComplete = true }
         if history.faults.allSatisfy({ $0.race?.isComplete != false }) { wereMovesComplete = true }
         hasLastingFaults = (history.omittedFaults + history.faults.map(\.kind)).contains(where: \.isLasting)
+        lacksFileCall = history.lacksFileCall
         let isFaultless = history.faults.isEmpty && history.omittedFaults.isEmpty
         if isFaultless || history.faults.contains(where: \.hadEffect) { hadEffect = true }
     }
@@ -34,7 +36,10 @@ package struct Trial: Sendable {
             return
                 "a fault never happened; it may lack its node or its message, or it would have taken the majority away"
         }
-        if !wereFaultsComplete { return "a fault never happened; does the program still send its message?" }
+        if !wereFaultsComplete {
+            return "a fault never happened; does the program still "
+                + (lacksFileCall ? "make its call?" : "send its message?")
+        }
         if !wereMovesComplete {
             return "a race never got through its moves; does the program still send their messages?"
         }

@@ -112,7 +112,13 @@ package final class WorkloadClient {
     }
 
     /// Sends a request to one node. A missing key is acknowledged without values.
-    package func ask(_ operation: ClientOperation, key: String, at node: Int, done: @escaping (NodeAnswer) -> Void) {
+    package func ask(
+        _ operation: ClientOperation,
+        key: String,
+        at node: Int,
+        in manner: ClientManner = ClientManner(),
+        done: @escaping (NodeAnswer) -> Void
+    ) {
         // The warm-up writes the first key, so an error for that key never means that the key is missing.
         let missing = operation == .read && key != ClientRequest.key(1) ? missingKeyAnswer : nil
         let marking = { (answer: NodeAnswer) in
@@ -121,6 +127,7 @@ package final class WorkloadClient {
             done(answer)
         }
         begin(marking) { [self] exchange in
+            exchange.manner = manner
             plan.dialect.send(
                 NodeRequest(operation: operation, key: key, node: settings(node)),
                 from: self,
@@ -137,13 +144,14 @@ package final class WorkloadClient {
         key: String,
         trying order: [Int],
         since origin: Instant,
+        in manner: ClientManner = ClientManner(),
         done: @escaping (Call) -> Void
     ) {
         let began = MonotonicClock.now() - origin
         let sent = plan.dialect.operation(sentFor: operation, key: key)
         func attempt(_ order: [Int], refusal: (node: Int, answer: NodeAnswer)?) {
             let (node, rest) = (order[0], order.filter { $0 != order[0] })
-            ask(operation, key: key, at: node) { answer in
+            ask(operation, key: key, at: node, in: manner) { answer in
                 // If all refuse, a node's own words say more than a closed port.
                 let isTelling = answer.outcome != .refused || refusal?.answer.isFromNode != true
                 let result = isTelling ? (node, answer) : refusal ?? (node, answer)
@@ -191,6 +199,14 @@ package final class WorkloadClient {
     ) {
         let keys = plan.traits.readsKeys ? keys : [ClientRequest.key(1)]
         callEverywhere({ _ in keys.map { (.read, $0) } }, among: chosen ?? readers, since: origin, done: done)
+    }
+
+    /// Runs one of the operator's commands in hunt.yaml.
+    package func perform(command name: String, at node: Int, done: @escaping (NodeAnswer) -> Void) {
+        let request = NodeRequest(operation: .write(""), key: ClientRequest.key(1), node: settings(node))
+        begin(done) { [self] exchange in
+            DescribedDialect(write: plan.commands[name], read: nil, cas: nil).send(request, from: self, for: exchange)
+        }
     }
 
     /// Returns the request of a call in one line, so that a user can try it by hand.
@@ -255,7 +271,11 @@ package final class WorkloadClient {
         for named in node.namedPorts { variables[named.variable] = String(named.port) }
         run(command, variables, on: node.number, timeout: request.timeout, exchange) { result in
             guard case .code(let code) = result.status else { return NodeAnswer(.unknown, result.complaint ?? "") }
-            if result.isTruncated { return NodeAnswer(.unknown, "the output of \(command[0]) is too long") }
+            if result.isTruncated {
+                var answer = NodeAnswer(.unknown, "the output of \(command[0]) is too long")
+                answer.isTooLarge = true
+                return answer
+            }
             let output = AnswerText(result.lines.map { $0 + "\n" }.joined().utf8, isLines: true)
             let quote = result.complaint ?? (output.plain.isEmpty ? "exit code 0 and no output" : output.plain)
             return request.rules.answer(
@@ -290,6 +310,7 @@ package final class WorkloadClient {
             [request.command] + request.arguments,
             like: request,
             timeout: timeout,
+            maxOutputBytes: WorkloadLimits.answerBytes,
             loop: transport.loop,
             spawn: { request throws(SpawnError) in
                 try CommandCalls.spawn(request, on: host, book, transport.loop, syncs: syncObserver)

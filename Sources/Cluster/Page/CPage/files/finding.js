@@ -29,6 +29,7 @@
  * @property {string} [asked] the request in a few words, if it is no plain read or write
  * @property {string} [told] the same for its answer
  * @property {{request: object, reply: object | null}[]} [bodies] the messages in Maelstrom's protocol
+ * @property {boolean} [burst] whether the call stands for all writes of a burst
  * @property {boolean} [missing]
  * @property {boolean} [witness]
  * @property {number} began
@@ -182,14 +183,17 @@ class Finding {
  */
 function lackedValues(read, { breach, calls, finalReads, history }) {
   if (read.outcome !== 'acknowledged' && !read.missing) return [];
-  const absent = breach.values.filter((value) => !read.values?.includes(value));
+  const held = new Set(read.values), absent = breach.values.filter((value) => !held.has(value));
   if (breach.promise === 'equal' || breach.promise === 'ordered') {
-    return absent.filter((value) => finalReads.some(({ key, values }) => key === read.key && values?.includes(value)));
+    const elsewhere = new Set(finalReads.flatMap(({ key, values = [] }) => (key === read.key ? values : [])));
+    return absent.filter((value) => elsewhere.has(value));
   }
   // Where writes replace each other, only the checker knows whether a value is absent with good reason.
   if (breach.promise !== 'acknowledged' || (history.habits.includes('replaces_values') && !read.witness)) return [];
   const shows = (/** @type {string} */ key) => key === read.key || history.habits.includes('reads_all_keys');
   const due = new Set(calls.filter(({ kind, outcome, key }) => kind !== 'read' && outcome === 'acknowledged' && shows(key)).map(({ value }) => value));
+  // The page lacks the single writes of a burst. If one read shows all keys, each value of the breach was due.
+  if (read.witness && calls.some(({ burst }) => burst) && (history.habits.includes('reads_all_keys') || calls.every(({ key }) => key === read.key))) return absent;
   return absent.filter((value) => due.has(value) || (value === history.initial && shows('k1')));
 }
 

@@ -48,6 +48,7 @@ function factsOf(item) {
     ];
   }
   if (item.is === 'call') {
+    if (item.burst) return [['time', period], ['outcome', item.told], ['nodes', item.answer], ['calls', 'the history beside this page has each']];
     const excuse = item.isExcused ? '; its loss is no breach, because a leave or a wipe may have taken the only copy' : '';
     const outcome = item.kind !== 'read' && OUTCOME_MEANINGS[item.outcome] + (item.outcome === 'acknowledged' ? excuse : '');
     /** @type {[string, string][]} */

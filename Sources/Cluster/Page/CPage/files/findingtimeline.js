@@ -169,7 +169,7 @@ class LifeTimeline {
     const column = this.#columnOf(call.node), { middle, width: room } = this.columns[column];
     const place = this.lanes.get(call), widths = place ? laneWidths(place.group, room) : [room], lane = place?.lane ?? 0;
     const left = widths.reduce((x, width, index) => x + (index < lane ? width : 0) - width / 2, middle);
-    const classes = `call ${call.outcome}${widths[lane] < LANE.legible ? ' thin' : widths[lane] < LANE.roomy ? ' snug' : ''}`;
+    const classes = `call ${call.outcome}${call.burst ? ' burst' : ''}${widths[lane] < LANE.legible ? ' thin' : widths[lane] < LANE.roomy ? ' snug' : ''}`;
     const look = { classes, columns: [column], span: { left: left + 1, width: Math.max(2, widths[lane] - 2) } };
     const asked = element('span', { class: 'asked' }, ...(call.letter ? [letterMark(call.letter), ' '] : []), ...unbroken(askedText(call, this.finding)));
     return this.#button(call, 'bar', look, asked, element('span', { class: 'told' }, toldText(call)));

@@ -56,7 +56,7 @@ function askedText({ kind, key, value, from, asked }, { history, hasKeys }) {
  * @param {Finding} finding
  */
 function clueIn({ witness, values = [] }, { breach, finalReads }) {
-  const place = witness ? values.findIndex((value) => breach.values.includes(value)) : -1;
+  const subjects = new Set(breach.values), place = witness ? values.findIndex((value) => subjects.has(value)) : -1;
   if (place < 0) return '';
   const value = clipped(values[place]), copies = values.filter((other) => other === values[place]).length;
   if (breach.promise === 'ordered' && breach.values.length > 1) {
@@ -71,8 +71,8 @@ function clueIn({ witness, values = [] }, { breach, finalReads }) {
  * Returns what a client was told.
  * @param {PastCall} call
  */
-function toldText({ kind, outcome, missing, values = [], lacked = [], clue, told, isExcused }) {
-  if (told && outcome === 'acknowledged') return clipped(told);
+function toldText({ kind, outcome, missing, values = [], lacked = [], clue, told, burst, isExcused }) {
+  if (told && (burst || outcome === 'acknowledged')) return clipped(told);
   if (missing) return 'no such key';
   if (outcome === 'refused') return kind === 'read' ? 'failed' : 'refused';
   if (outcome === 'mismatch') return 'found another value';

@@ -25,13 +25,15 @@ struct AcknowledgedChecker: Checker {
 
     private func missingWrites(_ history: History, _ reads: FinalReads) -> [Missing] {
         let writes = history.calls.filter { !$0.isRead && $0.isAcknowledged }.sorted(on: \.began)
-        let holdings = Dictionary(grouping: writes, by: \.key).mapValues { writes in
-            reads.holders.compactMap { $0.read(of: writes[0].key) }.map { (read: $0, values: Set($0.answer.values)) }
+        var holdings: [String: [(read: Call, accountsFor: (String, Duration) -> Bool)]] = [:]
+        for (key, calls) in Dictionary(grouping: history.calls, by: \.key) {
+            holdings[key] = reads.holders.compactMap { $0.holding(of: key) }.map {
+                ($0.read, history.accounting(by: $0.values, forKey: key, among: calls))
+            }
         }
         return writes.compactMap { write -> Missing? in
             guard let value = write.value else { return nil }
-            let fine = [value] + history.successors(of: write.key, since: write.began)
-            let lacking = holdings[write.key, default: []].filter { $0.values.isDisjoint(with: fine) }.map(\.read)
+            let lacking = holdings[write.key, default: []].filter { !$0.accountsFor(value, write.began) }.map(\.read)
             let isExcused = history.excused.contains(value) && lacking.count == holdings[write.key]?.count
             return lacking.isEmpty ? nil : (write, value, lacking, isExcused)
         }
@@ -54,8 +56,9 @@ struct AcknowledgedChecker: Checker {
     private func readsWithoutFirstWrite(_ history: History, _ reads: FinalReads) -> [Call] {
         guard let value = history.initial else { return [] }
         let key = ClientRequest.key(1)
-        let fine = Set([value] + history.successors(of: key, since: .zero))
-        return reads.holders.compactMap { $0.read(of: key) }.filter { fine.isDisjoint(with: $0.answer.values) }
+        let calls = history.calls.filter { $0.key == key }
+        return reads.holders.compactMap { $0.holding(of: key) }
+            .filter { !history.accounting(by: $0.values, forKey: key, among: calls)(value, .zero) }.map(\.read)
     }
 
     private func lostFirstWrite(_ history: History, _ reads: FinalReads) -> Breach? {

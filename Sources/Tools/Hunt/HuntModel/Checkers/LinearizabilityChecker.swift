@@ -38,7 +38,9 @@ struct LinearizabilityChecker: Checker {
 
     /// Returns whether a write was lost, and the excuses have left no final read to check.
     private func restsOnExcuses(_ history: History) -> Bool {
-        guard history.removals != nil, !history.bindingCalls.contains(where: history.after.contains) else {
+        guard history.removals != nil,
+            !history.bindingCalls.contains(where: { $0.isRead && history.after.contains($0) })
+        else {
             return false
         }
         var strict = history
@@ -48,9 +50,11 @@ struct LinearizabilityChecker: Checker {
 
     /// Finds a written key that a node reports as missing. The linearization search ignores such error answers.
     private func lostKey(_ history: History) -> Breach? {
-        for read in history.after where read.answer.isMissingKey && history.bindingCalls.contains(read) {
-            let write = history.calls.last { !$0.isRead && $0.isAcknowledged && $0.key == read.key }
-            guard let write, let value = write.value else { continue }
+        let writes = Dictionary(history.calls.filter { !$0.isRead && $0.isAcknowledged }.map { ($0.key, $0) }) { $1 }
+        for read in history.after where read.answer.isMissingKey {
+            guard let write = writes[read.key], let value = write.value, history.bindingCalls.contains(read) else {
+                continue
+            }
             let text =
                 "\(read.node) has no value for \(read.key) (\(read.answer.text)), although \(value) was acknowledged"
             return Breach(of: name, .convergence, text, witnesses: [write, read], values: [value])

@@ -37,6 +37,10 @@ package struct Breach: Equatable, Sendable {
     package var messages: [NodeMessage] = []
     /// The most recent fault of the story at the time of the last of the ``messages``, or of a forbidden event.
     package var precedingFault: Fault?
+    /// The time in the life from which no step can have caused the breach; nil if any step may have.
+    package var time: Duration?
+    /// The time in the story of the last step that began before then.
+    package var lastStep: Milliseconds?
     /// Whether the user's own code has found the breach. If a life without faults ends so, that code is suspected first.
     package var isUsersVerdict = false
     /// What Maelstrom would let pass, if the breach is of a rule that goes beyond Maelstrom's.

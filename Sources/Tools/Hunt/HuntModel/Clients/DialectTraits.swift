@@ -13,6 +13,8 @@ package struct DialectTraits: Sendable {
     package var fixesPromise = false
     /// Whether new nodes may refuse writes until they have elected a leader.
     package var mayElect = false
+    /// Whether each write starts a process.
+    package var writesByCommand = false
     /// The name of the port that serves reads; nil for a node's first port.
     package var portOfReads: String?
     /// How a value of a story appears in messages; nil if that needs no explanation.

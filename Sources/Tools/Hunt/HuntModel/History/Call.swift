@@ -60,6 +60,7 @@ package struct Call: Equatable, Sendable {
     package var outcome: Outcome { answer.outcome }
     package var isAcknowledged: Bool { answer.isAcknowledged }
     package var isRead: Bool { operation == .read }
+    package var isOfBurst: Bool { step?.isBurst == true }
     package var began: Duration { time.lowerBound }
     package var ended: Duration { time.upperBound }
     var value: String? { operation.value }

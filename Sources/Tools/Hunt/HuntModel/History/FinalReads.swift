@@ -7,10 +7,21 @@ struct FinalReads {
         let node: String
         /// One for each key.
         let reads: [Call]
-        fileprivate let showsAllKeys: Bool
+        private let holdings: [String: (read: Call, values: Set<String>)]
+        /// The key whose read stands for all, if each read shows all keys.
+        private let onlyKey: String?
 
-        /// Returns this node's read of the key; nil if no client has read the key there.
-        func read(of key: String) -> Call? { showsAllKeys ? reads.first : reads.first { $0.key == key } }
+        fileprivate init(node: String, reads: [Call], showsAllKeys: Bool) {
+            self.node = node
+            self.reads = reads
+            onlyKey = showsAllKeys ? reads.first?.key : nil
+            holdings = Dictionary(uniqueKeysWithValues: reads.map { ($0.key, ($0, Set($0.answer.values))) })
+        }
+
+        /// Returns this node's read of the key, with its values; nil if no client has read the key there.
+        func holding(of key: String) -> (read: Call, values: Set<String>)? { holdings[onlyKey ?? key] }
+
+        func read(of key: String) -> Call? { holding(of: key)?.read }
     }
 
     /// The name of the promise that a ``silence`` breaks.
@@ -49,7 +60,9 @@ struct FinalReads {
 
     /// The breach of the first node that has to answer, and has not.
     var silence: Breach? {
-        guard let read = unanswered.first, holders.isEmpty || !history.habits.contains(.readsAtLeaderOnly) else {
+        guard let read = unanswered.first(where: { !$0.answer.isTooLarge }),
+            holders.isEmpty || !history.habits.contains(.readsAtLeaderOnly)
+        else {
             return nil
         }
         let text = "\(read.node) does not answer a read (\(read.answer.text))"
@@ -58,7 +71,26 @@ struct FinalReads {
 
     /// The verdict if the reads are not fit to be compared; nil if they are.
     var obstacle: Verdict? {
-        silence.map(Verdict.broken) ?? (holders.isEmpty ? .unknown("no read follows the last write") : nil)
+        silence.map(Verdict.broken) ?? incompleteness.map(Verdict.unknown)
+            ?? (holders.isEmpty ? .unknown("no read follows the last write") : nil)
+    }
+
+    /// Why the reads may not show all that the nodes hold; nil if they do.
+    var incompleteness: String? {
+        if let read = unanswered.first(where: \.answer.isTooLarge) {
+            return "a read at \(read.node) is too large for the hunt (\(read.answer.text))"
+        }
+        return pageSize.map { "each read shows exactly \($0) values, so it may be limited to so many" }
+    }
+
+    /// The number of values in each read, if that looks like the limit of a program that answers in pages. Only a life
+    /// without faults can tell: after a crash, the nodes may have lost all but a snapshot of such a size.
+    private var pageSize: Int? {
+        let sizes = Set(holders.flatMap(\.reads).map(\.answer.values.count))
+        guard sizes.count == 1, let size = sizes.first, Volume.isUsualPageSize(size), history.faults.isEmpty,
+            history.calls.count(where: { $0.isOfBurst && $0.isAcknowledged }) >= size + Volume.pageMargin
+        else { return nil }
+        return size
     }
 
     /// The verdict if no breach was found: unknown if a key with an acknowledged write was never read.

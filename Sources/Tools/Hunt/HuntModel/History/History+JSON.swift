@@ -17,7 +17,9 @@ extension History {
         // A counter has thousands of witnesses.
         let witnesses = Dictionary(grouping: breach?.witnesses ?? [], by: \.began)
         func documents(_ calls: [Call]) -> JSONValue {
-            .array(calls.map { $0.json(isWitness: witnesses[$0.began]?.contains($0) == true) })
+            .array(
+                calls.map { call in call.json(isWitness: witnesses[call.began]?.contains(where: call.isSame) == true) }
+            )
         }
         var members: JSONObject = [
             "keep": .string(keep), "habits": .strings(habits.map(\.rawValue).sorted()),
@@ -85,6 +87,11 @@ extension History {
 }
 
 extension Call {
+    /// Returns whether both are one request, whatever step they are counted to.
+    fileprivate func isSame(as other: Call) -> Bool {
+        (operation, key, node, time, answer) == (other.operation, other.key, other.node, other.time, other.answer)
+    }
+
     package func json(isWitness: Bool = false) -> JSONValue {
         var members: JSONObject = [
             "kind": .string(operation.name), "key": .string(key), "value": .optional(value ?? found, JSONValue.string),
@@ -100,6 +107,7 @@ extension Call {
         if !answer.roundTrips.isEmpty {
             members["bodies"] = .array(answer.roundTrips.map { ["request": $0.request, "reply": $0.reply ?? .null] })
         }
+        if isOfBurst { members["burst"] = true }
         if isWitness { members["witness"] = true }
         return .object(members)
     }

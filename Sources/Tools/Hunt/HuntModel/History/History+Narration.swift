@@ -11,18 +11,23 @@ extension History {
     ///   - witnesses: these are told even if they were refused.
     ///   - writes: decides the verb for a write.
     package func sentences(witnesses: [Call] = [], writes: CheckerNeeds.Writes = .add) -> [Sentence] {
-        let calls = calls.filter { $0.outcome != .refused || witnesses.contains($0) }.sorted(on: \.began)
-        let starts = calls.map(\.began) + faults.map(\.time.lowerBound)
+        let all = condensed(writes: writes).calls
+        let calls = all.filter { !$0.isOfBurst && ($0.outcome != .refused || witnesses.contains($0)) }.sorted(
+            on: \.began
+        )
+        let starts = (calls + all.filter(\.isOfBurst)).map(\.began) + faults.map(\.time.lowerBound)
         let lastStart = max(starts.max() ?? .zero, forbidden?.at ?? .zero)
         var sentences: [Sentence] = version.map { [(.zero, "all nodes run the \($0) version")] } ?? []
         sentences += faults.sentences(lastStart: lastStart)
-        var told: Set<[String]> = []
+        for burst in all where burst.isOfBurst {
+            guard let gist = burst.answer.gist else { continue }
+            let length = ReadableText.span(burst.ended - burst.began)
+            sentences.append((burst.began, "clients \(gist.asked) at \(burst.answer.text) in \(length), \(gist.told)"))
+        }
+        // The breach tells a forbidden crash.
+        var told = Set([forbidden].compactMap { $0?.kind == .crash ? $0 : nil }.map { [$0.node, $0.text] })
         sentences += crashes.filter { told.insert([$0.node, $0.reason]).inserted }.map {
             ($0.at, "\($0.node) crashes: \($0.reason)")
-        }
-        // The breach quotes the line at the end, so it needs a sentence here only if steps follow it.
-        if let forbidden, forbidden.kind == .line, (.zero..<lastStart).contains(forbidden.at) {
-            sentences.append((forbidden.at, "\(forbidden.node) logs a forbidden line"))
         }
         let namesKeys = !habits.contains(.replacesValues) || writes == .replace
         let hasKeys = namesKeys && Set(calls.map(\.key)).count > 1
@@ -61,19 +66,37 @@ extension History {
         return excerpt
     }
 
-    /// Returns this life with only the latest witnesses, and the few faults that are closest to them.
+    /// Returns this life without the requests, faults and crashes that began after a time.
+    package func until(_ time: Duration) -> History {
+        var start = self
+        start.calls.removeAll { $0.began > time }
+        start.after.removeAll { $0.began > time }
+        start.faults.removeAll { $0.time.lowerBound > time }
+        start.crashes.removeAll { $0.at > time }
+        if healed ?? .zero > time { start.healed = nil }
+        return start
+    }
+
+    /// Returns this life with only the latest witnesses, the few faults that are closest to them, and the steps that can
+    /// cause a breach long afterwards: bursts, lasting faults, and crashes of several nodes or at a call on a file.
     package func excerpt(around breach: Breach) -> History {
         var excerpt = self
-        excerpt.calls = calls.filter(breach.witnesses.contains).suffix(Self.maxExcerpted)
+        let witnesses = Array(calls.filter { !$0.isOfBurst && breach.witnesses.contains($0) }.suffix(Self.maxExcerpted))
+        excerpt.calls = witnesses + calls.filter(\.isOfBurst)
         let preceding = faults.first { $0.active.fault == breach.precedingFault }
-        let last = excerpt.calls.last?.time ?? preceding?.time ?? (healed ?? .zero)...(healed ?? .zero)
+        let write = witnesses.last ?? breach.witnesses.last(where: \.isOfBurst)
+        let last = write?.time ?? preceding?.time ?? (healed ?? .zero)...(healed ?? .zero)
         func distance(_ fault: PastFault) -> Duration {
-            fault.kind.isLasting
-                ? .zero : max(.zero, fault.time.lowerBound - last.upperBound, last.lowerBound - fault.time.upperBound)
+            max(.zero, fault.time.lowerBound - last.upperBound, last.lowerBound - fault.time.upperBound)
         }
-        excerpt.faults = Array(
-            faults.filter(\.hadEffect).sorted(on: distance).prefix(Self.maxExcerpted)
-        )
+        func reachesFar(_ fault: PastFault) -> Bool {
+            fault.kind.isLasting || fault.active.fault.fileCall != nil
+                || fault.kind.kills && fault.active.nodes.count > 1
+        }
+        let effective = faults.filter(\.hadEffect)
+        excerpt.faults =
+            effective.filter(reachesFar)
+            + effective.filter { !reachesFar($0) }.sorted(on: distance).prefix(Self.maxExcerpted)
         return excerpt
     }
 

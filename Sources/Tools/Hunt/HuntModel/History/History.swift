@@ -31,6 +31,8 @@ package struct History: Sendable {
     package var faults: [PastFault] = []
     /// The faults that have not happened, as when their message has not come.
     package var omittedFaults: [Fault.Kind] = []
+    /// Whether one of them has waited for a call on a file.
+    package private(set) var lacksFileCall = false
     /// The nodes that a fault has started without data, each with the first such fault: a join or a wipe.
     var startedEmpty: [String: Fault.Kind] = [:]
     /// The role of each node, by its name.
@@ -65,7 +67,9 @@ package struct History: Sendable {
         for fault in faults where [.join, .wipe].contains(fault.kind) {
             startedEmpty.merge(fault.active.nodes.map { (nodeName($0), fault.kind) }) { first, _ in first }
         }
-        omittedFaults = planned.indices.filter { ledger.records[$0] == nil }.map { planned[$0].kind }
+        let omitted = planned.indices.filter { ledger.records[$0] == nil }.map { planned[$0] }
+        omittedFaults = omitted.map(\.kind)
+        lacksFileCall = omitted.contains { $0.fileCall != nil }
     }
 
     /// The time of the fastest acknowledged request; zero without any.
@@ -80,12 +84,19 @@ package struct History: Sendable {
         return zip(before, writes).filter { $0 != nil && $0 != $1.node }.map(\.1.ended)
     }
 
-    /// Returns the values that may have taken the place of one that was written to a key at some time.
-    func successors(of key: String, since time: Duration) -> [String] {
-        guard habits.contains(.replacesValues) else { return [] }
-        let later = calls.filter { $0.mayHaveWritten && $0.key == key && ($0.ended >= time || !$0.isAcknowledged) }
-        let unconfirmed = key == ClientRequest.key(1) ? earlier.filter { $0 != initial } : []
-        return later.compactMap(\.value) + unconfirmed
+    /// Returns a test of whether the values of a read account for a write, given its value and its beginning. They do if
+    /// they include its value, or one that may have taken its place.
+    ///
+    /// - Parameter calls: those of the key.
+    func accounting(by values: Set<String>, forKey key: String, among calls: [Call]) -> (String, Duration) -> Bool {
+        guard habits.contains(.replacesValues) else { return { value, _ in values.contains(value) } }
+        let shown = calls.filter { $0.mayHaveWritten && $0.value.map(values.contains) == true }
+        // An unconfirmed write may have taken effect at any time.
+        let isTimeless =
+            shown.contains { !$0.isAcknowledged }
+            || key == ClientRequest.key(1) && earlier.contains { $0 != initial && values.contains($0) }
+        let latest = shown.map(\.ended).max()
+        return { value, began in isTimeless || values.contains(value) || latest.map { $0 >= began } == true }
     }
 
     /// Returns a value of a register in words.

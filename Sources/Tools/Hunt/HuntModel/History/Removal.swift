@@ -33,9 +33,11 @@ package struct Removal: Sendable {
             let owed = history.callsFromTheStart.filter {
                 $0.isAcknowledged && $0.ended <= due ?? .zero && $0.value.map(history.excused.contains) == false
             }
+            let (readsOfKey, callsOfKey) = (history.index(answered), Dictionary(grouping: history.calls, by: \.key))
             return Dictionary(grouping: owed, by: \.key).flatMap { key, writes -> [String] in
-                let shown = history.reads(of: key, among: answered)
-                return shown.isEmpty ? [] : history.values(of: writes, shownByFewerThan: 1, of: shown, meaning)
+                let (shown, all) = (readsOfKey(key), callsOfKey[key] ?? [])
+                return shown.isEmpty
+                    ? [] : history.values(of: writes, among: all, shownByFewerThan: 1, of: shown, meaning)
             }
         }
     }
@@ -70,16 +72,19 @@ package struct Removal: Sendable {
 
     /// Returns the values of the writes that may have been lost with the node.
     fileprivate func excuses(in history: History, _ meaning: CheckerNeeds.Writes) -> Set<String> {
-        let before = areReadsLocal ? prelude.reads.filter { $0.node != node } : []
+        let before = history.index(areReadsLocal ? prelude.reads.filter { $0.node != node } : [])
+        let after = history.index(after)
         let majority = min(others, (others + 1) / 2 + 1)
         let unseen = Dictionary(grouping: history.callsFromTheStart, by: \.key).flatMap { key, calls in
-            func values(shownByFewerThan copies: Int, of reads: [Call]) -> Set<String> {
-                let shown = history.reads(of: key, among: reads.filter(\.hasAnswer))
+            func values(shownByFewerThan copies: Int, of reads: (String) -> [History.Shown]) -> Set<String> {
+                let shown = reads(key)
                 let needed = history.habits.contains(.readsAtLeaderOnly) ? min(copies, shown.count) : copies
                 // A count may include increments that were made during the reads.
-                let end = (meaning == .count ? shown.map(\.ended) : []).reduce(period.upperBound, max)
+                let end = (meaning == .count ? shown.map(\.read.ended) : []).reduce(period.upperBound, max)
                 let begun = calls.filter { $0.began <= end }
-                return Set(history.values(of: begun, shownByFewerThan: max(1, needed), of: shown, meaning))
+                return Set(
+                    history.values(of: begun, among: calls, shownByFewerThan: max(1, needed), of: shown, meaning)
+                )
             }
             return values(shownByFewerThan: others, of: before)
                 .intersection(values(shownByFewerThan: isWipe ? majority : 1, of: after))
@@ -106,22 +111,30 @@ extension History {
         return [first].compactMap(\.self) + calls
     }
 
-    fileprivate func reads(of key: String, among reads: [Call]) -> [Call] {
-        reads.filter { $0.key == key || habits.contains(.readsAllKeys) }
+    fileprivate typealias Shown = (read: Call, values: Set<String>)
+
+    /// Returns a look-up of the answered reads that show a key. A burst can have thousands of keys.
+    fileprivate func index(_ reads: [Call]) -> (_ key: String) -> [Shown] {
+        let all: [Shown] = reads.filter(\.hasAnswer).map { ($0, Set($0.answer.values)) }
+        let byKey = Dictionary(grouping: all, by: \.read.key)
+        return { habits.contains(.readsAllKeys) ? all : byKey[$0] ?? [] }
     }
 
     /// Returns the values of the writes that too few reads show. All calls and reads are of one key.
+    ///
+    /// - Parameter all: the calls that may have replaced those values.
     fileprivate func values(
         of calls: [Call],
+        among all: [Call],
         shownByFewerThan copies: Int,
-        of reads: [Call],
+        of reads: [Shown],
         _ meaning: CheckerNeeds.Writes
     ) -> [String] {
         let writes = calls.filter(\.mayHaveWritten)
-        func isShown(_ write: Call) -> Bool {
-            let fine = Set([write.value].compactMap(\.self) + successors(of: write.key, since: write.began))
-            return reads.count { !fine.isDisjoint(with: $0.answer.values) } >= copies
-        }
+        guard let key = writes.first?.key else { return [] }
+        // The write of the initial value precedes the story, and replaces nothing.
+        let tests = reads.map { accounting(by: $0.values, forKey: key, among: all.filter { !$0.node.isEmpty }) }
+        func isShown(_ write: Call) -> Bool { tests.count { $0(write.value ?? "", write.began) } >= copies }
         switch meaning {
         case .identify: return []
         case .add: return writes.filter { !isShown($0) }.compactMap(\.value)
@@ -133,7 +146,7 @@ extension History {
             let latestStart = writes.filter(\.isAcknowledged).map(\.began).max() ?? .zero
             return isSafe ? [] : writes.filter { !$0.isAcknowledged || $0.ended >= latestStart }.compactMap(\.value)
         case .count:
-            let counts = reads.map { $0.found.flatMap(Int.init) ?? 0 }.sorted(by: >)
+            let counts = reads.map { $0.read.found.flatMap(Int.init) ?? 0 }.sorted(by: >)
             return writes.filter(\.isAcknowledged).dropFirst(max(0, counts.dropFirst(copies - 1).first ?? 0))
                 .compactMap(\.value)
         }

@@ -43,21 +43,30 @@ package struct ClientView: Sendable {
         return Try(step: step, operation: step.operation(latest: latest[step.key]), order: order)
     }
 
+    /// Records a write of a burst.
+    package mutating func record(_ call: Call, of step: ClientRequest) {
+        var call = call
+        call.step = step
+        calls.append(call)
+        learn(from: call, writing: call.operation.value)
+    }
+
+    private mutating func learn(from call: Call, writing written: String?) {
+        guard call.isAcknowledged else { return }
+        if !call.isRead, let node = NodeName.number(in: call.node), node != leader {
+            (formerLeader, leader) = (leader, node)
+        }
+        // Only values of the hunt may go into a request.
+        if let value = written ?? call.found, ClientRequest.isValue(value) { latest[call.key] = value }
+    }
+
     /// Records a call. Returns the next attempt if the request goes on seeking a leader.
     ///
     /// - Parameter waited: the time since the first attempt.
     package mutating func answered(_ attempt: Try, with call: Call, waited: Duration) -> Try? {
         var call = call
         call.step = attempt.step
-        if call.isAcknowledged {
-            if !call.isRead, let node = NodeName.number(in: call.node), node != leader {
-                (formerLeader, leader) = (leader, node)
-            }
-            // Only values of the hunt may go into a request.
-            if let value = attempt.operation.value ?? call.found, ClientRequest.isValue(value) {
-                latest[call.key] = value
-            }
-        }
+        learn(from: call, writing: attempt.operation.value)
         let isOverdue = waited >= .milliseconds(attempt.step.leaderSearch?.timeout ?? 0)
         let isLast = isOverdue || call.isAcknowledged && attempt.order.contains(leader)
         if isLast || call.outcome != .refused { calls.append(call) }

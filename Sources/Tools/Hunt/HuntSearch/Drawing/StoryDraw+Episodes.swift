@@ -48,13 +48,14 @@ extension StoryDraw {
     func add(_ requests: [ClientRequest], _ faults: [Fault], to story: inout Story, at start: Milliseconds) {
         story.requests += zip((story.requests.count + 1)..., requests).map { place, request in
             var request = request
-            (request.at, request.value) = (start + request.at, request.value.map { _ in "v\(place)" })
+            request.at += start
+            if !request.isBurst { request.value = request.value.map { _ in "v\(place)" } }
             if let roles = request.value == nil ? profile.cast.ofReads : profile.cast.ofWrites {
                 let serving = profile.titles(in: roles)
                 let isUnserved = profile.titles.contains(request.node) && !serving.contains(request.node)
                 if isUnserved { request.node = serving[place % serving.count] }
             }
-            if profile.hasKeyForEachWrite { request.key = ClientRequest.key(place + 1) }
+            if profile.hasKeyForEachWrite, !request.isBurst { request.key = ClientRequest.key(place + 1) }
             return request
         }
         story.faults += faults.map { fault in

@@ -3,6 +3,8 @@ import HuntStories
 
 /// Draws single faults.
 extension StoryDraw {
+    private static let maxTriggerDraws = 4
+
     /// Returns the same one-way cut from the other nodes, if nobody knows which of them would tell the receiver of a write.
     func otherSenders(of fault: Fault) -> [Fault] {
         guard profile.reads, !profile.hasLeader, fault.kind.blocksDirection, fault.trigger == nil, profile.nodes <= 5
@@ -20,17 +22,17 @@ extension StoryDraw {
         let weighted = profile.kinds.flatMap { repeatElement($0, count: $0.weight(profile)) }
         let kind = pick(weighted.isEmpty ? profile.kinds : weighted)
         if kind.targets == .race { return race(within: span) }
+        // Kills of several nodes have stories of their own, which give them time to start.
+        let targets = kind == .kill ? .node : kind.targets
         var fault = Fault(kind: kind, at: number(in: 0...span / 3), length: number(in: 1 + span / 5...1 + span))
-        let roles = profile.cast.roles(for: kind)
+        if kind == .command { fault.command = pick(profile.commands.keys.sorted()) }
+        let roles = fault.command.map { profile.commands[$0]??.sorted() } ?? profile.cast.roles(for: kind)
         var titles = profile.titles(in: roles.map(Set.init)).shuffled(using: &random)
         if titles.contains(.leader), pick([true, false]) { titles = [.leader] + titles.filter { $0 != .leader } }
         if kind.needsTrigger || profile.canTrigger && pick([true, false, false]) && profile.census.hasMessages {
-            let sender: Title? = profile.hasLeader ? pick([.leader, nil]) : nil
-            fault.trigger = Fault.Trigger(
-                type: rare(among: profile.census.typesByRarity),
-                nth: pick([1, 1, 1, 2, 3]),
-                from: sender
-            )
+            fault.trigger = likelyTrigger() ?? (kind.needsTrigger ? Fault.Trigger() : nil)
+        }
+        if fault.trigger != nil {
             if pick([true, false]) { fault.trigger?.timeout = 2 * span }
             // The ends of a message may have any role.
             if roles == nil { titles = [.sender, .receiver].shuffled(using: &random) }
@@ -38,9 +40,9 @@ extension StoryDraw {
         if kind.needs.contains(.nat) { titles = [.node(pick(profile.nodesBehindNAT))] }
         if kind.isInstant { fault.length = 1 }
         let maxNodes = kind.targets == .group ? max(1, profile.nodes / 2) : profile.nodes
-        fault.titles = Array(titles.prefix(pick(kind.targets.counts(among: maxNodes))))
+        fault.titles = Array(titles.prefix(pick(targets.counts(among: maxNodes))))
         // Half of these faults hit all nodes, because a surviving node usually restores the data that the others lose.
-        if kind.targets == .nodesOrAll, fault.titles.count == profile.nodes || pick([true, false]) {
+        if targets == .nodesOrAll, fault.titles.count == profile.nodes || pick([true, false]) {
             fault.titles = []
         }
         if kind == .join {
@@ -50,6 +52,23 @@ extension StoryDraw {
         if kind.losesWrites { fault.at += Self.minPowerCutTime }
         if let amount = kind.amount { fault.amount = pick(amount.choices(span, profile)) }
         return fault
+    }
+
+    /// Returns a message to wait for; nil if those that were drawn have rarely come.
+    private mutating func likelyTrigger() -> Fault.Trigger? {
+        for _ in 0..<Self.maxTriggerDraws {
+            let sender: Title? = profile.hasLeader ? pick([.leader, nil]) : nil
+            let trigger = Fault.Trigger(
+                type: rare(among: profile.census.typesByRarity),
+                nth: pick([1, 1, 1, 2, 3]),
+                from: sender
+            )
+            let chance = profile.aims.chance(of: trigger)
+            if chance == 1 || Double.random(in: 0..<1, using: &random) < chance * chance || !use(.aims) {
+                return trigger
+            }
+        }
+        return nil
     }
 
     /// Returns a type of message, or nil for any. Rare types are preferred: the code behind them has run the least.

@@ -5,7 +5,7 @@ import HuntStories
 ///
 /// The stories are a pure function of the seed and of the profiles that the generator is given.
 package struct StoryGenerator: Sendable {
-    private static let singleFaultLives = 16
+    static let singleFaultLives = 16
     /// How long the leader stays away at most, in one story after the other.
     private static let absences: [Milliseconds] = [2_000, 6_000, 20_000, 45_000]
     /// A program that starts slowly gets a series in every life except one in so many.
@@ -24,9 +24,11 @@ package struct StoryGenerator: Sendable {
     private var absences = Self.absences[...]
     private var hasDrawnAbsence = false
     private var rollouts: [ProgramVersion?: Int] = [:]
+    private var recovery: RecoverySchedule
 
     package init(seed: UInt64) {
         self.seed = seed
+        recovery = RecoverySchedule(seed: seed)
     }
 
     /// Returns the next story of a hunt with two versions. A version alone gets the usual stories, and also rollouts
@@ -38,7 +40,13 @@ package struct StoryGenerator: Sendable {
         let count = rollouts[version, default: 0]
         var draw = StoryDraw(profile, seed: "\(seed) rollout \(count)")
         let rollout = draw.rollout(maxFaults: count <= Self.singleFaultLives ? 1 : 2)
-        guard let version else { return Attempt(rollout, for: .search) }
+        guard let version else {
+            if count > Self.singleFaultLives, let attempt = recovery.next(for: profile, within: time, in: rollout) {
+                return attempt
+            }
+            recovery.count(rollout, profile, within: time)
+            return Attempt(rollout, for: .search)
+        }
         let isUsual = count.isMultiple(of: 2) && !draw.profile.kinds.isEmpty
         let attempt = isUsual ? next(for: profile, within: time) : Attempt(rollout, for: .search)
         return Attempt(attempt.story.alone(version, profile), for: .search, by: attempt.strategies)
@@ -50,16 +58,17 @@ package struct StoryGenerator: Sendable {
             hasDrawnAbsence = true
             return Attempt(story, for: .search, by: [.absences])
         }
+        if let attempt = recovery.next(for: profile, within: time) { return attempt }
         drawn += 1
         var draw = StoryDraw(profile, seed: "\(seed) \(drawn)")
         let story = story(from: &draw, mayBeLong: time >= StoryDraw.maxSeriesTime)
         played += story.end
         // What an absence has added to the profile shapes all later stories.
-        return Attempt(
-            story,
-            for: .search,
-            by: draw.used.union(hasDrawnAbsence && profile.hasLeaderChanged ? [.absences] : [])
-        )
+        let strategies = draw.used.union(hasDrawnAbsence && profile.hasLeaderChanged ? [.absences] : [])
+        var attempt = Attempt(story, for: .search, by: strategies)
+        recovery.count(story, profile, within: time)
+        attempt.countsFileCalls = recovery.wantsFileCallsOfUsualStory(profile)
+        return attempt
     }
 
     private func story(from draw: inout StoryDraw, mayBeLong: Bool) -> Story {

@@ -25,7 +25,8 @@ package struct Candidate: Sendable {
         self.story = story
         self.strategies = strategies
         size = (
-            story.stepCount + story.faults.count + (story.mixesVersions ? 1 : 0), story.faults.flatMap(\.simpler).count
+            story.stepCount + story.faults.count + (story.mixesVersions ? 1 : 0),
+            story.faults.flatMap(\.simpler).count + story.requests.reduce(0) { $0 + $1.count - 1 }
         )
     }
 
@@ -65,16 +66,20 @@ package struct Candidate: Sendable {
         let needsOrder = witnesses.first?.story.faults.first?.trigger != nil
         let isStaleRead = breach.property == .safety && breach.witnesses.last?.isRead == true
         let widest = witnesses.max { $0.story.faults.count < $1.story.faults.count }
+        let recovery = derive(story.recoveryGuesses(from: breach), by: .witnesses)
         let groups: [[Candidate]] = [
+            recovery,
             derive(isStaleRead ? Story.staleReads(profile) : [], by: .staleRead),
             needsOrder ? ordered + short : short + ordered,
             // Where messages show the breach, an election is the likeliest cause, whatever has started it.
             derive(breach.messages.isEmpty ? [] : StoryDraw(profile, seed: "").elections, by: .usualRaces),
             witnesses,
+            derive(breach.lastStep.map { [story.until($0)] } ?? [], by: .untilBreach),
             // The mix is to blame only if neither version breaks the promise alone.
             (story.mixesVersions ? [.new, .old] : []).map { Candidate(story.alone($0, profile), by: strategies) },
             witnesses.first?.widenings(profile) ?? [],
             widest?.widenings(profile) ?? [],
+            derive(story.guessesAtFileCalls(profile), by: .fileCalls),
         ]
         return groups.flatMap(\.self)
     }
@@ -95,7 +100,7 @@ package struct Candidate: Sendable {
     /// The stories that are a little smaller than this one.
     var reductions: [Candidate] {
         derive(story.withFewer(\.faults), by: .fewerFaults) + derive(story.withFewer(\.requests), by: .fewerRequests)
-            + derive(story.withSimplerFaults, by: .simplerFaults)
+            + derive(story.withSmallerBursts, by: .smallerBursts) + derive(story.withSimplerFaults, by: .simplerFaults)
     }
 
     func derive(_ stories: [Story], by strategy: Strategy) -> [Candidate] {

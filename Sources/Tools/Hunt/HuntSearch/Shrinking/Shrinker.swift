@@ -23,6 +23,8 @@ package struct Shrinker: Sendable {
     /// If `settle` is this short, the hunt delays printing until a life has waited for all of it. The story then quotes
     /// `settle` instead of a probe's shorter wait.
     private static let shortSettle: Duration = .seconds(5)
+    /// Lives with a burst are slow. Shrinking gets the time of so many more, up to the limit.
+    private static let extraForBursts = (lives: 8, limit: Duration.seconds(180))
     /// So many new stories are drawn at a time, and so many reductions of an unreliable story are tried.
     private static let batch = 16
 
@@ -33,6 +35,7 @@ package struct Shrinker: Sendable {
     private let original: Breach
     /// Whether the original life has shown that nodes can still catch up after the shortened waits have ended.
     private let areProbesTooShort: Bool
+    private let extraTime: Duration
     private var proposals: [Int: (guesses: [Int], reductions: [Int])] = [:]
     /// The guesses from the original and from other long stories. They stay worth a life if their story was lucky.
     private var openGuesses: [Int] = []
@@ -53,6 +56,7 @@ package struct Shrinker: Sendable {
     package init(_ story: Story, _ breach: Breach, took: Duration, lull: Duration, _ profile: Profile) {
         self.profile = profile
         original = breach
+        extraTime = story.volume == 0 ? .zero : min(took * Self.extraForBursts.lives, Self.extraForBursts.limit)
         areProbesTooShort = lull > profile.shortWaits.quiet
         places = [story: 0]
         candidates = [Candidate(story, by: [])]
@@ -137,13 +141,13 @@ package struct Shrinker: Sendable {
     // MARK: The agenda
 
     private var isRepeating: Bool { agenda.allSatisfy { $0.purpose == .repetition(candidate: best) } }
-    private var end: Duration { Self.timeToEnd + max(.zero, profile.settle - Self.usualSettle) * 3 }
+    private var end: Duration { Self.timeToEnd + max(.zero, profile.settle - Self.usualSettle) * 3 + extraTime }
 
     /// The time at which shrinking has to give way to the repetitions, which take about three lives in a row.
     private var timeToChoose: Duration {
-        if candidates[best].isLong { return Self.maxTimeToChoose }
+        if candidates[best].isLong { return Self.maxTimeToChoose + extraTime }
         let life = (candidates[best].first?.time ?? .zero) + (original.property == .safety ? .zero : profile.settle)
-        return max(Self.timeToTell, min(end - life * 3, Self.maxTimeToChoose))
+        return max(Self.timeToTell, min(end - life * 3, Self.maxTimeToChoose + extraTime))
     }
 
     private mutating func choose() {
@@ -207,7 +211,9 @@ package struct Shrinker: Sendable {
     /// Returns a candidate's size. In a slow program, neither details nor the last few requests are worth further lives.
     private func size(_ place: Int) -> (steps: Int, details: Int) {
         let candidate = candidates[place]
-        return profile.isSlow ? (candidate.size.steps + max(0, 3 - candidate.story.requests.count), 0) : candidate.size
+        return profile.isSlow
+            ? (candidate.size.steps + max(0, 3 - candidate.story.requests.count), candidate.story.volume)
+            : candidate.size
     }
 
     private func isUntried(_ place: Int) -> Bool { candidates[place].probes.lives == 0 }

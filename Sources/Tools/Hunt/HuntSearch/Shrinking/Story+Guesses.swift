@@ -6,6 +6,7 @@ import HuntStories
 extension Story {
     /// How many types of message are tried as the moment that matters.
     private static let maxGuessedTypes = 3
+    private static let maxGuessedCalls = 6
     /// How long a guess delays a message. The delay must be long enough for a client's request to finish.
     private static let holdTime: Milliseconds = 100
 
@@ -29,6 +30,41 @@ extension Story {
         let nearest = alone.prefix(1).flatMap { [$0] + $0.changingEachFault { $0.trigger?.nth = 1 } }
         let bold = nearest + inside + alone + together
         return (bold + [Story(nodes: nodes, requests: witnesses, faults: suspects)] + afterOthers).map(\.hurried)
+    }
+
+    /// Returns guesses that keep the bursts, and the faults that make nodes recover. These matter however long before the
+    /// breach they have happened.
+    func recoveryGuesses(from breach: Breach) -> [Story] {
+        let bursts = requests.filter(\.isBurst)
+        let crashes = faults.filter { $0.fileCall != nil || $0.kind.kills && $0.titles.count != 1 }
+        if rounds > 1 || bursts.isEmpty && crashes.isEmpty { return [] }
+        let witnesses = witnesses(of: breach).filter { !$0.isBurst }
+        let others = changed { $0.faults.removeAll(where: crashes.contains) }.suspects(near: bursts + witnesses)
+        let groups = (bursts.isEmpty ? [] : [[]]) + crashes.map { [$0] } + [crashes] + others.map { crashes + [$0] }
+        // A call on a file needs the writes that cause it.
+        let writes = requests.filter { $0.value != nil }
+        return [bursts + witnesses, writes].flatMap { kept in
+            groups.map { Story(nodes: nodes, requests: kept, faults: $0) }
+        }
+    }
+
+    /// Returns guesses that name a call on a file where a crash has hit the moment between two calls by luck.
+    func guessesAtFileCalls(_ profile: Profile) -> [Story] {
+        guard rounds == 1, faults.allSatisfy({ $0.fileCall == nil }),
+            var crash = faults.last(where: { $0.kind.kills && $0.kind.beginsAtFileCalls })
+        else { return [] }
+        crash.at = 0
+        if !crash.titles.isEmpty { crash.titles = [.caller] }
+        let writes = requests.filter { $0.value != nil }
+        return profile.files.entries.prefix(Self.maxGuessedCalls).flatMap { entry in
+            (profile.stopsAfterCalls ? [false, true] : [false]).map { isAfter in
+                var aimed = crash
+                aimed.trigger = Fault.Trigger(entry.call, nth: 1, isAfter: isAfter)
+                return Story(nodes: nodes, requests: writes).retimed { $0 + Fault.timeToArm }.changed {
+                    $0.faults = [aimed]
+                }
+            }
+        }
     }
 
     /// Returns guesses that keep the lasting faults, which matter however long before the breach they have happened.
@@ -64,7 +100,7 @@ extension Story {
         let triggers = (types.isEmpty ? [nil] : types.prefix(Self.maxGuessedTypes).map(Optional.some)).map {
             Fault.Trigger(type: $0, timeout: 1_000 + 2 * profile.tempo)
         }
-        let suspects = suspects(near: witnesses).filter { $0.kind != .race }.prefix(2)
+        let suspects = suspects(near: witnesses).filter { $0.kind != .race && $0.fileCall == nil }.prefix(2)
         let interrupted = suspects.flatMap { fault in
             triggers.map { trigger in
                 var fault = fault
@@ -125,6 +161,12 @@ extension Story {
             .map(\.active.fault).last(where: unrolled.faults.contains)
     }
 
+    /// Returns the time in this story of the last step that had begun at a time of a life; nil if none had.
+    package func lastStep(before time: Duration, in history: History) -> Milliseconds? {
+        let start = history.until(time)
+        return rounds > 1 ? nil : (start.calls.compactMap(\.step?.at) + start.faults.map(\.active.fault.at)).max()
+    }
+
     /// Returns the guesses for a breach that messages or logs show: the fault before them, alone and with its neighbours.
     private func guesses(from fault: Fault) -> [Story] {
         let suspects = Array(faults.filter { $0.at <= fault.at + fault.length }.suffix(Self.maxSuspects))
@@ -135,7 +177,7 @@ extension Story {
     }
 
     private func witnesses(of breach: Breach) -> [ClientRequest] {
-        let steps = breach.witnesses.compactMap(\.step)
+        let steps = Set(breach.witnesses.compactMap(\.step))
         guard let first = steps.map(\.at).min() else { return [] }
         // A wait for a new leader decides how long the faults around it last.
         let search = requests.first { $0.leaderSearch?.wantsNew == true && abs($0.at - first) <= Fault.moment }

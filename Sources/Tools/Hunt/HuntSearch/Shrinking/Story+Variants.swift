@@ -33,7 +33,7 @@ extension Story {
     /// The writes then succeed even if a fault hits the leader and causes an election.
     func inTurn(tempo: Milliseconds) -> Story {
         var awaited = requests
-        for (index, request) in requests.enumerated() where request.leaderSearch == nil {
+        for (index, request) in requests.enumerated() where request.leaderSearch == nil && !request.isBurst {
             awaited[index].isAwaited = true
             guard request.value != nil, request.expectation == nil else { continue }
             awaited[index].leaderSearch = .init(wantsNew: false, timeout: 5_000 + 4 * tempo)
@@ -61,6 +61,23 @@ extension Story {
         }
     }
 
+    /// The story with fewer writes in one of its bursts, the smallest first.
+    var withSmallerBursts: [Story] {
+        [10, 50, 75, 90].flatMap { percent in
+            requests.indices.filter { requests[$0].count > 2 }.map { index in
+                changed { $0.requests[index].count = max(2, Volume.rounded(requests[index].count * percent / 100)) }
+            }
+        }
+    }
+
+    /// Returns the story without the steps after a time.
+    func until(_ time: Milliseconds) -> Story {
+        changed { story in
+            story.requests.removeAll { $0.at > time }
+            story.faults.removeAll { $0.at > time }
+        }
+    }
+
     var withSimplerFaults: [Story] {
         faults.indices.flatMap { index in faults[index].simpler.map { fault in changed { $0.faults[index] = fault } } }
     }
@@ -82,6 +99,8 @@ extension Fault {
             { if $0.race == nil { $0.length = min($0.length, Self.moment) } },
             { $0.trigger?.nth = 1 },
             { if $0.kind.amount?.option != nil { $0.amount = 0 } },
+            { if $0.kind == .kill, $0.titles.count > 1 { $0.titles.removeLast() } },
+            { if $0.kind == .kill, $0.titles.isEmpty { $0.titles = [$0.fileCall == nil ? .node(1) : .caller] } },
             { $0.race?.count = 1 },
             // The other moves of a race stay. Without one of them it often still breaks the promise, but only by luck.
             { $0.race?.moves.removeAll(where: \.isRestart) },

@@ -10,6 +10,8 @@ package struct ActiveFault: Equatable, Sendable {
     package let fault: Fault
     package var nodes: [Int]
     package let message: HeldMessage?
+    /// The call on a file at which the fault has begun.
+    private let call: HeldMessage?
     package var traffic = Traffic.connections
     /// How much longer than planned the fault has lasted, because the story has waited or was late.
     package var overtime = Duration.zero
@@ -19,7 +21,8 @@ package struct ActiveFault: Equatable, Sendable {
 
     package init(_ fault: Fault, leader: Int, in roster: Roster? = nil, message: HeldMessage? = nil) {
         self.fault = fault
-        self.message = message
+        self.message = fault.fileCall == nil ? message : nil
+        call = fault.fileCall == nil ? nil : message
         let titles = fault.kind.needsTrigger ? [.sender, .receiver] : fault.titles
         nodes = titles.flatMap { title -> [Int] in
             if fault.kind.targets == .nobody { return [] }
@@ -48,7 +51,7 @@ package struct ActiveFault: Equatable, Sendable {
 
     func concerns(from: Int, to: Int) -> Bool {
         switch kind.effect {
-        case .nodes, .hold, .race, .members: false
+        case .nodes, .hold, .race, .members, .command: false
         case .partition: nodes.contains(from) != nodes.contains(to)
         case .tear: nodes.contains(from) && nodes.contains(to)
         case .block, .impair: nodes.isEmpty || nodes == [from, to]
@@ -85,7 +88,7 @@ package struct ActiveFault: Equatable, Sendable {
             case .partition(let silently): return try network.takeDown(from, to, silently: silently)
             case .tear: return try network.takeDown(from, to, silently: false)
             case .impair(_, let add): add(&link, fault)
-            case .block, .nodes, .hold, .race, .members: break
+            case .block, .nodes, .hold, .race, .members, .command: break
             }
         }
         if faults.contains(where: \.kind.blocksDirection) {
@@ -113,6 +116,16 @@ extension ActiveFault {
         if fault.titles.isEmpty || isSubstitute { return nodes.count == 1 ? node : "all nodes" }
         if fault.titles.count != nodes.count { return names }
         return ReadableText.list(zip(nodes, fault.titles).map { ($1 == .leader ? "the leader " : "") + nodeName($0) })
+    }
+
+    /// The call at which the fault has begun, as in " just before it renames snapshot.new"; empty without one.
+    var moment: String {
+        guard let call, let trigger = fault.trigger, let operation = trigger.fileCall?.operation else { return "" }
+        let subject = nodes == [call.from] ? "it" : nodeName(call.from)
+        let verb = operation == .unlink ? "deletes" : "\(operation.rawValue)s"
+        let place = trigger.nth == 1 ? "" : " (call \(trigger.nth) of its kind)"
+        return
+            " just \(trigger.isAfterCall ? "after" : "before") \(subject) \(verb) \(call.name == "." ? "its folder" : call.name)\(place)"
     }
 
     var way: String { nodes.isEmpty ? "between all nodes" : "from \(node) to \(nodeName(nodes[1]))" }

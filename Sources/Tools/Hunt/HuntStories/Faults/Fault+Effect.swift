@@ -18,11 +18,14 @@ extension Fault {
         case race
         /// Adds or removes a node. A ``MemberChange`` tracks the hooks and decides when the fault ends.
         case members(MemberChange.Direction)
+        /// Leaves the node to a client, which runs an operator's command.
+        case command
 
         /// The word in a history, by which the page of a finding draws the fault.
         var name: String {
             switch self {
             case .nodes(let effect): effect.process == .killed ? "kill" : "node"
+            case .command: "node"
             case .partition: "partition"
             case .tear: "tear"
             case .block: "block"
@@ -36,7 +39,7 @@ extension Fault {
         /// The contact that the wire reports for affected traffic; nil unless the fault is a state of links.
         var contact: FaultContact.Effect? {
             switch self {
-            case .nodes, .hold, .race, .members: nil
+            case .nodes, .hold, .race, .members, .command: nil
             case .partition, .tear: .cut
             case .block: .loss
             case .impair(let contact, _): contact
@@ -86,6 +89,8 @@ extension Fault {
         let evidence: Evidence
         /// If set, the story waits until the node is ready again, as an operator would.
         var comeback: Comeback?
+        /// Whether the fault ends with an orderly restart, and the node may exit until then.
+        var endsInRestart = false
         let begin: Calls
         let end: Calls
 

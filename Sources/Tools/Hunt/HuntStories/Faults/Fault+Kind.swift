@@ -14,6 +14,7 @@ extension Fault {
         package static let allCases: [Kind] = [
             .kill, .pause, .cut, .silence, .oneway, .tear, .hold, .delay, .packetLoss, .messageLoss, .disk, .clock,
             .duplicate, .reorder, .power, .race, .restart, .join, .leave, .wipe, .upgrade, .downgrade, .rebind,
+            .diskError, .command,
         ]
 
         /// The word in stories, `--faults` and hunt.yaml.
@@ -46,6 +47,9 @@ extension Fault {
         case interceptedSyncs
         /// A record of the writes to files that are not yet synchronised.
         case trackedWrites
+        case interceptedWrites
+        /// The `commands` of hunt.yaml.
+        case commands
         /// Nodes that can come, go and lose their data.
         case changingMembers
         /// The command of `--from`.
@@ -155,7 +159,8 @@ extension Fault.Kind {
     package var needsTrigger: Bool { targets == .message }
 
     var nodeEffect: Fault.NodeEffect? { if case .nodes(let effect) = effect { effect } else { nil } }
-    package var isOfNode: Bool { nodeEffect != nil || changesMembers }
+    package var isOfNode: Bool { nodeEffect != nil || changesMembers || self == .command }
+    package var beginsAtFileCalls: Bool { [.kill, .power, .diskError].contains(self) }
     var direction: MemberChange.Direction? { if case .members(let direction) = effect { direction } else { nil } }
     package var changesMembers: Bool { direction != nil }
     package var changesVersion: Bool { needs.contains(.oldVersion) }
@@ -167,7 +172,9 @@ extension Fault.Kind {
     package var blocksDirection: Bool { if case .block = effect { true } else { false } }
 
     /// Whether the fault can keep a write from a node that is known in advance.
-    package var canDelayWrites: Bool { nodeEffect?.process != .altered && targets != .race && !changesMembers }
+    package var canDelayWrites: Bool {
+        nodeEffect?.process != .altered && targets != .race && !changesMembers && self != .command
+    }
 
     /// Whether the others lose sight of a node, so that their timeouts run.
     package var isOutage: Bool { if case .partition = effect { true } else { kills || nodeEffect?.process == .paused } }

@@ -1,7 +1,15 @@
+import ControlAPI
+
 /// Something that goes wrong for a while.
 package struct Fault: Hashable, Sendable {
-    /// The message at which a fault begins. A time hits the same moment of a protocol only by luck.
+    /// The message or the call on a file at which a fault begins. A time hits the same moment only by luck.
     package struct Trigger: Hashable, Sendable {
+        /// The range of ``nth``.
+        package static let places = 1...1_000
+
+        /// Nil for a message. The call has to come from the first node that the fault names, if it names any.
+        package var fileCall: FileCall?
+        package var isAfterCall = false
         /// Nil for any message.
         package var type: String?
         /// Counted from ``Fault/at``.
@@ -17,10 +25,18 @@ package struct Fault: Hashable, Sendable {
             self.from = from
             self.timeout = timeout
         }
+
+        package init(_ call: FileCall, nth: Int, isAfter: Bool) {
+            fileCall = call
+            self.nth = nth
+            isAfterCall = isAfter
+        }
     }
 
     /// A length that does not matter to the story.
     package static let moment: Milliseconds = 20
+    /// How long a trap may take to be set.
+    package static let timeToArm: Milliseconds = 10
     /// Longer than any fault, so that the hunt starts a killed node again, and not the restart policy.
     package static let secondsDead = 3_600
 
@@ -32,6 +48,8 @@ package struct Fault: Hashable, Sendable {
     package var trigger: Trigger?
     /// Nil unless the kind is `race`.
     package var race: Race?
+    /// The name of an operator's command in hunt.yaml; nil unless the kind is `command`.
+    package var command: String?
 
     package init(
         kind: Kind,
@@ -50,6 +68,8 @@ package struct Fault: Hashable, Sendable {
         self.trigger = trigger
         self.race = race
     }
+
+    package var fileCall: FileCall? { trigger?.fileCall }
 
     /// An amount in percent, as a number from 0 to 1.
     var share: Double { Double(amount) / 100 }

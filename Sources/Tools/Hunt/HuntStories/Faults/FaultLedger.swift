@@ -18,6 +18,8 @@ package struct FaultLedger: Sendable {
         fileprivate var begun: Int?
         /// The faults that applied until the call, whose effects the answer reports.
         fileprivate var replaced: [Int] = []
+        /// The fault that lasts until the answer.
+        fileprivate var completed: Int?
     }
 
     /// A leave or a wipe that may have taken the only copy of a write.
@@ -44,9 +46,9 @@ package struct FaultLedger: Sendable {
     /// The files that power cuts have spared, a sentence each.
     package private(set) var notes: Set<String> = []
 
-    package init(_ profile: any FaultProfile, startsOld: Bool = false) {
+    package init(_ profile: any FaultProfile, startsOld: Bool = false, after messages: [NodeMessage] = []) {
         self.profile = profile
-        roster = Roster(profile, startsOld: startsOld)
+        roster = Roster(profile, startsOld: startsOld, after: messages)
     }
 
     package var activeCount: Int { active.count }
@@ -93,7 +95,7 @@ package struct FaultLedger: Sendable {
         let revived = fault.kind.kills ? Set(fault.nodes).subtracting(dead).intersection(roster.present).sorted() : []
         restarts += revived.count
         return nodeOrders(\.end, of: fault, begun: nil, replacing: twins(of: fault) + [number])
-            + revived.flatMap { restartOrders(of: $0, after: fault) }
+            + revived.flatMap { restartOrders(of: $0, after: fault) } + closingRestart(of: fault, numbered: number)
             + linkOrders(after: fault, replacing: active + [number])
     }
 
@@ -141,7 +143,8 @@ package struct FaultLedger: Sendable {
 
     // MARK: Effects
 
-    package mutating func answered(_ order: Order, with answer: [UInt8]) throws(DocumentError) {
+    package mutating func answered(_ order: Order, with answer: [UInt8], at now: Duration) throws(DocumentError) {
+        if let number = order.completed { retire(number, at: now) }
         switch order.subject {
         case .links:
             let contacts = try FaultContact.list(inAnswer: answer)
@@ -178,6 +181,8 @@ package struct FaultLedger: Sendable {
         records[number]?.hadEffect = record.hasHeld
     }
 
+    package mutating func commandSucceeded(_ number: Int) { records[number]?.hadEffect = true }
+
     // MARK: Overlapping faults
 
     private func numbers(where matches: (ActiveFault) -> Bool) -> [Int] {
@@ -201,9 +206,21 @@ package struct FaultLedger: Sendable {
         }
         if effect.process == .altered, dead.isSuperset(of: fault.nodes) { return [] }
         let overlap = Fault.NodeEffect.Overlap(dead: dead, twin: twins(of: fault).last.flatMap { self[$0]?.fault })
-        return calls(effect)(fault, overlap).map {
-            Order(call: $0, subject: .nodes(effect.evidence), begun: begun, replaced: replaced)
+        let all = calls(effect)(fault, overlap)
+        // One refused call of several does not undo the fault: the other nodes have to start again.
+        return all.map {
+            Order(call: $0, subject: .nodes(effect.evidence), begun: all.count == 1 ? begun : nil, replaced: replaced)
         }
+    }
+
+    /// Returns the orders that restart a node in the end of a fault, unless another fault will do that.
+    private mutating func closingRestart(of fault: ActiveFault, numbered number: Int) -> [Order] {
+        guard fault.kind.nodeEffect?.endsInRestart == true, let node = fault.nodes.first, roster.present.contains(node),
+            !dead.contains(node), twins(of: fault).isEmpty
+        else { return [] }
+        restarts += 1
+        return [Order(call: APICall(.stop, on: fault.node), subject: .nodes(.acceptance), completed: number)]
+            + restartOrders(of: node, after: fault)
     }
 
     /// Returns the orders that start a node, and give its new process the settings of the active faults.

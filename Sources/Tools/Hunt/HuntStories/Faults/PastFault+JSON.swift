@@ -8,7 +8,7 @@ extension PastFault {
             "kind": .string(kind.jsonName), "name": .string(kind.name), "effect": .string(kind.effect.name),
             "nodes": .strings(active.nodes.map(nodeName).map(rename)),
             "began": .microseconds(time.lowerBound), "ended": .microseconds(time.upperBound), "met": .bool(hadEffect),
-            "text": .string(rename(active.beginning)),
+            "text": .string(rename(beginning)),
         ]
         if kind.losesWrites { members["lost"] = .array(losses.map(\.json)) }
         members["held"] = race.map { .array($0.holds.map(\.json)) }

@@ -7,7 +7,7 @@ extension [PastFault] {
     /// - Parameter lastStart: when the last step of the life began.
     package func sentences(lastStart: Duration) -> [Sentence] {
         let beginnings: [Sentence] = flatMap { fault in
-            ([fault.active.beginning] + fault.sentencesOnLosses).map { (fault.time.lowerBound, $0) }
+            ([fault.beginning] + fault.sentencesOnLosses).map { (fault.time.lowerBound, $0) }
                 + moves(of: fault)
         }
         // An end is worth a sentence only if something follows it, and no fault like it goes on.
@@ -58,6 +58,8 @@ extension [PastFault] {
 
 extension PastFault {
     private static let maxToldLosses = 4
+
+    var beginning: String { active.beginning + (kind == .command && !hadEffect ? ", without success" : "") }
 
     fileprivate var ending: String? {
         kind.changesMembers && (isStuck || !hadEffect)

@@ -25,6 +25,13 @@ package struct PastFault: Sendable {
         return PastFault(measured, time: time, hadEffect: hadEffect)
     }
 
+    /// Returns whether a node had the right to exit at this time.
+    package func excusesExit(of node: String, at moment: Duration) -> Bool {
+        // The times of exits are rounded down to milliseconds.
+        kind.nodeEffect?.endsInRestart == true && active.node == node
+            && (time.lowerBound - .milliseconds(1)...time.upperBound).contains(moment)
+    }
+
     package var kind: Fault.Kind { active.fault.kind }
     package var length: Duration { time.upperBound - time.lowerBound }
 }

@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import ControlAPI
 
@@ -6,6 +7,9 @@ import ControlAPI
 /// The roster refuses a fault that would leave a role without its majority permanently. It checks each fault as it
 /// begins, so the rule covers generated, shrunk and handwritten stories alike.
 package struct Roster: Sendable {
+    /// So many messages for each node show who is busy. Earlier ones may belong to an election.
+    private static let messagesPerNode = 4
+
     /// The number of nodes when the story began.
     package let founders: Int
     /// The roles of the founders and of all newcomers.
@@ -13,6 +17,8 @@ package struct Roster: Sendable {
     private let oldVersion: OldVersion?
     /// The nodes that the daemon has.
     package private(set) var present: [Int]
+    /// The founders, from the one with the fewest messages before the story to the one with the most.
+    package let byTraffic: [Int]
     /// The node that has begun to join last. Numbers are never used again.
     package private(set) var newcomer: Int?
     /// The node that has begun to join or leave, and has not finished.
@@ -24,7 +30,11 @@ package struct Roster: Sendable {
     /// The version that a newcomer gets: the one to which a node was moved last.
     private var current: ProgramVersion
 
-    package init(_ profile: any FaultProfile, startsOld: Bool = false) {
+    /// - Parameter messages: those before the story, of which the latest count.
+    package init(_ profile: any FaultProfile, startsOld: Bool = false, after messages: [NodeMessage] = []) {
+        let latest = messages.suffix(Self.messagesPerNode * profile.nodes)
+        byTraffic = (1...profile.nodes).sorted(on: { node in latest.count { [$0.from, $0.to].contains(nodeName(node)) }
+        })
         founders = profile.nodes
         cast = profile.cast
         oldVersion = profile.oldVersion
@@ -54,6 +64,7 @@ package struct Roster: Sendable {
         let running = isNewcomerHeld ? members : present
         let comeback = fault.kind.nodeEffect?.comeback
         if fault.kind.targets == .nodesOrAll, fault.nodes.isEmpty { fault.nodes = running }
+        if fault.kind == .kill { fault.nodes = fault.nodes.distinct }
         if case .version(let version) = comeback {
             // After an election, a title may name a node that already has this version. The fault then picks another
             // node.

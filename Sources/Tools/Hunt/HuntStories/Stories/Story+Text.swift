@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 
 /// A mistake in the text of a story.
 package struct StoryError: Error, Equatable, Sendable {
@@ -12,6 +13,8 @@ extension Story {
     package static let nodeCounts = 1...50
     /// Further joins of a life are left out.
     package static let maxJoins = 10
+    /// How many writes the bursts of a story may have together.
+    package static let maxVolume = 200_000
     private static let maxRounds = 20
     private static let maxSteps = 1_000
     /// Each fault that waits for a message takes one of the 256 connections that a daemon allows a client.
@@ -63,7 +66,10 @@ extension Story {
             (line.nodes, line.joins) = (nodes, joins)
             let at = try line.milliseconds(in: Self.times)
             guard let kind = line.words.first.flatMap({ Fault.Kind(named: String($0)) }) else {
-                requests.append(try readRequest(at: at, &line))
+                requests.append(try line.isBurst ? readBurst(at: at, &line) : readRequest(at: at, &line))
+                guard requests.reduce(0, { $0 + $1.count }) * rounds <= Self.maxVolume + Self.maxSteps else {
+                    throw line.mistake("a story has at most \(Self.maxVolume) writes" + inAllRounds)
+                }
                 continue
             }
             line.words.removeFirst()
@@ -98,6 +104,22 @@ extension Story {
 
     private var inAllRounds: String { rounds > 1 ? " in all its rounds" : "" }
 
+    private func readBurst(at: Milliseconds, _ line: inout StoryLine) throws(StoryError) -> ClientRequest {
+        line.words.removeFirst()
+        let count = try line.number(in: 2...Self.maxVolume)
+        guard line.skip("values") else { throw line.expected("\"values\"") }
+        let node = try line.nodeOfRequest()
+        let isAtOnce = line.skip("at")
+        guard !isAtOnce || line.skip("once") else { throw line.expected("\"once\"") }
+        if isAtOnce, count > ClientRequest.maxClients {
+            throw line.mistake("at most \(ClientRequest.maxClients) values can be written at once")
+        }
+        var burst = ClientRequest(at: at, burstOf: count, node: node, isAwaited: try line.skipWait())
+        burst.isAtOnce = isAtOnce
+        try line.end()
+        return burst
+    }
+
     private func readRequest(at: Milliseconds, _ line: inout StoryLine) throws(StoryError) -> ClientRequest {
         let isCAS = line.skip("cas")
         let value = isCAS || line.skip("write") ? "v\(try line.number(in: 1...Self.maxValue, prefix: "v"))" : nil
@@ -107,14 +129,11 @@ extension Story {
             )
         }
         let from = isCAS && line.skip("from") ? "v\(try line.number(in: 0...Self.maxValue, prefix: "v"))" : nil
-        guard line.skip("at"),
-            let node = line.skip(Title.formerLeader.word) ? .formerLeader : line.title(ofMessage: false)
-        else { throw line.expected("\"at\" and a node") }
+        let node = try line.nodeOfRequest()
         let key = line.skip("key") ? try line.number(in: 1...Self.maxValue, prefix: "k") : 1
         var request = ClientRequest(at: at, value: value, key: ClientRequest.key(key), node: node)
         if isCAS { request.expectation = from.map { .value($0) } ?? .latest }
-        request.isAwaited = line.skip("and")
-        guard !request.isAwaited || line.skip("wait") else { throw line.expected("\"wait\"") }
+        request.isAwaited = try line.skipWait()
         if request.isAwaited, value != nil, line.words.first?.first?.isNumber == true {
             request.leaderSearch = try ClientRequest.LeaderSearch(&line)
         }
@@ -133,8 +152,9 @@ extension Story {
 extension ClientRequest {
     fileprivate var words: [String] {
         var words = value.map { [expectation == nil ? "write" : "cas", $0] } ?? ["read"]
+        if isBurst { words = ["write", "\(count)", "values"] }
         if case .value(let from) = expectation { words += ["from", from] }
-        return words + ["at", node.word] + (key == Self.key(1) ? [] : ["key", key])
+        return words + ["at", node.word] + (isAtOnce ? ["at", "once"] : []) + (key == Self.key(1) ? [] : ["key", key])
             + (isAwaited ? ["and", "wait"] : []) + (leaderSearch?.words ?? [])
     }
 }
@@ -154,14 +174,15 @@ extension ClientRequest.LeaderSearch {
 
 extension Fault {
     fileprivate var words: [String] {
-        var words = [kind.name] + (race == nil || titles.isEmpty ? [] : ["without"]) + titles.map(\.word)
+        var words =
+            [kind.name] + [command].compactMap(\.self) + (race == nil || titles.isEmpty ? [] : ["without"])
+            + titles.map(\.word)
         if let form = kind.amount, form.option == nil || amount != 0 {
             words += [form.option ?? "by", "\(amount)\(form.unit.rawValue)"]
         }
         if !kind.isInstant || length > 1 { words += [kind.changesMembers ? "over" : "for", "\(length)ms"] }
         guard let trigger else { return words + (race?.words ?? []) }
-        return words + ["on", "\(trigger.nth)", trigger.type ?? "*"] + (trigger.from.map { ["from", $0.word] } ?? [])
-            + (trigger.timeout.map { ["and", "wait", "\($0)ms"] } ?? [])
+        return words + trigger.words
     }
 
     fileprivate init(_ kind: Kind, at: Milliseconds, _ line: inout StoryLine) throws(StoryError) {
@@ -176,6 +197,10 @@ extension Fault {
             length = try line.milliseconds(in: 1...Story.times.upperBound)
             race = try Race(&line, without: titles.first)
             return
+        }
+        if kind == .command {
+            guard let name = line.words.popFirst() else { throw line.expected("the name of a command in hunt.yaml") }
+            command = String(name)
         }
         while let title = line.title(ofMessage: true) { titles.append(title) }
         amount = try kind.amount?.read(from: &line) ?? 0
@@ -194,10 +219,19 @@ extension Fault {
             if titles.isEmpty { throw line.mistake("\(kind.name) needs a node, such as node-1 or leader") }
             throw line.mistake("\(kind.name) cannot name \(ReadableText.count(titles.count, "node"))")
         }
-        if line.skip("on") {
-            trigger = try Trigger(&line)
-        } else if kind.needsTrigger || titles.contains(.sender) || titles.contains(.receiver) {
+        let needsMessage = kind.needsTrigger || titles.contains(.sender) || titles.contains(.receiver)
+        if !titles.contains(.caller), line.skip("on") {
+            trigger = try Trigger(atMessage: &line)
+        } else if needsMessage {
             throw line.expected("the message, such as \"on 1 VOTE\"")
+        } else if line.words.first == "before" || line.words.first == "after" {
+            guard kind.beginsAtFileCalls else {
+                let kinds = Kind.allCases.filter(\.beginsAtFileCalls).map(\.name)
+                throw line.mistake("only \(ReadableText.list(kinds)) can begin at a call on a file")
+            }
+            trigger = try Trigger(atFileCall: &line)
+        } else if titles.contains(.caller) {
+            throw line.expected("the call, such as \"before 1 rename snapshot.new\"")
         }
     }
 }
@@ -222,15 +256,32 @@ extension Fault.Trigger {
         type != "*" && type.utf8.allSatisfy { (0x21...0x7E).contains($0) && $0 != UInt8(ascii: "#") }
     }
 
-    fileprivate init(_ line: inout StoryLine) throws(StoryError) {
-        let nth = try line.number(in: 1...1_000)
+    fileprivate var words: [String] {
+        let event =
+            fileCall.map { [isAfterCall ? "after" : "before", "\(nth)", $0.operation.rawValue, $0.file] }
+            ?? ["on", "\(nth)", type ?? "*"] + (from.map { ["from", $0.word] } ?? [])
+        return event + (timeout.map { ["and", "wait", "\($0)ms"] } ?? [])
+    }
+
+    fileprivate init(atMessage line: inout StoryLine) throws(StoryError) {
+        let nth = try line.number(in: Self.places)
         self.init(type: try line.type(), nth: nth)
         if line.skip("from") {
             guard let title = line.title(ofMessage: false) else { throw line.expected("a node") }
             from = title
         }
-        guard line.skip("and") else { return }
-        guard line.skip("wait") else { throw line.expected("\"wait\"") }
-        timeout = try line.milliseconds(in: 1...Story.times.upperBound)
+        if try line.skipWait() { timeout = try line.milliseconds(in: 1...Story.times.upperBound) }
+    }
+
+    fileprivate init(atFileCall line: inout StoryLine) throws(StoryError) {
+        let isAfter = line.words.popFirst() == "after"
+        let nth = try line.number(in: Self.places)
+        let operations = FileCall.Operation.allCases
+        guard let operation = operations.first(where: { line.skip($0.rawValue) }) else {
+            throw line.expected("one of " + operations.map(\.rawValue).joined(separator: ", "))
+        }
+        guard let file = line.words.popFirst() else { throw line.expected("a file, or a pattern such as *.wal") }
+        self.init(FileCall(operation, of: String(file)), nth: nth, isAfter: isAfter)
+        if try line.skipWait() { timeout = try line.milliseconds(in: 1...Story.times.upperBound) }
     }
 }

@@ -21,8 +21,15 @@ package struct Story: Hashable, Sendable {
     package var mixesVersions: Bool { faults.contains(where: \.kind.changesVersion) }
     /// The keys of the requests, and that of the first write.
     package var keys: [String] { Set(requests.map(\.key) + [ClientRequest.key(1)]).sorted() }
+    /// Whether a step names a node by its traffic.
+    package var ranksTraffic: Bool {
+        let titles: [Title] = requests.map(\.node) + faults.flatMap(\.titles) + faults.compactMap(\.trigger?.from)
+        return titles.contains(.busiest) || titles.contains(.quietest)
+    }
     package var stepCount: Int { requests.count + faults.count }
-    package var writeCount: Int { requests.count { $0.value != nil } }
+    package var writeCount: Int { requests.reduce(0) { $0 + ($1.value == nil ? 0 : $1.count) } }
+    /// The number of writes in its bursts, besides those at once.
+    package var volume: Int { requests.reduce(0) { $0 + ($1.isBurst && !$1.isAtOnce ? $1.count : 0) } }
 
     /// When the last request is made or the last fault ends, if no fault has to wait for its message.
     package var end: Milliseconds { (requests.map(\.at) + faults.map { $0.at + $0.length }).max() ?? 0 }
@@ -47,7 +54,7 @@ package struct Story: Hashable, Sendable {
         let later = other.retimed { $0 + write.at + timeout / 20 }
         let renamed = later.requests.map { request in
             var request = request
-            request.value = request.number.map { "v\(offset + $0)" }
+            if let number = request.number { request.value = "v\(offset + number)" }
             if case .value(let from) = request.expectation, let number = Int(from.dropFirst()) {
                 request.expectation = .value("v\(offset + number)")
             }
@@ -82,6 +89,9 @@ package struct Story: Hashable, Sendable {
 package typealias Milliseconds = Int
 
 package struct ClientRequest: Hashable, Sendable {
+    /// How many writes of a burst can be open at a time.
+    package static let maxClients = 100
+
     /// The value that a compare-and-set expects.
     package enum Expectation: Hashable, Sendable {
         /// The latest that any client has written or read. Unlike a fixed value, it still fits when steps are left out.
@@ -103,6 +113,11 @@ package struct ClientRequest: Hashable, Sendable {
     }
 
     package var at: Milliseconds
+    /// The number of writes if this is a burst, which many clients make together. Each write gets a value of its own.
+    package var count = 1
+    /// Whether the writes of a burst are all sent together, and none is made up for. A node that is cut off then has a
+    /// backlog, where the clients of another burst would turn away from it.
+    package var isAtOnce = false
     /// What is written; nil for a read.
     package var value: String?
     /// Nil unless the write is a compare-and-set.
@@ -129,13 +144,22 @@ package struct ClientRequest: Hashable, Sendable {
         leaderSearch = search
     }
 
-    /// The number in the value.
-    var number: Int? { value.flatMap { Int($0.dropFirst()) } }
+    /// Returns a burst of at least two writes.
+    package init(at: Milliseconds, burstOf count: Int, node: Title, isAwaited: Bool) {
+        self.init(at: at, value: OwnWrite.burst.value(0), node: node, isAwaited: isAwaited)
+        self.count = max(2, count)
+    }
+
+    package var isBurst: Bool { count > 1 }
+
+    /// The number in the value; nil for a read or a burst.
+    var number: Int? { isBurst ? nil : value.flatMap { Int($0.dropFirst()) } }
 
     package static func key(_ number: Int) -> String { "k\(number)" }
 }
 
-/// A message that the wire holds, so that a fault can begin before it arrives.
+/// A message that the wire holds, so that a fault can begin before it arrives. A held call on a file has its node at both
+/// ends, and the file as its name.
 package struct HeldMessage: Equatable, Sendable {
     package var from: Int
     package var to: Int

@@ -23,8 +23,28 @@ struct StoryLine {
     mutating func title(ofMessage: Bool) -> Title? {
         let titles =
             Title.all(nodes: nodes + joins, hasLeader: false) + Title.all(nodes: nodes, hasLeader: true) + [.newcomer]
-            + roles.map(Title.role)
-        return (titles + (ofMessage ? [.sender, .receiver] : [])).first { skip($0.word) }
+            + roles.map(Title.role) + [.busiest, .quietest]
+        return (titles + (ofMessage ? [.sender, .receiver, .caller] : [])).first { skip($0.word) }
+    }
+
+    /// Whether the words begin like `write 6000 values`.
+    var isBurst: Bool {
+        words.first == "write" && words.dropFirst().first?.first?.isNumber == true && words.dropFirst(2).first != "at"
+    }
+
+    /// Reads `at` and a node.
+    mutating func nodeOfRequest() throws(StoryError) -> Title {
+        guard skip("at"), let node = skip(Title.formerLeader.word) ? .formerLeader : title(ofMessage: false) else {
+            throw expected("\"at\" and a node")
+        }
+        return node
+    }
+
+    /// Reads `and wait`, and returns whether it was there.
+    mutating func skipWait() throws(StoryError) -> Bool {
+        guard skip("and") else { return false }
+        guard skip("wait") else { throw expected("\"wait\"") }
+        return true
     }
 
     /// Reads a type of message; nil stands for any.

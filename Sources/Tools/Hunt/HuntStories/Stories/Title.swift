@@ -7,6 +7,10 @@ package enum Title: Hashable, Sendable {
     case formerLeader
     /// One of the others, counted from 1.
     case follower(Int)
+    /// The nodes with the most and the fewest messages just before the story. Where any node takes writes, the busiest is
+    /// usually a leader that clients cannot see.
+    case busiest
+    case quietest
     /// The node that has begun to join last.
     case newcomer
     /// The nodes of a role of cluster.yaml; the newest of them if a step takes only one.
@@ -14,6 +18,8 @@ package enum Title: Hashable, Sendable {
     /// The ends of the message at which a fault begins.
     case sender
     case receiver
+    /// The node that makes the call on a file at which a fault begins.
+    case caller
 
     package var role: String? { if case .role(let name) = self { name } else { nil } }
 
@@ -27,11 +33,14 @@ package enum Title: Hashable, Sendable {
         case (.formerLeader, _): former ?? leader
         case (.follower(let place), _):
             (roster?.writers ?? Array(1...place + 1)).filter { $0 != leader }.dropFirst(place - 1).first ?? 0
+        case (.busiest, _): roster?.byTraffic.last ?? 0
+        case (.quietest, _): roster?.byTraffic.first ?? 0
         case (.newcomer, _): roster?.newcomer ?? 0
         case (.role(let name), _): roster?.members(of: name).last ?? 0
-        case (.sender, let message?): message.from
+        case (.sender, let message?), (.caller, let message?): message.from
         case (.receiver, let message?): message.to
-        case (.sender, nil), (.receiver, nil): preconditionFailure("only a fault with a trigger has a message")
+        case (.sender, nil), (.receiver, nil), (.caller, nil):
+            preconditionFailure("only a fault with a trigger has a message")
         }
     }
 
@@ -41,10 +50,13 @@ package enum Title: Hashable, Sendable {
         case .leader: "leader"
         case .formerLeader: "former-leader"
         case .follower(let place): "follower-\(place)"
+        case .busiest: "busiest"
+        case .quietest: "quietest"
         case .newcomer: "newcomer"
         case .role(let name): name
         case .sender: "sender"
         case .receiver: "receiver"
+        case .caller: "caller"
         }
     }
 

@@ -15,6 +15,7 @@ struct DescribedDialect: Dialect {
         traits.writesKeys = write?.uses("key") == true
         traits.readsKeys = read?.uses("key") == true
         traits.isAdjustable = true
+        if case .command = write?.form { traits.writesByCommand = true }
         traits.portOfReads = read?.port
         traits.rolesOfWrites = write?.roles
         traits.rolesOfReads = read?.roles

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
+import Glibc
 import HuntModel
 import JSON
 import Posix
@@ -126,7 +127,9 @@ final class GossipDialect: Dialect {
         do {
             text = TextDecoder.decode(try File.read(layout.path(of: file), limitInBytes: WorkloadLimits.poolBytes))
         } catch {
-            return NodeAnswer(.unknown, "\(error.about(file))")
+            var answer = NodeAnswer(.unknown, "\(error.about(file))")
+            answer.isTooLarge = error.code == EFBIG
+            return answer
         }
         do {
             let limits = JSONLimits(bytes: WorkloadLimits.poolBytes, entries: WorkloadLimits.poolBytes / 2)

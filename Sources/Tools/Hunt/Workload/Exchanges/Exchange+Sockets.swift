@@ -2,23 +2,37 @@ import HuntModel
 import HTTP1
 
 extension Exchange {
+    /// A read with a longer answer of several lines goes on until the node has been quiet for ``quietTime``. `yes` may match
+    /// one of the first lines, which does no harm only as long as the whole answer comes in one piece.
+    private static let bytesInOnePiece = 2_000
+    private static let quietTime: Duration = .milliseconds(50)
+
     /// Sends a line, and finishes when the whole lines that have come back match `yes` or `no`.
     func send(line: String, port: NodePort, rules: AnswerRules) {
         let lineFeed = UInt8(ascii: "\n")
         var received: [UInt8] = []
+        func conclude(_ call: SocketCall) {
+            guard let end = received.lastIndex(of: lineFeed),
+                let answer = rules.answer(toMessage: AnswerText(received[...end], isLines: true))
+            else { return }
+            call.release()
+            finish(answer)
+        }
         SocketCall(Array(line.utf8) + (line.utf8.last == lineFeed ? [] : [lineFeed]), port: port, for: self) {
             piece,
             call in
             received += piece
-            guard !piece.isEmpty else { return }
+            let mayGoOn =
+                rules.purpose == .read && received.count > Self.bytesInOnePiece
+                && received.dropLast().contains(lineFeed)
+            guard !piece.isEmpty else { return mayGoOn ? conclude(call) : () }
             let problem = received.last == lineFeed ? "neither yes nor no matches" : "no line feed follows"
             self.remark = "\(problem): \(AnswerText(received.prefix(NodeAnswer.maxTextLength)).plain)"
             self.unmatchedKey = received.last == lineFeed ? "yes" : nil
-            guard let end = received.lastIndex(of: lineFeed),
-                let answer = rules.answer(toMessage: AnswerText(received[...end], isLines: true))
-            else { return }
-            call.hangUp()
-            self.finish(answer)
+            guard mayGoOn else { return conclude(call) }
+            self.after(Self.quietTime) { [count = received.count] in
+                if received.count == count { conclude(call) }
+            }
         }
     }
 
@@ -76,7 +90,7 @@ extension Exchange {
                     case .body(let bytes): content += bytes
                     case .end:
                         guard let head, head.status >= 200 else { continue }
-                        call.hangUp(nodeCloses: !head.keepsAlive)
+                        call.release(nodeCloses: !head.keepsAlive || piece.isEmpty)
                         let (text, location) = (AnswerText(content), head.fields["Location"])
                         return then(
                             HTTPAnswer(
@@ -89,6 +103,7 @@ extension Exchange {
                     }
                 }
             } catch {
+                if case .bodyTooLarge = error { return self.fail("\(error)", isTooLarge: true) }
                 self.fail("not an HTTP response: \(error)")
             }
         }

@@ -2,9 +2,23 @@ import HuntModel
 import Basics
 import EventLoop
 
+/// How a client treats its requests, where that differs from the usual.
+package struct ClientManner {
+    /// Nil if each request has a connection of its own.
+    let connections: KeptConnections?
+    /// Returns the latest time from which the request's timeout counts anew.
+    let timeoutStart: (() -> Instant)?
+
+    package init(connections: KeptConnections? = nil, timeoutStart: (() -> Instant)? = nil) {
+        self.connections = connections
+        self.timeoutStart = timeoutStart
+    }
+}
+
 /// One request from its start to its only answer. It owns the deadline, and releases whatever the request has used.
 package final class Exchange {
     let loop: EventLoop
+    var manner = ClientManner()
     /// Whether the node may have received any of the request.
     var isSent = false
     /// What the node has said so far, or what is awaited; explains a failure.
@@ -23,8 +37,12 @@ package final class Exchange {
 
     var isOver: Bool { done == nil }
 
-    func limit(to timeout: Duration) {
-        after(timeout) { self.fail("no answer within \(ReadableText.span(timeout))") }
+    /// - Parameter rest: when to look at the time next; nil for the whole timeout.
+    func limit(to timeout: Duration, rest: Duration? = nil) {
+        after(rest ?? timeout) { [self] in
+            let rest = manner.timeoutStart.map { $0() + timeout - loop.now } ?? .zero
+            rest > .zero ? limit(to: timeout, rest: rest) : fail("no answer within \(ReadableText.span(timeout))")
+        }
     }
 
     /// Runs an action later, unless the exchange is over by then.
@@ -46,8 +64,9 @@ package final class Exchange {
     }
 
     /// Finishes without an answer from the node.
-    func fail(_ reason: String) {
+    func fail(_ reason: String, isTooLarge: Bool = false) {
         var answer = NodeAnswer(isSent ? .unknown : .refused, reason + (remark.map { "; \($0)" } ?? ""))
+        answer.isTooLarge = isTooLarge
         answer.isFromNode = remark != nil
         answer.unmatchedKey = unmatchedKey
         finish(answer)

@@ -4,8 +4,8 @@ import Posix
 
 /// Sends bytes to a port of a node, and passes on what comes back.
 ///
-/// Each call has its own connection: a late answer cannot be taken for that of the next request, and a server that
-/// serves one client at a time is not blocked.
+/// Outside a burst, each call has its own connection: a late answer cannot be taken for that of the next request, and a
+/// server that serves one client at a time is not blocked.
 final class SocketCall: EventSource {
     /// Receives each piece of the answer, and an empty one when the node has closed the connection.
     typealias Reader = (UnsafeRawBufferPointer, SocketCall) -> Void
@@ -13,24 +13,45 @@ final class SocketCall: EventSource {
     private static let pieceBytes = 16 << 10
 
     private let exchange: Exchange
-    private let port: Int
+    private let target: NodePort
+    private var port: Int { target.number }
     private let reader: Reader
     private var addresses: [SocketAddress]
     private var socket: FileDescriptor?
     private var unsent: ArraySlice<UInt8>
     private var firstError: SystemCallError?
     private var receivedBytes = 0
+    private var isReused = false
+    private var kept: KeptConnections? { exchange.manner.connections }
 
     @discardableResult
     init(_ request: [UInt8], port: NodePort, for exchange: Exchange, reader: @escaping Reader) {
         self.exchange = exchange
-        self.port = port.number
+        target = port
         self.reader = reader
         addresses = port.addresses
         unsent = request[...]
         super.init()
         exchange.atEnd(close)
-        connect()
+        if !reuse() { connect() }
+    }
+
+    /// Takes an idle connection. Returns false unless there is one on which the node has sent nothing more.
+    private func reuse() -> Bool {
+        socket = kept?.take(to: target)
+        guard let number = socket?.rawValue else { return false }
+        do throws(SystemCallError) {
+            if try nextPiece() == nil {
+                try exchange.loop.register(number, source: self, interest: .writable)
+                isReused = true
+                return true
+            }
+        } catch {
+            // The node has reset the connection, so the request gets a new one.
+        }
+        kept?.reused(successfully: false)
+        socket = nil
+        return false
     }
 
     private func connect() {
@@ -85,7 +106,10 @@ final class SocketCall: EventSource {
         guard let piece = try nextPiece() else { return }
         receivedBytes += piece.count
         guard receivedBytes <= WorkloadLimits.answerBytes else {
-            return exchange.fail("the answer is longer than \(ReadableText.byteCount(WorkloadLimits.answerBytes))")
+            return exchange.fail(
+                "the answer is longer than \(ReadableText.byteCount(WorkloadLimits.answerBytes))",
+                isTooLarge: true
+            )
         }
         piece.withUnsafeBytes { reader($0, self) }
         guard piece.isEmpty, isRegistered else { return }
@@ -93,10 +117,21 @@ final class SocketCall: EventSource {
         exchange.fail("the node closed the connection")
     }
 
+    /// Keeps the connection after a whole answer if the client does that, and otherwise ends it.
+    func release(nodeCloses: Bool = false) {
+        guard let kept, kept.keepsMore, !nodeCloses, (try? socket?.resetWhenClosed()) != nil else {
+            return hangUp(nodeCloses: nodeCloses)
+        }
+        if isReused { kept.reused(successfully: true) }
+        isReused = false
+        exchange.loop.deregister(self)
+        kept.keep(socket.take(), to: target)
+    }
+
     /// Ends the connection after a whole answer, with a reset, so that no port stays in TIME_WAIT.
     ///
     /// A node that still reads gets the end of the stream first: simple servers crash if reading fails.
-    func hangUp(nodeCloses: Bool = false) {
+    private func hangUp(nodeCloses: Bool = false) {
         do {
             try socket?.resetWhenClosed()
             if !nodeCloses, try nextPiece() != [] { try socket?.shutdownWriting() }
@@ -107,6 +142,8 @@ final class SocketCall: EventSource {
     }
 
     private func close() {
+        if isReused { kept?.reused(successfully: false) }
+        isReused = false
         exchange.loop.deregister(self)
         socket = nil
     }

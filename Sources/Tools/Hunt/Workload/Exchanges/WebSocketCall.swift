@@ -54,6 +54,7 @@ extension Exchange {
     func fail(_ connection: Connection?, _ end: ConnectionEnd) {
         // The server closes first (RFC 6455, section 7.1.1), so lingering would leave its port in TIME_WAIT.
         connection?.drop()
-        fail("\(end)")
+        let isTooLarge = if case .session(.failed(.messageTooLarge)) = end { true } else { false }
+        fail("\(end)", isTooLarge: isTooLarge)
     }
 }

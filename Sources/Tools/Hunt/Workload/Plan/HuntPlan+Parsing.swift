@@ -16,6 +16,9 @@ extension HuntPlan {
         ("settle", "How long the nodes may take to agree after healing."),
         ("life", "How long faults go on in each life; measured unless you set it."),
         ("faults", "The faults to try."),
+        ("volume", "The most writes in a burst; 0 for no bursts."),
+        ("max_down", "How many nodes one kill may take; all by default."),
+        ("commands", "An operator's requests by name, such as a compaction, which run among the faults."),
         ("one_sender", "Election safety: messages that only one node may send in each term."),
         ("from", "The old program, from which the nodes are upgraded."),
         ("from_role", "The role whose nodes are upgraded."),
@@ -29,7 +32,9 @@ extension HuntPlan {
     /// The JSON Schema of hunt.yaml.
     package static var schema: JSONValue {
         let schema = ConfigSchema(allowsVariables: false)
-        let requests = RequestSection.samples.map { "{keep: unique, write: \($0), read: \($0), cas: \($0)}" }
+        let requests = RequestSection.samples.map {
+            "{keep: unique, write: \($0), read: \($0), cas: \($0), commands: {a: \($0)}}"
+        }
         let others = "{keep: [a], one_sender: {type: a, per: a}, faults: [], from: [a], never: [a, {}]}"
         schema.read(samples: requests + [others]) {
             root,
@@ -113,6 +118,9 @@ extension HuntPlan {
             }
         }
         readFaults(section)
+        readCommands(section)
+        volume = section.value("volume", as: .integer(0...Story.maxVolume / 2)) ?? volume
+        maxDown = section.value("max_down", as: .integer(Story.nodeCounts)) ?? maxDown
         oldRole = section.value("from_role", as: .role(among: cluster.roleNames))
         oldCommand = cluster.workerCommand(
             "from",
@@ -207,6 +215,23 @@ extension HuntPlan {
         if let never {
             let expressions = never.expressions.map(\.text)
             furtherCheckers.append(NeverChecker(expressions: expressions, forbidsCrashes: never.forbidsCrashes))
+        }
+    }
+
+    private mutating func readCommands(_ file: ConfigSection) {
+        let example = "compact: {line: COMPACT, yes: ^OK}"
+        for entry in file.mapping("commands", keys: "[A-Za-z][A-Za-z0-9_-]*", example: example) ?? [] {
+            guard entry.key.first?.isLetter == true,
+                entry.key.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "_-".contains($0)) })
+            else {
+                file.problems.report(
+                    "commands has the name '\(entry.key.abridged)'; expected one word, as in \(example)",
+                    at: entry.keyPosition
+                )
+                continue
+            }
+            let section = RequestSection(command: entry, in: file, of: cluster, at: traits.rolesOfWrites)
+            commands[entry.key] = section?.request()
         }
     }
 

@@ -15,6 +15,9 @@ package struct HuntPlan {
         let workload = maelstrom.makeWorkload(.story)
         plan.dialect = MaelstromDialect(workload, latency: maelstrom.latency)
         (plan.keep, plan.faults, plan.nameInMessages) = (workload.checker, workload.usualFaults, maelstrom.id(of: 1))
+        // Maelstrom's nodes keep no files, so they take no snapshots and survive no reboot.
+        plan.volume = 0
+        plan.maxDown = 1
         plan.fairFaults = (workload.usualFaults, "kills, duplicates and other faults that Maelstrom never makes")
         if plan.traits.writesKeys { plan.keys = defaultKeys }
         return plan
@@ -32,6 +35,12 @@ package struct HuntPlan {
     package var life: Duration?
     /// The kinds of fault to use; nil for the default ones.
     package var faults: [Fault.Kind]?
+    /// The most writes in a burst; nil for the usual sizes.
+    package var volume: Int?
+    /// How many nodes one kill may take; nil for all.
+    package var maxDown: Int?
+    /// The operator's commands, by their names.
+    var commands: [String: RequestPlan] = [:]
     /// The roles to which `faults` limits joins and leaves.
     package var rolesOfFaults: [Fault.Kind: [String]] = [:]
     /// The old program, from which the nodes are upgraded. Its variables are replaced, but not its placeholders.
@@ -57,6 +66,8 @@ package struct HuntPlan {
 
     package var checkers: [any Checker] { [keep] + furtherCheckers }
     package var needsMessages: Bool { checkers.contains(where: \.needs.messages) }
+    /// The roles that take each command; nil for all.
+    package var rolesOfCommands: [String: Set<String>?] { commands.mapValues(\.roles) }
     package var traits: DialectTraits { dialect.traits }
 
     /// Tells how the names and values of a story appear in messages; nil if they are the same there.

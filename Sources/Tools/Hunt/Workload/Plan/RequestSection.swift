@@ -4,7 +4,7 @@ import HuntStories
 import Posix
 import YAML
 
-/// Reads and checks the section `write`, `read` or `cas` of hunt.yaml.
+/// Reads and checks the section `write`, `read` or `cas` of hunt.yaml, or one of its `commands`.
 struct RequestSection {
     private static let forms = ["http", "line", "websocket", "command"]
     private static let keys: ConfigKeys = [
@@ -54,10 +54,34 @@ struct RequestSection {
         of cluster: ClusterPlan,
         at usual: Set<String>? = nil
     ) {
-        (self.purpose, self.content) = (purpose, content)
         let own = [Self.notFoundKeys[purpose]].compactMap(\.self) + (content == .nothing ? [] : Self.contentKeys)
-        section = file.section(purpose.rawValue, keys: Self.keys + own)
+        let section = file.section(purpose.rawValue, keys: Self.keys + own)
         guard file.node(purpose.rawValue)?.entries != nil else { return nil }
+        self.init(section, purpose, holding: content, of: cluster, at: usual)
+    }
+
+    /// Returns nil if the entry is no mapping.
+    init?(command entry: YAMLEntry, in file: ConfigSection, of cluster: ClusterPlan, at usual: Set<String>?) {
+        let section = ConfigSection(
+            entry.value,
+            path: "commands.\(entry.key)",
+            keys: Self.keys,
+            problems: file.problems
+        )
+        guard entry.value.entries != nil else { return nil }
+        self.init(section, .write, holding: .nothing, of: cluster, at: usual)
+    }
+
+    private init(
+        _ section: ConfigSection,
+        _ purpose: AnswerRules.Purpose,
+        holding content: AnswerRules.Content,
+        of cluster: ClusterPlan,
+        at usual: Set<String>?
+    ) {
+        self.section = section
+        self.purpose = purpose
+        self.content = content
         let named = section.value("role", as: .role(among: cluster.roleNames)).map { [$0] } ?? usual
         nodes = cluster.allRoles.filter { named?.contains($0.name ?? "") ?? true }.map(cluster.sample)
         roleCount = cluster.allRoles.count

@@ -112,6 +112,7 @@ import Testing
         #expect(
             coverage.lines(profile).dropLast() == [
                 "the leader changed once; 1 restart; 0 writes refused, 2 with an unknown outcome; the longest fault took 250 ms",
+                "the largest life had 1 write; several nodes died together once; 0 faults began at a call on a file",
                 "not counted: 1 fault that had no effect",
                 "types of message at which no fault has begun yet: VOTE",
             ]

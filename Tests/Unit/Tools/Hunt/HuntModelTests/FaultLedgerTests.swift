@@ -67,10 +67,12 @@ import Testing
     @Test mutating func anAnswerCountsForTheFaultsThatAppliedBeforeItsCall() throws {
         let delayed = Faults().json(met: [FaultContact(from: "node-1", to: "node-2", effect: .delay)]).bytes()
         for words in ["delay node-2 node-1 by 5ms", "packet-loss by 5%", "delay by 5ms", "delay by 9ms"] {
-            for order in try begin(words) { try ledger.answered(order, with: delayed) }
+            for order in try begin(words) { try ledger.answered(order, with: delayed, at: .zero) }
         }
         for words in ["disk node-2 by 5ms", "disk node-1 by 5ms", "disk node-1 by 9ms"] {
-            for order in try begin(words) { try ledger.answered(order, with: Array(#"{"delayed": 1}"#.utf8)) }
+            for order in try begin(words) {
+                try ledger.answered(order, with: Array(#"{"delayed": 1}"#.utf8), at: .zero)
+            }
         }
         #expect(history.faults.map(\.hadEffect) == [false, false, true, false, false, true, false])
     }

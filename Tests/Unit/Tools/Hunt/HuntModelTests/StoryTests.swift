@@ -30,6 +30,8 @@ import Testing
         var profile = Profile(nodes: nodes, settle: .seconds(60))
         let types = ["VOTE", "VOTE", "two words"] + Array(repeating: "APPEND", count: 50)
         profile.countLife(with: types.enumerated().flatMap { broadcast($1, from: $0 % 2 + 1) })
+        // RecoveryScheduleTests draws the stories of recovery.
+        profile.strategies.subtract([.reboots, .volume, .fileCalls])
         change(&profile)
         var generator = StoryGenerator(seed: seed)
         return (0..<250).map { _ in generator.next(for: profile, within: .seconds(seconds)).story }
@@ -40,6 +42,7 @@ import Testing
         let drawn = stories(nodes: nodes) {
             ($0.wantedKinds, $0.keys, $0.reads, $0.hasLeader) = (kinds, 3, nodes == 2, nodes > 2)
             $0.nodesBehindNAT = [2]
+            $0.commands = ["compact": nil]
             ($0.compares, $0.startTime, $0.traffic) = (nodes == 3, nodes == 2 ? .seconds(1) : .zero, .datagrams)
         }
         for story in drawn { #expect(try Story(parsing: story.text(comments: ["one\ntwo"])) == story) }
@@ -207,7 +210,7 @@ import Testing
         ),
         ("5ms race for 9ms on 1 VOTE then first to second leader other-1", "the race names more than the 3 nodes"),
         ("5ms write v1 at leader and wait 1s", "expected \"for a leader\" or \"for a new leader\", found nothing"),
-        ("5ms kill for 9ms", "kill needs a node, such as node-1 or leader"),
+        ("5ms pause for 9ms", "pause needs a node, such as node-1 or leader"),
         ("5ms join for 3s", "expected \"over\" and a duration, or the end of the line, found \"for\""),
         ("5ms kill sender for 9ms", "expected the message, such as \"on 1 VOTE\", found nothing"),
         ("5ms write v2 at sender", "expected \"at\" and a node, found \"sender\""),

@@ -6,7 +6,7 @@ extension Fault.Kind {
         noun: "kill",
         isUsual: true,
         needs: [],
-        targets: .node,
+        targets: .nodesOrAll,
         amount: nil,
         // In the field, crashes and partitions cause the most failures.
         weight: { _ in 2 },
@@ -14,12 +14,16 @@ extension Fault.Kind {
             Fault.NodeEffect(
                 process: .killed,
                 evidence: .acceptance,
-                begin: { fault, others in others.dead.contains(fault.nodes[0]) ? [] : [.kill(fault.node)] },
+                begin: { fault, others in Set(fault.nodes).subtracting(others.dead).sorted().map { .kill(nodeName($0)) }
+                },
                 end: { _, _ in [] }
             )
         ),
-        beginning: { "\($0.who) is killed, and starts again after \($0.length)" },
-        ending: { "\($0.names) starts again" }
+        beginning: { kill in
+            let (are, start) = kill.nodes.count == 1 ? ("is", "starts") : ("are", "start")
+            return "\(kill.who) \(are) killed\(kill.moment), and \(start) again after \(kill.length)"
+        },
+        ending: { "\($0.names) \($0.nodes.count == 1 ? "starts" : "start") again" }
     )
 }
 

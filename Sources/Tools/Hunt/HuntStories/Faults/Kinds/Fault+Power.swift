@@ -22,7 +22,7 @@ extension Fault.Kind {
                 end: { _, _ in [] }
             )
         ),
-        beginning: { "the power of \($0.who) fails for \($0.length)" },
+        beginning: { "the power of \($0.who) fails for \($0.length)" + ($0.moment.isEmpty ? "" : ",\($0.moment)") },
         ending: { "the power of \($0.names) is back" }
     )
 }

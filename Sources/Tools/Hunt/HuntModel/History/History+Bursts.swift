@@ -1,0 +1,76 @@
+import Basics
+import HuntStories
+
+/// Sums up the bursts of a life.
+extension History {
+    /// How many writes of bursts a condensed history keeps as witnesses.
+    private static let maxWitnessesInBursts = 3
+
+    /// From the first write of each burst to its last answer, unless all are written at once.
+    package var burstTime: Duration {
+        bursts.filter { $0[0].step?.isAtOnce != true }.compactMap(Self.period).reduce(.zero) {
+            $0 + ($1.upperBound - $1.lowerBound)
+        }
+    }
+
+    private var bursts: [[Call]] {
+        Dictionary(grouping: calls.filter(\.isOfBurst), by: \.step).values.sorted(on: \.[0].began)
+    }
+
+    private static func period(of calls: [Call]) -> ClosedRange<Duration>? {
+        calls.map(\.began).min().map { $0...(calls.map(\.ended).max() ?? $0) }
+    }
+
+    /// Returns the history with one call in the place of each burst, for people to read.
+    ///
+    /// - Parameter witnesses: the first few that belong to a burst stay, with the reads of their keys.
+    package func condensed(keeping witnesses: [Call] = [], writes: CheckerNeeds.Writes) -> History {
+        let kept = witnesses.filter(\.isOfBurst).prefix(Self.maxWitnessesInBursts).map { witness in
+            var single = witness
+            single.step = nil
+            return single
+        }
+        let hidden = Set(calls.keysOfBursts).subtracting((kept + witnesses.filter(\.isRead)).map(\.key))
+        var history = self
+        history.calls = calls.filter { !$0.isOfBurst } + kept + bursts.compactMap { Self.summary(of: $0, writes) }
+        history.after.removeAll { hidden.contains($0.key) }
+        return history
+    }
+
+    /// Returns a call at the node that has acknowledged the most writes of a burst.
+    private static func summary(of burst: [Call], _ writes: CheckerNeeds.Writes) -> Call? {
+        guard let period = period(of: burst) else { return nil }
+        let acknowledged = burst.filter(\.isAcknowledged)
+        let nodes = acknowledged.map(\.node).counted.sorted(on: { (-$0.value, $0.key) }, by: <).map(\.key)
+        let count = burst.count { $0.outcome != .refused }
+        let (verb, noun) =
+            switch writes {
+            case .add, .replace: ("write", "value")
+            case .count: ("send", "increment")
+            case .identify: ("ask for", "id")
+            }
+        let told = acknowledged.count == count ? "all" : acknowledged.isEmpty ? "none" : "\(acknowledged.count)"
+        var answer = NodeAnswer(
+            acknowledged.isEmpty ? .unknown : .acknowledged,
+            ReadableText.few(nodes.isEmpty ? [burst[0].node] : nodes)
+        )
+        answer.gist = .init(
+            asked: "\(verb) \(ReadableText.count(count, noun))",
+            told: "\(count == 0 ? "none" : told) acknowledged"
+        )
+        var call = Call(
+            burst[0].operation,
+            key: ClientRequest.key(1),
+            node: nodes.first ?? burst[0].node,
+            time: period,
+            answer
+        )
+        call.step = burst[0].step
+        return call
+    }
+}
+
+extension [Call] {
+    /// The keys that only a burst has written.
+    package var keysOfBursts: [String] { filter { $0.isOfBurst && $0.key != ClientRequest.key(1) }.map(\.key) }
+}

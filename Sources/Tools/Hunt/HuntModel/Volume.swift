@@ -1,0 +1,81 @@
+import Basics
+import HuntStories
+
+/// How many writes a life can have: what the user allows, what the program manages, and what a read can show.
+///
+/// Each larger size is first tried without faults. That measures the program's speed, and finds out whether its reads are
+/// complete, before a missing value can be blamed on a fault.
+package struct Volume: Sendable {
+    /// Servers take their first snapshot after 1,000, 5,000, 8,192 or 10,000 writes. The first size only measures.
+    private static let usualSizes = [250, 1_500, 6_000, 12_000]
+    /// How many values have to be missing before a read counts as one page of several.
+    static let pageMargin = 10
+
+    /// The `volume` of hunt.yaml; nil for the usual sizes.
+    private let wanted: Int?
+    /// Half of the smallest volume whose reads were incomplete.
+    private var readable = Int.max
+    /// The most writes that a life without faults has been given.
+    package private(set) var tested = 0
+    /// The number of such lives that have ended.
+    package private(set) var probes = 0
+    private var writesPerSecond: Double?
+
+    package init(wanted: Int? = nil) {
+        self.wanted = wanted
+    }
+
+    /// Returns whether programs often limit an answer to this many values.
+    static func isUsualPageSize(_ size: Int) -> Bool {
+        var digits = size
+        while digits > 0, digits.isMultiple(of: 10) { digits /= 10 }
+        return size >= 50 && (size.nonzeroBitCount == 1 || [1, 2, 25, 5].contains(digits))
+    }
+
+    /// Returns a number with two significant digits.
+    package static func rounded(_ count: Int) -> Int {
+        var unit = 1
+        while count / unit >= 100 { unit *= 10 }
+        return count / unit * unit
+    }
+
+    /// Returns the size of a burst that safely passes a threshold.
+    package static func enough(for threshold: Int) -> Int { rounded(threshold * 6 / 5 + 10) }
+
+    package mutating func learn(from history: History, of story: Story) {
+        guard story.volume > 0 else { return }
+        let written = history.calls.count { $0.isOfBurst && $0.isAcknowledged }
+        let reads = FinalReads(history)
+        if reads.incompleteness != nil {
+            readable = min(readable, (reads.holders.first?.reads.first?.answer.values.count ?? written) / 2)
+        }
+        guard story.faults.isEmpty else { return }
+        probes += 1
+        tested = max(tested, story.volume)
+        writesPerSecond = Double(written) / max(0.001, history.burstTime.seconds)
+    }
+
+    /// The sizes that have been tried, and whose reads are complete.
+    package var testedSizes: [Int] {
+        let sizes = sizes.map { min($0, tested, readable) }.filter { $0 > 1 }.distinct
+        return sizes.count > 1 ? Array(sizes.dropFirst()) : sizes
+    }
+
+    /// Returns the size to try next without faults; nil if no clearly larger one fits into the time.
+    package func nextProbe(within time: Duration, requestTime: Duration) -> Int? {
+        guard let size = sizes.first(where: { $0 > tested }) else { return nil }
+        let rate = writesPerSecond ?? 1 / max(0.000_1, requestTime.seconds)
+        // The clients of a burst join in one by one, so a small burst understates the program's speed.
+        let fitting = Self.rounded(Int(rate * time.seconds * (tested <= Self.usualSizes[0] ? 2 : 1)))
+        let count = min(size, readable, Self.isUsualPageSize(fitting) ? fitting * 9 / 10 : fitting)
+        return count == size || count > max(Self.usualSizes[0] / 5, tested * 5 / 4) ? count : nil
+    }
+
+    /// Returns about how long a burst takes.
+    package func duration(ofBurst count: Int) -> Duration { .seconds(Double(count) / max(1, writesPerSecond ?? 1_000)) }
+
+    private var sizes: [Int] {
+        guard let wanted else { return Self.usualSizes }
+        return (Self.usualSizes.filter { $0 < wanted } + [wanted]).filter { $0 > 1 }
+    }
+}

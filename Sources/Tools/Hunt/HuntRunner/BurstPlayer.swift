@@ -1,0 +1,83 @@
+import Basics
+import EventLoop
+import HuntModel
+import HuntSearch
+import HuntStories
+import Posix
+import Workload
+
+/// Makes the writes of a burst, as a ``Burst`` directs them.
+final class BurstPlayer {
+    /// Each write of a `command` starts a process.
+    private static let maxProcesses = 4
+
+    private let cluster: HuntedCluster
+    private let start: Instant
+    private let hasOwnKeys: Bool
+    private let nextNumber: () -> Int
+    private let answered: (Call) -> Void
+    private var done: (() -> Void)?
+    private var burst: Burst
+    private var manner: ClientManner
+    private lazy var timer = DeadlineTimer(cluster.loop) { [unowned self] in advance() }
+
+    /// - Parameters:
+    ///   - timeoutStart: as in ``ClientManner``.
+    ///   - nextNumber: returns a number that no other write of the life has.
+    init(
+        of step: ClientRequest,
+        at node: Int,
+        in cluster: HuntedCluster,
+        since start: Instant,
+        timeoutStart: (() -> Instant)?,
+        nextNumber: @escaping () -> Int,
+        answered: @escaping (Call) -> Void,
+        done: @escaping () -> Void
+    ) {
+        self.cluster = cluster
+        self.start = start
+        manner = ClientManner(connections: KeptConnections(), timeoutStart: timeoutStart)
+        self.nextNumber = nextNumber
+        self.answered = answered
+        self.done = done
+        let (plan, isRegister) = (cluster.plan, cluster.plan.keep.needs.writes == .replace)
+        hasOwnKeys = cluster.profile.hasKeyForEachWrite || isRegister && plan.traits.writesKeys
+        // No checker can order hundreds of writes that overlap in one register.
+        let clients =
+            isRegister && !hasOwnKeys ? 1 : plan.traits.writesByCommand ? Self.maxProcesses : ClientRequest.maxClients
+        let timeout = cluster.profile.recoveryTime + .milliseconds(cluster.profile.failoverTimeout ?? 0)
+        burst = Burst(of: step, at: node, maxClients: clients, timeout: timeout, since: MonotonicClock.now() - start)
+        timer.set(after: .zero)
+    }
+
+    private func advance() {
+        let now = MonotonicClock.now() - start
+        while burst.wantsWrite(at: now) {
+            let number = nextNumber()
+            let order = burst.send(number, among: cluster.client.writers, at: now)
+            let (write, key) = (
+                OwnWrite.burst.value(number), hasOwnKeys ? OwnWrite.burst.key(number) : ClientRequest.key(1)
+            )
+            cluster.client.call(
+                .write(write),
+                key: key,
+                trying: order,
+                since: start,
+                in: manner
+            ) {
+                [unowned self] call in
+                burst.answered(number, with: call, firstAt: order[0])
+                answered(call)
+                advance()
+            }
+        }
+        guard burst.isOver(at: now) else {
+            if burst.pauseEnd > now { timer.set(to: start + burst.pauseEnd) }
+            return
+        }
+        timer.cancel()
+        // This closes the idle connections.
+        manner = ClientManner()
+        done.take()?()
+    }
+}

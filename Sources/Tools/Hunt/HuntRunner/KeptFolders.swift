@@ -1,0 +1,83 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import Glibc
+import Posix
+
+/// Copies the folders of a life's nodes, because a rare breach may not come again, and their files are its evidence.
+struct KeptFolders {
+    /// How much data is kept of all nodes together. The smallest files come first, and zeros take no room.
+    static let maxBytes: Int64 = 64 << 20
+    private static let maxFiles = 5_000
+    private static let blockBytes: Int64 = 64 << 10
+    /// This file marks a folder as ours, and says what it holds.
+    private static let readme = "README.txt"
+
+    let path: String
+
+    /// Replaces the folders. Returns false if the path is taken by something of the user's, which stays.
+    ///
+    /// - Parameter story: the text of the story that the life has played.
+    func save(from layout: Layout, story: String) throws(SystemCallError) -> Bool {
+        guard try delete() else { return false }
+        try Directory.createParents(of: "\(path)/\(Self.readme)")
+        try File.create("\(path)/\(Self.readme)", with: [])
+        try File.create("\(path)/.gitignore", with: Array("*\n".utf8))
+        var files: [(name: String, bytes: Int64)] = []
+        for node in try Directory.list(layout.directory) where NodeName.number(ofName: node) != nil {
+            Self.list(node, in: layout.directory, into: &files)
+        }
+        var (room, omitted) = (Self.maxBytes, [String]())
+        for (index, (name, _)) in files.sorted(on: \.bytes).enumerated() {
+            // The nodes still run, and may delete a file or cut it short at any time.
+            let copied = index < Self.maxFiles ? try? copy(name, from: layout.directory, within: room) : nil
+            room -= copied ?? 0
+            if copied != nil { continue }
+            _ = try File.remove("\(path)/\(name)")
+            omitted.append(name)
+        }
+        let limit = ReadableText.byteCount(Int(Self.maxBytes))
+        let gap =
+            omitted.isEmpty ? [] : ["", "Left out, because they were changing or exceed \(limit) in all:"] + omitted
+        let lines = ["The folders of the nodes, when the hunt gave its verdict on this story:", "", story] + gap
+        try File.replace("\(path)/\(Self.readme)", with: Array((lines.joined(separator: "\n") + "\n").utf8))
+        return true
+    }
+
+    /// Deletes the folders. Returns false if the path is taken by something of the user's, which stays.
+    func delete() throws(SystemCallError) -> Bool {
+        guard try FileInfo.ifExists(at: path) != nil else { return true }
+        let marks = [Self.readme, ".gitignore"].map { try? FileInfo(at: "\(path)/\($0)") }
+        guard !marks.contains(nil) else { return false }
+        try Tree.deleteAny(path)
+        return true
+    }
+
+    /// Adds the regular files below a name. It skips what vanishes meanwhile.
+    private static func list(_ name: String, in root: String, into files: inout [(name: String, bytes: Int64)]) {
+        guard let info = try? FileInfo(at: "\(root)/\(name)") else { return }
+        if info.kind == .regular { files.append((name, info.sizeInBytes)) }
+        guard info.kind == .folder else { return }
+        for entry in (try? Directory.list("\(root)/\(name)")) ?? [] { list("\(name)/\(entry)", in: root, into: &files) }
+    }
+
+    /// Copies a file without its zeros, of which preallocated logs are full. Returns the bytes used; nil if they do not fit.
+    private func copy(_ name: String, from root: String, within room: Int64) throws(SystemCallError) -> Int64? {
+        let source = try File.open("\(root)/\(name)", .reading)
+        let size = try FileInfo(of: source, path: name).sizeInBytes
+        try Directory.createParents(of: "\(path)/\(name)")
+        let target = try File.open("\(path)/\(name)", .creating, mode: 0o600)
+        try target.truncate(toBytes: size)
+        let zeros = [UInt8](repeating: 0, count: Int(Self.blockBytes))
+        var (next, used): (Int64, Int64) = (0, 0)
+        while let start = try source.firstData(from: next), start < size {
+            next = min(size, start + Self.blockBytes)
+            let block = try source.read(start..<next)
+            if memcmp(block, zeros, block.count) == 0 { continue }
+            used += next - start
+            guard used <= room else { return nil }
+            try target.writeAll(block, at: start)
+        }
+        return used
+    }
+}

@@ -1,0 +1,136 @@
+import ControlAPI
+import HuntModel
+import HuntStories
+
+/// Decides when a search plays a story of recovery in place of a usual one, and which.
+///
+/// Most bugs need no recovery, so these stories begin after the first single faults. Bursts are dear and begin later still,
+/// but then get about as much time as all other stories together.
+struct RecoverySchedule: Sendable {
+    /// One story in so many is a small one of recovery, and one in so many of the others counts the calls on files.
+    private static let cycle = 4
+    /// Bursts begin after this time, or after a quarter of a short search.
+    private static let timeWithoutBursts: Duration = .seconds(15)
+    /// A burst takes at most this time, or a quarter of what is left.
+    private static let maxBurstTime: Duration = .seconds(40)
+    /// A life with a burst may take so long, so none begins closer to the end of a search.
+    private static let minTimeForBurst: Duration = .seconds(10)
+    /// A story with more faults is too hard to shrink after it has got another.
+    private static let maxFaultsOfCause = 4
+
+    private let seed: UInt64
+    private var searchTime: Duration?
+    private var drawn = 0
+    private var usualStories = 0
+    private var isSmallOneDue = false
+    /// The time that the other stories have taken beyond that of the bursts.
+    private var credit = Duration.zero
+    private var probes = 0
+    private var triesOfCalls: [FileCall: Int] = [:]
+
+    init(seed: UInt64) {
+        self.seed = seed
+    }
+
+    /// Notes a usual story.
+    mutating func count(_ story: Story, _ profile: Profile, within time: Duration) {
+        usualStories += 1
+        let hasBegun = usualStories >= StoryGenerator.singleFaultLives || allowsBursts(within: time)
+        isSmallOneDue = hasBegun && usualStories.isMultiple(of: Self.cycle - 1)
+        if allowsBursts(within: time) { credit += cost(of: story, profile) }
+    }
+
+    /// Returns whether the life of the latest usual story is to count the calls on files.
+    func wantsFileCallsOfUsualStory(_ profile: Profile) -> Bool {
+        usualStories % Self.cycle == 1 && wantsFileCalls(profile)
+    }
+
+    /// Returns the next story if it is one of recovery.
+    ///
+    /// - Parameters:
+    ///   - time: how long the search goes on.
+    ///   - rollout: a story that upgrades the nodes, to which the burst or the reboot is added.
+    mutating func next(for profile: Profile, within time: Duration, in rollout: Story? = nil) -> Attempt? {
+        searchTime = searchTime ?? time
+        var draw = StoryDraw(profile, seed: "\(seed) recovery \(drawn)")
+        var story: Story?
+        if allowsBursts(within: time), credit >= .zero { story = large(&draw, within: time, in: rollout) }
+        if story == nil, exchange(&isSmallOneDue, with: false) { story = small(&draw, in: rollout) }
+        guard let story else { return nil }
+        drawn += 1
+        if allowsBursts(within: time) { credit += cost(of: story, profile) * (story.volume > 0 ? -1 : 1) }
+        var attempt = Attempt(story, for: .search, by: draw.used)
+        attempt.countsFileCalls =
+            rollout == nil && profile.canTrapFileCalls && (story.volume > 0 || wantsFileCalls(profile))
+        return attempt
+    }
+
+    private func allowsBursts(within time: Duration) -> Bool {
+        guard let searchTime else { return false }
+        return time >= Self.minTimeForBurst && searchTime - time >= min(Self.timeWithoutBursts, searchTime / 4)
+    }
+
+    private func wantsFileCalls(_ profile: Profile) -> Bool {
+        profile.strategies.contains(.fileCalls) && profile.canTrapFileCalls
+            && profile.kinds.contains(where: \.beginsAtFileCalls)
+    }
+
+    private func cost(of story: Story, _ profile: Profile) -> Duration {
+        profile.startTime + .milliseconds(story.end) + profile.volume.duration(ofBurst: story.volume)
+    }
+
+    private mutating func small(_ draw: inout StoryDraw, in rollout: Story?) -> Story? {
+        if rollout == nil, !draw.canReboot || drawn % 3 != 0, let story = interruption(&draw, withBurst: false) {
+            return story
+        }
+        // A program without calls on files gets no more reboots than any other.
+        guard draw.canReboot, drawn % 3 == 0 || usualStories.isMultiple(of: 2 * (Self.cycle - 1)), draw.use(.reboots)
+        else { return nil }
+        guard var story = rollout else { return draw.reboot() }
+        draw.addReboot(to: &story, at: draw.number(in: 0...story.end))
+        return story
+    }
+
+    private mutating func large(_ draw: inout StoryDraw, within time: Duration, in rollout: Story?) -> Story? {
+        let profile = draw.profile
+        guard profile.strategies.contains(.volume) else { return nil }
+        if profile.volume.probes >= probes,
+            let count = profile.volume.nextProbe(
+                within: min(Self.maxBurstTime, time / 4),
+                requestTime: profile.requestTime
+            ),
+            draw.use(.volume)
+        {
+            probes += 1
+            return draw.burst(of: count)
+        }
+        // Faults wait for a larger size as long as the nodes' files have shown no snapshot.
+        guard profile.volume.probes >= probes || !profile.files.thresholds.isEmpty, let count = draw.burstSize(),
+            profile.volume.duration(ofBurst: count) < time / 2, draw.use(.volume)
+        else { return nil }
+        if let rollout {
+            let burst = draw.burst(of: count).requests
+            return rollout.retimed { $0 + 1 }.changed { $0.requests += burst }
+        }
+        if draw.pick([true, false, false]), let story = interruption(&draw, withBurst: true) { return story }
+        return profile.kinds.isEmpty ? nil : draw.story(aroundBurstOf: count)
+    }
+
+    /// Returns a story with a fault at the call that has had the fewest, the rarest first. Calls that are hard to cause
+    /// again get fewer.
+    private mutating func interruption(_ draw: inout StoryDraw, withBurst: Bool) -> Story? {
+        let profile = draw.profile
+        let entries = profile.files.entries.filter {
+            ($0.cause.volume > 0) == withBurst && $0.cause.faults.count <= Self.maxFaultsOfCause
+        }
+        func burden(_ entry: FileCensus.Entry) -> Double {
+            let chance = profile.aims.chance(of: Fault.Trigger(entry.call, nth: 1, isAfter: false))
+            return Double(triesOfCalls[entry.call] ?? 0) / chance
+        }
+        guard !draw.kindsAtFileCalls.isEmpty, let entry = entries.min(by: { burden($0) < burden($1) }),
+            draw.use(.fileCalls)
+        else { return nil }
+        triesOfCalls[entry.call, default: 0] += 1
+        return draw.story(interrupting: entry)
+    }
+}

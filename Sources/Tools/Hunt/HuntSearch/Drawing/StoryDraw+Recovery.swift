@@ -1,0 +1,142 @@
+import HuntModel
+import HuntStories
+
+/// Draws stories that make nodes recover: from a snapshot, after a reboot, or from a crash between two calls on files.
+extension StoryDraw {
+    /// How many of the usual faults come during one burst.
+    private static let maxFaultsInBurst = 3
+
+    /// Whether a kill may take several nodes.
+    var canReboot: Bool { profile.kinds.contains(.kill) && min(profile.maxDown, profile.nodes) > 1 }
+
+    /// The faults that can begin at a call on a file.
+    var kindsAtFileCalls: [Fault.Kind] { profile.canTrapFileCalls ? profile.kinds.filter(\.beginsAtFileCalls) : [] }
+
+    // MARK: Reboots
+
+    /// Returns a story in which a majority or all nodes are killed, perhaps after another fault.
+    mutating func reboot() -> Story {
+        var story = Story(nodes: profile.nodes)
+        addEpisode(to: &story, at: 0, span: minSpan, faults: pick([0, 0, 1]), requests: 2...6)
+        addReboot(to: &story, at: pick([story.end + 1, number(in: 0...story.end)]))
+        return story
+    }
+
+    /// Adds a write, and then a kill of several nodes. A third of these come again while the nodes recover.
+    mutating func addReboot(to story: inout Story, at start: Milliseconds) {
+        var kills = [Fault(kind: .kill, at: 1, length: Fault.moment, titles: group())]
+        if pick([true, false, false]) {
+            let recovery = max(1, Int(profile.startTime / .milliseconds(1)))
+            kills.append(
+                Fault(
+                    kind: .kill,
+                    at: 1 + Fault.moment + number(in: 1...recovery),
+                    length: Fault.moment,
+                    titles: group()
+                )
+            )
+        }
+        add([ClientRequest(at: 0, value: "v", node: profile.titles[0], isAwaited: true)], kills, to: &story, at: start)
+    }
+
+    /// Returns the titles of a majority, or none for all nodes.
+    private mutating func group() -> [Title] {
+        let count = min(profile.maxDown, pick([profile.nodes, profile.nodes, profile.nodes / 2 + 1]))
+        return count >= profile.nodes ? [] : Array(profile.titles.shuffled(using: &random).prefix(count))
+    }
+
+    // MARK: Bursts
+
+    /// Returns a story that is only a burst.
+    func burst(of count: Int) -> Story {
+        var story = Story(nodes: profile.nodes)
+        add([ClientRequest(at: 0, burstOf: count, node: profile.titles[0], isAwaited: true)], [], to: &story, at: 0)
+        return story
+    }
+
+    /// Returns a number of writes that is known to be possible, most often just enough for a snapshot.
+    mutating func burstSize() -> Int? {
+        let tested = profile.volume.testedSizes
+        guard let largest = tested.max() else { return nil }
+        let aimed = profile.files.thresholds.map { min(largest, Volume.enough(for: $0)) }
+        return aimed.isEmpty || number(in: 1...6) == 1 ? pick(tested) : pick(aimed)
+    }
+
+    /// Returns a story with faults during or after a burst.
+    mutating func story(aroundBurstOf count: Int) -> Story {
+        let absences = [.cut, .cut, .silence, .pause, .kill].filter(profile.kinds.contains)
+        guard profile.nodes > 1, !absences.isEmpty, pick([true, true, false]) else {
+            return pick([true, false]) ? faults(duringBurstOf: count) : faults(afterBurstOf: count)
+        }
+        return fallingBehind(byBurstOf: count, pick(absences))
+    }
+
+    /// Returns a story in which a node misses a burst, and has to catch up. If it has led, it has writes that the others
+    /// never get.
+    private mutating func fallingBehind(byBurstOf count: Int, _ kind: Fault.Kind) -> Story {
+        let (leader, follower): (Title, Title) =
+            profile.hasLeader ? (.leader, pick(profile.titles.filter { $0 != .leader })) : (.busiest, .quietest)
+        let (absent, writer) = pick([true, true, false]) ? (leader, follower) : (follower, leader)
+        var own = ClientRequest(at: 1, value: "v", node: absent)
+        // A backlog that is longer than the burst reaches beyond the others' snapshot. No checker of a register could
+        // order so many open writes.
+        if count < ClientRequest.maxClients / 2, !profile.reads, profile.requestTime < .milliseconds(100),
+            pick([true, false])
+        {
+            own = ClientRequest(at: 1, burstOf: 2 * count, node: absent, isAwaited: false)
+            own.isAtOnce = true
+        }
+        let requests = [
+            own,
+            ClientRequest(at: 2, burstOf: count, node: writer, isAwaited: true),
+        ]
+        var story = Story(nodes: profile.nodes)
+        add(requests, [Fault(kind: kind, at: 0, length: Fault.moment, titles: [absent])], to: &story, at: 0)
+        if pick([true, false, false]) {
+            addEpisode(to: &story, at: story.end + 1, span: episodeSpan(), faults: 1, requests: 1...3)
+        }
+        return story
+    }
+
+    private mutating func faults(duringBurstOf count: Int) -> Story {
+        var story = burst(of: count).changed { $0.requests[0].isAwaited = false }
+        let length = max(1, Int(profile.volume.duration(ofBurst: count) / .milliseconds(1)))
+        let times = (0..<number(in: 1...Self.maxFaultsInBurst)).map { _ in number(in: 0...length) }
+        for time in times.sorted() {
+            if canReboot, pick([true, false, false]) {
+                addReboot(to: &story, at: time)
+            } else {
+                add([], [fault(within: max(minSpan, profile.tempo))], to: &story, at: time)
+            }
+        }
+        return story
+    }
+
+    private mutating func faults(afterBurstOf count: Int) -> Story {
+        var story = burst(of: count)
+        if canReboot, pick([true, false]) {
+            addReboot(to: &story, at: 1)
+        } else {
+            addEpisode(to: &story, at: 1, span: episodeSpan(), faults: pick([1, 2]), requests: 2...4)
+        }
+        return story
+    }
+
+    // MARK: Calls on files
+
+    /// Returns the story that has caused a call, with a fault at that call.
+    mutating func story(interrupting entry: FileCensus.Entry) -> Story {
+        let kind = pick(kindsAtFileCalls)
+        let takesAll = kind.targets == .nodesOrAll && profile.maxDown >= profile.nodes && pick([true, false])
+        // Nodes often make a call at about the same time, so the first few are those of different nodes.
+        let last = min(entry.count, pick([profile.nodes, profile.nodes, Fault.Trigger.places.upperBound]))
+        let isAfter = kind.kills && profile.stopsAfterCalls && pick([true, false])
+        let trigger = Fault.Trigger(entry.call, nth: number(in: 1...last), isAfter: isAfter)
+        var fault = Fault(kind: kind, at: 0, length: Fault.moment, titles: takesAll ? [] : [.caller], trigger: trigger)
+        if let amount = kind.amount { fault.amount = pick(amount.choices(Fault.moment, profile)) }
+        var story = Story(nodes: profile.nodes)
+        add(entry.cause.requests, entry.cause.faults, to: &story, at: Fault.timeToArm)
+        story.faults.append(fault)
+        return story
+    }
+}

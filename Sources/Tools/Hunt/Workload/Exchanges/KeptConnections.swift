@@ -1,0 +1,44 @@
+import Posix
+
+/// The idle connections of a burst, which its next requests use again.
+///
+/// Many simple servers close a connection after one answer without saying so. A request that meets such an end has an
+/// unknown outcome, so no connection is kept any more if the first that was used again has failed.
+package final class KeptConnections {
+    private final class Idle {
+        var socket: FileDescriptor?
+        let port: [SocketAddress]
+
+        init(_ socket: consuming FileDescriptor?, port: [SocketAddress]) {
+            self.socket = socket
+            self.port = port
+        }
+
+        /// A node that still reads gets the end of the stream before the reset: simple servers crash if reading fails.
+        deinit { try? socket?.shutdownWriting() }
+    }
+
+    private var idle: [Idle] = []
+    /// Whether the servers answer several requests on one connection; nil until a request has shown it.
+    private var areReusable: Bool?
+
+    package init() {}
+
+    var keepsMore: Bool { areReusable != false }
+
+    func keep(_ socket: consuming FileDescriptor?, to port: NodePort) {
+        idle.append(Idle(socket, port: port.addresses))
+    }
+
+    func take(to port: NodePort) -> FileDescriptor? {
+        // Connections to other nodes would stay idle, and block a server that serves one client at a time.
+        idle.removeAll { $0.port != port.addresses }
+        return idle.popLast()?.socket.take()
+    }
+
+    /// Notes whether a connection that was used again has brought an answer.
+    func reused(successfully: Bool) {
+        if areReusable == nil { areReusable = successfully }
+        if !successfully { idle = [] }
+    }
+}

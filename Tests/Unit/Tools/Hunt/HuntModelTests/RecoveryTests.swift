@@ -1,0 +1,194 @@
+import ControlAPI
+import Testing
+
+@testable import HuntModel
+@testable import HuntSearch
+@testable import HuntStories
+
+private func write(_ number: Int, _ outcome: Outcome = .acknowledged, at node: Int = 1, from began: Int, to ended: Int)
+    -> Call
+{
+    var call = Call(
+        .write(OwnWrite.burst.value(number)),
+        key: "k1",
+        node: nodeName(node),
+        time: .milliseconds(began) ... .milliseconds(ended),
+        NodeAnswer(outcome, "")
+    )
+    call.step = ClientRequest(at: 0, burstOf: 2, node: .leader, isAwaited: true)
+    return call
+}
+
+/// A life in which a burst has taken a second, and a read shows its first values.
+private func life(writing count: Int, showing shown: Int? = nil) -> History {
+    var history = History()
+    history.calls = (1...count).map { write($0, from: 0, to: 1_000) }
+    let answer = NodeAnswer(.acknowledged, "", values: history.calls.prefix(shown ?? count).compactMap(\.value))
+    history.after = [Call(.read, key: "k1", node: "node-1", time: .seconds(2) ... .seconds(2), answer)]
+    return history
+}
+
+private func probe(of count: Int) -> Story {
+    Story(nodes: 3, requests: [ClientRequest(at: 0, burstOf: count, node: .node(1), isAwaited: true)])
+}
+
+@Suite struct RecoveryStoryTests {
+    @Test(arguments: [
+        "write 6000 values at leader and wait", "write 20 values at node-1 at once", "kill for 20ms",
+        "kill node-1 node-3 for 20ms",
+        "kill caller for 20ms before 2 rename snap/*.tmp and wait 500ms",
+        "power node-2 torn 30% for 20ms after 1 sync *",
+        "disk-error follower-1 for 20ms", "command compact node-1",
+    ])
+    func aStepIsReadBackFromItsText(step: String) throws {
+        let text = "nodes 3\n5ms \(step)\n"
+        #expect(try Story(parsing: text).text(comments: []) == text)
+    }
+
+    @Test(arguments: [
+        ("write 1 values at leader", "expected 2 to 200000"), ("write 5 things at leader", "expected \"values\""),
+        ("kill caller for 5ms", "expected the call"), ("kill sender for 5ms before 1 sync a", "expected the message"),
+        ("pause node-1 for 5ms before 1 sync a", "only kill, power and disk-error can"),
+        ("kill for 5ms before 1 read a", "expected one of create, sync"),
+        ("kill for 5ms after 1 sync", "expected a file"),
+    ])
+    func aMistakeIsExplained(step: String, words: String) {
+        let error = #expect(throws: StoryError.self) { try Story(parsing: "nodes 3\n0ms \(step)") }
+        #expect(error?.message.hasPrefix(words) == true)
+    }
+
+    @Test(arguments: [
+        ("wal/0000000000000000-00000000000003e8.wal", "wal/*-*.wal"), ("log12.old", "log*.old"),
+        ("db.tmp.81fe", "db.tmp.*"),
+        ("abc123", "*"), ("my file#1", "my*file*"), ("../data/node-2/x", "../data/node-*/x"),
+    ])
+    func namesThatVaryBecomePatterns(path: String, pattern: String) {
+        #expect(FileCall(.sync, of: path).generalised.file == pattern)
+    }
+
+    @Test func theBusiestNodeIsTheOneThatAllOthersTalkTo() {
+        let messages = [(2, 1), (1, 2), (2, 3)].map {
+            NodeMessage(cursor: 0, time: "", from: nodeName($0), to: nodeName($1), type: nil, bytes: 0, text: nil)
+        }
+        let roster = Roster(Profile(nodes: 3, settle: .zero), after: messages)
+        #expect([Title.busiest, .quietest].map { $0.number(leader: 1, in: roster) } == [2, 3])
+    }
+
+    @Test func oneRefusedKillDoesNotLeaveTheOtherNodesDead() throws {
+        var ledger = FaultLedger(Profile(nodes: 3, settle: .seconds(1)))
+        let kill = ActiveFault(Fault(kind: .kill, at: 0, length: 5), leader: 1)
+        let orders = ledger.begin(kill, numbered: 0, at: .zero)
+        let goesOn = ledger.refused(orders[1])
+        #expect(goesOn && ledger.end(0, at: .zero).map(\.call.target) == (1...3).map { "/v1/nodes/node-\($0)/start" })
+    }
+}
+
+@Suite struct BurstTests {
+    private var burst = Burst(of: probe(of: 5).requests[0], at: 2, maxClients: 100, timeout: .seconds(5), since: .zero)
+    private var sent = 0
+
+    /// Returns the node that each wanted write goes to first.
+    private mutating func send(at time: Int) -> [Int] {
+        var nodes: [Int] = []
+        while burst.wantsWrite(at: .milliseconds(time)) {
+            sent += 1
+            nodes.append(burst.send(sent, among: [1, 2, 3], at: .milliseconds(time))[0])
+        }
+        return nodes
+    }
+
+    @Test mutating func clientsJoinInWhileAnswersAreQuickAndStopAtTheCount() {
+        #expect(send(at: 0) == [2])
+        burst.answered(1, with: write(1, at: 3, from: 0, to: 1), firstAt: 2)
+        #expect(send(at: 1) == [3, 3])
+        for number in 2...3 { burst.answered(number, with: write(number, at: 3, from: 1, to: 2), firstAt: 3) }
+        #expect(send(at: 2) == [3, 3])
+        for number in 4...5 { burst.answered(number, with: write(number, at: 3, from: 2, to: 3), firstAt: 3) }
+        #expect(burst.isOver(at: .milliseconds(3)))
+    }
+
+    @Test mutating func afterATimeoutTheNextNodeIsAskedUntilTheBurstGivesUp() {
+        for (turn, node) in [2, 3, 1].enumerated() {
+            #expect(send(at: turn * 2_300) == [node])
+            burst.answered(
+                sent,
+                with: write(sent, .unknown, at: node, from: turn * 2_300, to: turn * 2_300 + 2_000),
+                firstAt: node
+            )
+        }
+        #expect(send(at: 7_000) == [] && burst.isOver(at: .seconds(7)))
+    }
+}
+
+@Suite struct VolumeTests {
+    private func next(_ volume: Volume) -> Int? {
+        volume.nextProbe(within: .seconds(20), requestTime: .milliseconds(1))
+    }
+
+    @Test func aFastProgramGetsEachSizeInTurn() {
+        var volume = Volume()
+        for size in [250, 1_500, 6_000, 12_000] {
+            #expect(next(volume) == size)
+            volume.learn(from: life(writing: size), of: probe(of: size))
+        }
+        #expect(next(volume) == nil && volume.testedSizes == [1_500, 6_000, 12_000])
+    }
+
+    @Test func aSlowProgramGetsWhatFits() {
+        #expect(Volume().nextProbe(within: .seconds(20), requestTime: .milliseconds(300)) == 130)
+        #expect(Volume().nextProbe(within: .seconds(20), requestTime: .seconds(1)) == nil)
+        #expect(next(Volume(wanted: 0)) == nil)
+    }
+
+    @Test func readsInPagesLimitTheBursts() {
+        var volume = Volume()
+        volume.learn(from: life(writing: 250, showing: 100), of: probe(of: 250))
+        #expect(next(volume) == nil && volume.testedSizes == [50])
+    }
+
+    @Test(arguments: [(100, false), (249, true), (137, true)])
+    func onlyARoundNumberOfValuesCountsAsAPage(shown: Int, isBreach: Bool) {
+        let verdict = AcknowledgedChecker().verdict(on: Observation(life(writing: 250, showing: shown)))
+        #expect((verdict.breach != nil) == isBreach && verdict != .kept)
+    }
+}
+
+@Suite struct RecoveryScheduleTests {
+    /// Plays a search in which each story is learnt from at once.
+    private func search(_ change: (inout Profile) -> Void = { _ in }) -> [Story] {
+        var profile = Profile(nodes: 3, settle: .seconds(10))
+        change(&profile)
+        var generator = StoryGenerator(seed: 1)
+        return (0..<1_000).map { turn in
+            let attempt = generator.next(for: profile, within: .milliseconds(300_000 - turn * 250))
+            let (story, history) = (attempt.story, life(writing: max(1, attempt.story.volume)))
+            profile.volume.learn(from: history, of: story)
+            let calls = [
+                (FileCall(.sync, of: "log"), 9, Duration.zero), (FileCall(.rename, of: "snap"), 1, .seconds(1)),
+            ]
+            if attempt.countsFileCalls {
+                profile.files.learn(
+                    Array(calls.prefix(story.volume > 1_000 ? 2 : 1)),
+                    from: story,
+                    history,
+                    profile.aims
+                )
+            }
+            return story
+        }
+    }
+
+    @Test func itDrawsEachKindOfStoryAndCanSaveIt() throws {
+        let stories = search()
+        #expect(stories.prefix(50).allSatisfy { $0.volume == 0 })
+        #expect(stories.contains { $0.faults.contains { $0.kind == .kill && $0.titles.isEmpty && $0.trigger == nil } })
+        #expect(stories.contains { $0.volume == 0 && $0.faults.contains { $0.fileCall?.file == "log" } })
+        #expect(stories.contains { $0.volume > 1_000 && $0.faults.contains { $0.fileCall?.file == "snap" } })
+        for story in stories { #expect(try Story(parsing: story.text(comments: [])) == story) }
+    }
+
+    @Test func noKillTakesMoreNodesThanTheUserAllows() {
+        let kills = search { $0.maxDown = 1 }.flatMap(\.faults).filter { $0.kind == .kill }
+        #expect(!kills.isEmpty && kills.allSatisfy { $0.titles.count == 1 })
+    }
+}

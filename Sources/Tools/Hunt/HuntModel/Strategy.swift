@@ -35,6 +35,8 @@ package enum Strategy: String, CaseIterable, Sendable {
     case ordered
     /// Each of the usual races in an election, if messages show the breach.
     case usualRaces = "usual-races"
+    /// The leader is cut off with a backlog of writes, where its log has stayed ahead of the others' by luck.
+    case backlog
     /// New stories, because another one often hits the same bug more reliably.
     case fresh
 

@@ -55,6 +55,8 @@ package struct Volume: Sendable {
         writesPerSecond = Double(written) / max(0.001, history.burstTime.seconds)
     }
 
+    package var allowsBursts: Bool { !sizes.isEmpty }
+
     /// The sizes that have been tried, and whose reads are complete.
     package var testedSizes: [Int] {
         let sizes = sizes.map { min($0, tested, readable) }.filter { $0 > 1 }.distinct

@@ -70,7 +70,8 @@ struct Evidence {
         guard breach.property != .safety else { return "" }
         let wait =
             breach.property == .convergence
-            ? life.settling.waits.quiet : .seconds(life.timeSinceHealing.components.seconds)
+            ? life.settling.waits.quiet + .seconds(life.settling.waits.burstTime.components.seconds / 2)
+            : .seconds(life.timeSinceHealing.components.seconds)
         return
             "\(ReadableText.trimmed(wait.seconds)) s \(life.history.faults.isEmpty ? "later" : "after all is healed"), "
     }

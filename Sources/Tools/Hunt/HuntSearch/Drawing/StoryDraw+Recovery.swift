@@ -71,30 +71,50 @@ extension StoryDraw {
         return fallingBehind(byBurstOf: count, pick(absences))
     }
 
-    /// Returns a story in which a node misses a burst, and has to catch up. If it has led, it has writes that the others
-    /// never get.
+    /// A story in which the leader is cut off with a backlog, while the others get a few writes; none if the program or
+    /// hunt.yaml does not allow that.
+    var deposedLeaders: [Story] {
+        let count = Volume.enough(for: 1)
+        guard profile.nodes > 2, profile.kinds.contains(.cut), profile.volume.allowsBursts, allowsBacklog(beside: count)
+        else { return [] }
+        let (leader, follower): (Title, Title) = profile.hasLeader ? (.leader, .follower(1)) : (.busiest, .quietest)
+        return [absence(.cut, of: leader, whileBurstOf: count, at: follower, withBacklog: true)]
+    }
+
+    /// Returns a story in which a node misses a burst, and has to catch up.
     private mutating func fallingBehind(byBurstOf count: Int, _ kind: Fault.Kind) -> Story {
         let (leader, follower): (Title, Title) =
             profile.hasLeader ? (.leader, pick(profile.titles.filter { $0 != .leader })) : (.busiest, .quietest)
         let (absent, writer) = pick([true, true, false]) ? (leader, follower) : (follower, leader)
-        var own = ClientRequest(at: 1, value: "v", node: absent)
-        // A backlog that is longer than the burst reaches beyond the others' snapshot. No checker of a register could
-        // order so many open writes.
-        if count < ClientRequest.maxClients / 2, !profile.reads, profile.requestTime < .milliseconds(100),
-            pick([true, false])
-        {
-            own = ClientRequest(at: 1, burstOf: 2 * count, node: absent, isAwaited: false)
-            own.isAtOnce = true
-        }
-        let requests = [
-            own,
-            ClientRequest(at: 2, burstOf: count, node: writer, isAwaited: true),
-        ]
-        var story = Story(nodes: profile.nodes)
-        add(requests, [Fault(kind: kind, at: 0, length: Fault.moment, titles: [absent])], to: &story, at: 0)
+        let withBacklog = allowsBacklog(beside: count) && pick([true, false])
+        var story = absence(kind, of: absent, whileBurstOf: count, at: writer, withBacklog: withBacklog)
         if pick([true, false, false]) {
             addEpisode(to: &story, at: story.end + 1, span: episodeSpan(), faults: 1, requests: 1...3)
         }
+        return story
+    }
+
+    /// No checker of a register could order so many open writes, and slow clients would overload the machine.
+    private func allowsBacklog(beside count: Int) -> Bool {
+        2 * count <= ClientRequest.maxClients && !profile.reads && profile.requestTime < .milliseconds(100)
+    }
+
+    /// The absent node gets a write that the others never get, or a backlog that reaches beyond their snapshot.
+    private func absence(
+        _ kind: Fault.Kind,
+        of absent: Title,
+        whileBurstOf count: Int,
+        at writer: Title,
+        withBacklog: Bool
+    ) -> Story {
+        var own = ClientRequest(at: 1, value: "v", node: absent)
+        if withBacklog {
+            own = ClientRequest(at: 1, burstOf: 2 * count, node: absent, isAwaited: false)
+            own.isAtOnce = true
+        }
+        var story = Story(nodes: profile.nodes)
+        let burst = ClientRequest(at: 2, burstOf: count, node: writer, isAwaited: true)
+        add([own, burst], [Fault(kind: kind, at: 0, length: Fault.moment, titles: [absent])], to: &story, at: 0)
         return story
     }
 

@@ -66,6 +66,7 @@ package struct Candidate: Sendable {
         let needsOrder = witnesses.first?.story.faults.first?.trigger != nil
         let isStaleRead = breach.property == .safety && breach.witnesses.last?.isRead == true
         let widest = witnesses.max { $0.story.faults.count < $1.story.faults.count }
+        let mayBeStaleLog = breach.property == .convergence && story.faults.contains(where: \.kind.isOutage)
         let recovery = derive(story.recoveryGuesses(from: breach), by: .witnesses)
         let groups: [[Candidate]] = [
             recovery,
@@ -74,6 +75,7 @@ package struct Candidate: Sendable {
             // Where messages show the breach, an election is the likeliest cause, whatever has started it.
             derive(breach.messages.isEmpty ? [] : StoryDraw(profile, seed: "").elections, by: .usualRaces),
             witnesses,
+            derive(mayBeStaleLog ? StoryDraw(profile, seed: "").deposedLeaders : [], by: .backlog),
             derive(breach.lastStep.map { [story.until($0)] } ?? [], by: .untilBreach),
             // The mix is to blame only if neither version breaks the promise alone.
             (story.mixesVersions ? [.new, .old] : []).map { Candidate(story.alone($0, profile), by: strategies) },

@@ -55,6 +55,10 @@ struct Survey {
         defer { cluster.cancel() }
         for (name, roles) in plan.rolesOfCommands.sorted(on: \.key) {
             let nodes = findings.profile.cast.nodes(in: roles, among: cluster.nodes)
+            let place = plan.places["commands"] ?? "commands"
+            if nodes.isEmpty {
+                throw Failure(.configuration, "\(place): no node has the ports that the command \(name) names")
+            }
             var turn = 0
             let answers = try attempts(for: Waits.surveyTime) { () throws(Failure) in
                 turn += 1
@@ -65,7 +69,7 @@ struct Survey {
             guard let last = answers.last, !last.isAcknowledged else { continue }
             throw Failure(
                 .configuration,
-                "\(plan.places["commands"] ?? "commands"): even without faults, the command \(name) fails\n"
+                "\(place): even without faults, the command \(name) fails\n"
                     + "\(nodeName(nodes[turn % nodes.count])): \(last.text)",
                 advice: "Try it by hand, after: supervisor up"
             )

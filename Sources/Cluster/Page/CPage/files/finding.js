@@ -192,8 +192,8 @@ function lackedValues(read, { breach, calls, finalReads, history }) {
   if (breach.promise !== 'acknowledged' || (history.habits.includes('replaces_values') && !read.witness)) return [];
   const shows = (/** @type {string} */ key) => key === read.key || history.habits.includes('reads_all_keys');
   const due = new Set(calls.filter(({ kind, outcome, key }) => kind !== 'read' && outcome === 'acknowledged' && shows(key)).map(({ value }) => value));
-  // The page lacks the single writes of a burst. If one read shows all keys, each value of the breach was due.
-  if (read.witness && calls.some(({ burst }) => burst) && (history.habits.includes('reads_all_keys') || calls.every(({ key }) => key === read.key))) return absent;
+  // The page omits the writes of a burst, so `due` may lack some values.
+  if (read.witness && calls.every(({ key }) => shows(key))) return absent;
   return absent.filter((value) => due.has(value) || (value === history.initial && shows('k1')));
 }
 

@@ -48,9 +48,8 @@ function factsOf(item) {
     ];
   }
   if (item.is === 'call') {
-    if (item.burst) return [['time', period], ['outcome', item.told], ['nodes', item.answer], ['calls', 'the history beside this page has each']];
     const excuse = item.isExcused ? '; its loss is no breach, because a leave or a wipe may have taken the only copy' : '';
-    const outcome = item.kind !== 'read' && OUTCOME_MEANINGS[item.outcome] + (item.outcome === 'acknowledged' ? excuse : '');
+    const outcome = item.burst ? item.told : item.kind !== 'read' && OUTCOME_MEANINGS[item.outcome] + (item.outcome === 'acknowledged' ? excuse : '');
     /** @type {[string, string][]} */
     const bodies = (item.bodies ?? []).flatMap(({ request, reply }) => [['request', JSON.stringify(request)], ['reply', reply ? JSON.stringify(reply) : 'none']]);
     if (bodies.length) return [['time', period], ['outcome', outcome], ...bodies];

@@ -2,7 +2,7 @@ import Posix
 
 /// Collects what a command writes into a pipe. Of a long output, only the end is kept.
 final class CommandOutput: EventSource {
-    /// As much as a pipe holds.
+    /// The size of one read, which is the capacity of a pipe.
     private static let pieceBytes = 64 << 10
 
     private let loop: EventLoop
@@ -11,7 +11,7 @@ final class CommandOutput: EventSource {
     private var text: [UInt8] = []
     private(set) var isTruncated = false
 
-    /// - Parameter maxBytes: nil for one piece.
+    /// - Parameter maxBytes: how much of the output to keep; nil for 64 KiB.
     init(_ loop: EventLoop, maxBytes: Int?) {
         self.maxBytes = maxBytes ?? Self.pieceBytes
         self.loop = loop

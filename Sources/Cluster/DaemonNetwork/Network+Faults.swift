@@ -84,7 +84,7 @@ extension Network {
         intercepted.pageCache = root.map { PageCache(layout, within: $0, loop) }
     }
 
-    /// Decides which calls on files the nodes' next processes have intercepted, besides those for power cuts and slow disks.
+    /// Chooses which further calls on files we intercept in the nodes' next processes, and forgets the counted calls.
     package func prepareDisks(forTraps: Bool, forErrors: Bool) {
         intercepted.addedCalls = (forTraps ? [.sync, .file] : []) + (forErrors ? [.sync, .write] : [])
         _ = traps.files.takeCounts()

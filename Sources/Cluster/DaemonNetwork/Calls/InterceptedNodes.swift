@@ -17,7 +17,7 @@ final class InterceptedNodes {
     let report: (NetworkEvent) -> Void
     /// Nil unless power cuts are allowed.
     var pageCache: PageCache?
-    /// The calls on files that new processes have intercepted for traps and for failing disks.
+    /// The further kinds of call that the filter of a new process intercepts, for file traps and failing disks.
     var addedCalls: [InterceptedCall.Kind] = []
     /// By the pid of the node's first process. A node may have two entries while its old processes are exiting.
     private var calls: [Int32: NodeCalls] = [:]

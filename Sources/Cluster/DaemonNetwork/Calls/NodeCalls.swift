@@ -116,7 +116,7 @@ final class NodeCalls: EventSource {
         return true
     }
 
-    /// Polls, because only a parent hears of a stop, and the caller may be a grandchild.
+    /// Polls until the caller has stopped. The kernel reports a stop only to the parent, and we may not be that.
     private func awaitStop(of caller: ProcessThread, in trap: FileTrap, then report: @escaping () -> Void) {
         guard all.traps.files.isHolding(trap), let state = ThreadState(of: caller.id) else { return }
         if state == .stopped { return report() }

@@ -31,7 +31,7 @@ package struct FileTrap {
 
 /// Counts the nodes' calls on files, and decides which of them a ``FileTrap`` holds.
 package final class FileTraps {
-    /// Random names without digits never repeat. Further ones are not counted.
+    /// The most patterns that we count. A program with random file names would otherwise add them for ever.
     private static let maxCounts = 200
 
     private var armed: [FileTrap] = []

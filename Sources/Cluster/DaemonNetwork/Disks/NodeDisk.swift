@@ -2,7 +2,7 @@ import Basics
 import EventLoop
 import Posix
 
-/// The faults of a node's disk. A slow one delays calls such as `fsync`, and a failing one ends them and writes with errors.
+/// The faults of a node's disk. A slow disk delays calls such as `fsync`. A failing disk returns errors for syncs and writes.
 package final class NodeDisk {
     private let loop: EventLoop
     /// The oldest first. Each call suspends its thread, so a thread adds only one.

@@ -1,7 +1,7 @@
 import ControlAPI
 import HuntStories
 
-/// Counts how often faults that wait for a message or a call have got it, so that the search stops waiting in vain.
+/// Counts how often each kind of trigger has fired, so that the search can avoid those that rarely do.
 package struct Aims: Sendable {
     private struct Aim: Hashable {
         let type: String?
@@ -26,7 +26,7 @@ package struct Aims: Sendable {
         }
     }
 
-    /// Returns the estimated chance that a trigger springs. It is 1 until one like it has missed.
+    /// Returns the estimated chance that a trigger fires. The estimate is 1 until a similar trigger has missed.
     package func chance(of trigger: Fault.Trigger) -> Double {
         counts[Aim(trigger)].map { Double($0.hits + 1) / Double($0.tries + 1) } ?? 1
     }

@@ -27,14 +27,14 @@ package struct FileCensus: Sendable {
 
     /// - Parameters:
     ///   - counts: with times that count from the beginning of the story.
-    ///   - aims: a story that has mostly failed to cause its call again gives way to any other.
+    ///   - aims: tells which known causes have mostly failed to repeat their call. The new story replaces those.
     package mutating func learn(
         _ counts: [(call: FileCall, count: Int, first: Duration)],
         from story: Story,
         _ history: History,
         _ aims: Aims
     ) {
-        // No trap is set any more when the cluster gets its write after healing.
+        // Ignore the calls that follow the write after healing, because the traps are disarmed by then.
         let end = (history.calls + history.after).first { $0.step == nil && !$0.isRead }?.began
         for (call, count, first) in counts where first < end ?? .seconds(Int.max) {
             var entry = Self.entry(for: call, count: count, first: first, story, history)

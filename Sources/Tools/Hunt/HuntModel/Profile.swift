@@ -106,7 +106,7 @@ package struct Profile: FaultProfile {
 
     /// Learns from a life that has kept the promise how long the nodes take to agree, and to replace their leader.
     package mutating func learn(from history: History, lull: Duration) {
-        // A life with a burst has waits of its own.
+        // Ignore the lull after a burst, which would lengthen the waits of all small lives.
         if history.burstTime == .zero { longestLull = max(longestLull, lull) }
         guard hasLeader, let change = history.leaderChanges.first else { return }
         hasLeaderChanged = true

@@ -49,7 +49,7 @@ final class HuntedCluster {
     private let daemon: DaemonStart
     /// The hunter's profile at the latest reset.
     private(set) var profile: Profile
-    /// That of the latest reset.
+    /// How the latest reset has started the nodes.
     private(set) var preparation: Preparation?
     /// The files that power cuts have spared, a sentence each.
     var notesOnPower: Set<String> = []

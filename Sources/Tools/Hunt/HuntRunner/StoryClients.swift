@@ -18,7 +18,7 @@ final class StoryClients {
     private var bursts: [BurstPlayer] = []
     /// The number of writes that the bursts have sent.
     private var burstWrites = 0
-    /// Those that are not at once.
+    /// The number of running bursts, without those that write all values at once.
     private var runningBursts = 0
     private var lastBurstEnd = Instant.origin
 
@@ -67,7 +67,8 @@ final class StoryClients {
         bursts.append(burst)
     }
 
-    /// A node that was cut off during a burst may answer only when it has caught up, so its clients wait that long.
+    /// Returns from when the timeout of a step counts. A node that was cut off during a burst may answer only after it
+    /// has caught up, so the timeout of an unawaited request starts when the burst ends.
     private func timeoutStart(of step: ClientRequest) -> (() -> Instant)? {
         step.isAwaited ? nil : { [unowned self] in runningBursts == 0 ? lastBurstEnd : MonotonicClock.now() }
     }

@@ -92,7 +92,7 @@ final class StoryPlayer {
         for request in story.requests { plan(.request(request), at: request.at) }
         // A power cut may take only what the story has written.
         if story.faults.contains(where: \.kind.losesWrites) { send(APICall(.writeBack)) }
-        // The calls of the first start say nothing about the story.
+        // Discard the calls that the nodes have made while the cluster was set up.
         if cluster.preparation?.interceptsFileCalls == true { send(APICall(.fileCalls)) }
         timer.set(to: start)
     }

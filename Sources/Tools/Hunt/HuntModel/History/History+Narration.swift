@@ -24,7 +24,7 @@ extension History {
             let length = ReadableText.span(burst.ended - burst.began)
             sentences.append((burst.began, "clients \(gist.asked) at \(burst.answer.text) in \(length), \(gist.told)"))
         }
-        // The breach tells a forbidden crash.
+        // Skip a forbidden crash here, because the last sentence of the finding tells it.
         var told = Set([forbidden].compactMap { $0?.kind == .crash ? $0 : nil }.map { [$0.node, $0.text] })
         sentences += crashes.filter { told.insert([$0.node, $0.reason]).inserted }.map {
             ($0.at, "\($0.node) crashes: \($0.reason)")

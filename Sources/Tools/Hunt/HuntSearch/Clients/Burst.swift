@@ -9,7 +9,7 @@ import HuntStories
 package struct Burst: Sendable {
     /// An answer within this time is quick, and so is one within three times the fastest.
     private static let quickAnswer: Duration = .milliseconds(250)
-    /// A burst of a written story may be far too large for its program.
+    /// The time limit of a burst. A handwritten story may ask for far more writes than its program can take.
     private static let maxTime: Duration = .seconds(180)
 
     private let maxClients: Int

@@ -94,12 +94,14 @@ extension StoryDraw {
         return story
     }
 
-    /// No checker of a register could order so many open writes, and slow clients would overload the machine.
+    /// Returns whether a backlog of twice this size is possible. A register's checker could not order so many open
+    /// writes, and slow clients would overload the machine.
     private func allowsBacklog(beside count: Int) -> Bool {
         2 * count <= ClientRequest.maxClients && !profile.reads && profile.requestTime < .milliseconds(100)
     }
 
-    /// The absent node gets a write that the others never get, or a backlog that reaches beyond their snapshot.
+    /// Returns a story in which a node is absent during a burst. That node gets a write that the others never get, or
+    /// a backlog that reaches beyond their snapshot.
     private func absence(
         _ kind: Fault.Kind,
         of absent: Title,

@@ -7,7 +7,7 @@ import ControlAPI
 /// The roster refuses a fault that would leave a role without its majority permanently. It checks each fault as it
 /// begins, so the rule covers generated, shrunk and handwritten stories alike.
 package struct Roster: Sendable {
-    /// So many messages for each node show who is busy. Earlier ones may belong to an election.
+    /// How many recent messages per node decide the ranks. Earlier messages may belong to an election.
     private static let messagesPerNode = 4
 
     /// The number of nodes when the story began.

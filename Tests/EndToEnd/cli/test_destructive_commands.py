@@ -62,7 +62,7 @@ def untouched(watched):
         ("POST", "/v1/nodes/3/start?update=true&only=.env", None, "only"),
         ("POST", "/v1/nodes?update=true", '{"cuont":1}', "cuont"),
         ("POST", "/v1/nodes/3/clock?second=5", None, "second"),
-        ("POST", "/v1/nodes/3/disk", '{"delay":1}', "only delay in the query"),
+        ("POST", "/v1/nodes/3/disk", '{"delay":1}', "only delay, fail in the query"),
         ("DELETE", "/v1/faults?node=1", None, "node"),
         ("DELETE", "/v1/faults", '{"partition":[]}', "no body"),
         ("DELETE", "/v1/traps/t?drop=true", None, "drop"),

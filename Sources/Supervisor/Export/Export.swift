@@ -178,7 +178,7 @@ enum Export {
         invocation.console.note("wrote \(ReadableText.count(files.count, "file")) to \(folder)")
     }
 
-    /// Names the files that an export of this cluster for other hosts has left in the folder of `--output`.
+    /// Returns a note if the folder of `--output` still holds an earlier export of this cluster for other hosts.
     private static func notesOnEarlierExports(of units: SystemdUnits, _ invocation: Invocation) throws(Failure)
         -> [String]
     {

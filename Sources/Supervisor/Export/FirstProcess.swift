@@ -6,7 +6,7 @@ import Posix
 ///
 /// An engine signals only process 1, and kills all others when that exits. A start script in this place would drop the
 /// signal, or exit while its server is still saving. So we run a shell as process 1. It signals all processes and waits
-/// for them. We do this only for start scripts, because other images may have no shell.
+/// for them. We do this only for start scripts, because another program's image may lack a shell.
 enum FirstProcess {
     /// A shell starts a background command with these signals ignored (POSIX.1-2017, Shell Command Language, section 2.11).
     static let ignoredSignals: Set<Signal> = [.interrupt, .quit]

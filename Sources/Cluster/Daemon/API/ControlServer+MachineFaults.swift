@@ -33,7 +33,7 @@ extension ControlServer {
         reply(.success(node.status().json.adding("delayed", .integer(delayed)).adding("failed", .integer(failed))))
     }
 
-    /// Reads a trap for a call on a file from the query of a request.
+    /// Builds a file trap from the query parameters of a request.
     func fileTrap(for call: String, nth: Int, _ request: ControlRequest) throws(APIError) -> FileTrap {
         guard let operation = FileCall.Operation(rawValue: call) else {
             let names = FileCall.Operation.allCases.map(\.rawValue).joined(separator: ", ")

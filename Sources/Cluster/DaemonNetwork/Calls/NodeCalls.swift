@@ -89,7 +89,7 @@ final class NodeCalls: EventSource {
 
     // MARK: The disk
 
-    /// Holds a call if a trap waits for it, and returns whether one does.
+    /// Holds a call that matches a trap. Returns false if no trap matches.
     private func isTrapped(_ call: InterceptedCall) -> Bool {
         guard all.addedCalls.contains(.file), let named = FileCall(call, of: node, in: all.layout),
             let caller = call.caller,

@@ -3,7 +3,7 @@ import ControlAPI
 import JSON
 import WireModel
 
-/// The traps that clients have set for messages and for calls on files, by the names that they have chosen.
+/// Keeps the clients' traps for messages and file calls. A client refers to each trap by a name of its choice.
 package final class TrapRequests {
     package typealias Answer = (Result<JSONValue, APIError>) -> Void
 

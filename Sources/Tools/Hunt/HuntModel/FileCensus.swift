@@ -27,7 +27,7 @@ package struct FileCensus: Sendable {
 
     /// - Parameters:
     ///   - counts: with times that count from the beginning of the story.
-    ///   - aims: tells which known causes have mostly failed to repeat their call. The new story replaces those.
+    ///   - aims: the hit rates of triggers. The new story replaces a known cause that has mostly missed its call.
     package mutating func learn(
         _ counts: [(call: FileCall, count: Int, first: Duration)],
         from story: Story,

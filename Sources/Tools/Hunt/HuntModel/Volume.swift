@@ -6,7 +6,8 @@ import HuntStories
 /// Each larger size is first tried without faults. That measures the program's speed, and finds out whether its reads are
 /// complete, before a missing value can be blamed on a fault.
 package struct Volume: Sendable {
-    /// Servers take their first snapshot after 1,000, 5,000, 8,192 or 10,000 writes. The first size only measures.
+    /// The burst sizes to try. The first measures the program's speed. The others exceed common snapshot thresholds:
+    /// 1,000, 5,000, 8,192 and 10,000 writes.
     private static let usualSizes = [250, 1_500, 6_000, 12_000]
     /// How many values have to be missing before a read counts as one page of several.
     static let pageMargin = 10
@@ -67,7 +68,8 @@ package struct Volume: Sendable {
     package func nextProbe(within time: Duration, requestTime: Duration) -> Int? {
         guard let size = sizes.first(where: { $0 > tested }) else { return nil }
         let rate = writesPerSecond ?? 1 / max(0.000_1, requestTime.seconds)
-        // The clients of a burst join in one by one, so a small burst understates the program's speed.
+        // Double the estimate after the first burst. Clients start one by one, so a small burst makes the program look
+        // slow.
         let fitting = Self.rounded(Int(rate * time.seconds * (tested <= Self.usualSizes[0] ? 2 : 1)))
         let count = min(size, readable, Self.isUsualPageSize(fitting) ? fitting * 9 / 10 : fitting)
         return count == size || count > max(Self.usualSizes[0] / 5, tested * 5 / 4) ? count : nil

@@ -173,7 +173,8 @@ final class Hunt {
         report.printedNotes.append(note)
     }
 
-    /// Keeps the nodes' folders beside a story. Call this before the life's cluster is reset. The finding stands without them.
+    /// Copies the nodes' folders next to a story. Call this before the cluster is reset. A failure only adds a note to
+    /// the report.
     func keepFolders(of life: Life, _ evidence: Evidence, beside file: StoryFile) {
         let path = file.folders.path
         do {

@@ -15,9 +15,9 @@ struct KeptFolders {
 
     let path: String
 
-    /// Replaces the folders. Returns false if the path is taken by something of the user's, which stays.
+    /// Replaces the copied folders. Returns false, and changes nothing, if the path belongs to the user.
     ///
-    /// - Parameter story: the text of the story that the life has played.
+    /// - Parameter story: the story's text, which goes into the folder's README.
     func save(from layout: Layout, story: String) throws(SystemCallError) -> Bool {
         guard try delete() else { return false }
         try Directory.createParents(of: "\(path)/\(Self.readme)")
@@ -44,7 +44,7 @@ struct KeptFolders {
         return true
     }
 
-    /// Deletes the folders. Returns false if the path is taken by something of the user's, which stays.
+    /// Deletes the copied folders. Returns false, and deletes nothing, if the path belongs to the user.
     func delete() throws(SystemCallError) -> Bool {
         guard try FileInfo.ifExists(at: path) != nil else { return true }
         let marks = [Self.readme, ".gitignore"].map { try? FileInfo(at: "\(path)/\($0)") }

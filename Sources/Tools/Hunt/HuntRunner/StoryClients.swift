@@ -67,8 +67,8 @@ final class StoryClients {
         bursts.append(burst)
     }
 
-    /// Returns from when the timeout of a step counts. A node that was cut off during a burst may answer only after it
-    /// has caught up, so the timeout of an unawaited request starts when the burst ends.
+    /// Returns a function that gives the start of a step's timeout. For an unawaited request, the timeout starts when
+    /// the burst ends, because a node that was cut off may answer only after it has caught up.
     private func timeoutStart(of step: ClientRequest) -> (() -> Instant)? {
         step.isAwaited ? nil : { [unowned self] in runningBursts == 0 ? lastBurstEnd : MonotonicClock.now() }
     }

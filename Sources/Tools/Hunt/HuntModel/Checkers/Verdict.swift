@@ -37,7 +37,7 @@ package struct Breach: Equatable, Sendable {
     package var messages: [NodeMessage] = []
     /// The most recent fault of the story at the time of the last of the ``messages``, or of a forbidden event.
     package var precedingFault: Fault?
-    /// When the breach was complete, so that later steps cannot have caused it; nil if we do not know.
+    /// The time of the breach; nil if unknown. Later steps cannot have caused it.
     package var time: Duration?
     /// The time in the story of the last step that began before then.
     package var lastStep: Milliseconds?

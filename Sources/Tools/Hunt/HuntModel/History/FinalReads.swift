@@ -8,7 +8,7 @@ struct FinalReads {
         /// One for each key.
         let reads: [Call]
         private let holdings: [String: (read: Call, values: Set<String>)]
-        /// The key whose read stands for all, if each read shows all keys.
+        /// The key to use for every look-up if one read shows all keys; otherwise nil.
         private let onlyKey: String?
 
         fileprivate init(node: String, reads: [Call], showsAllKeys: Bool) {
@@ -18,7 +18,8 @@ struct FinalReads {
             holdings = Dictionary(uniqueKeysWithValues: reads.map { ($0.key, ($0, Set($0.answer.values))) })
         }
 
-        /// Returns this node's read of the key, with its values; nil if no client has read the key there.
+        /// Returns this node's read of a key and the set of values that it showed; nil if no client has read the key
+        /// here.
         func holding(of key: String) -> (read: Call, values: Set<String>)? { holdings[onlyKey ?? key] }
 
         func read(of key: String) -> Call? { holding(of: key)?.read }

@@ -77,8 +77,8 @@ extension History {
         return start
     }
 
-    /// Returns this life with only the latest witnesses, the few faults that are closest to them, and the steps that can
-    /// cause a breach long afterwards: bursts, lasting faults, and crashes of several nodes or at a call on a file.
+    /// Returns the outline of this life. It keeps the latest witnesses and the nearest faults. It also keeps the steps
+    /// whose effect can show much later: bursts, lasting faults, group kills and crashes at file calls.
     package func excerpt(around breach: Breach) -> History {
         var excerpt = self
         let witnesses = Array(calls.filter { !$0.isOfBurst && breach.witnesses.contains($0) }.suffix(Self.maxExcerpted))

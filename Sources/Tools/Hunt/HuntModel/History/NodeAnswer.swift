@@ -46,7 +46,7 @@ package struct NodeAnswer: Equatable, Sendable {
     package var isFromNode = true
     /// Whether a read has failed in the way in which this program answers for a key that nobody has written.
     package var isMissingKey = false
-    /// Whether the hunt has given up reading the answer because of its size.
+    /// Whether the answer exceeded the hunt's size limit.
     package var isTooLarge = false
     /// `yes` or `each`, if that expression of hunt.yaml matches nothing in an answer that otherwise looks good.
     package var unmatchedKey: String?

@@ -27,7 +27,7 @@ package struct Burst: Sendable {
     /// No write is sent before this time.
     package private(set) var pauseEnd = Duration.zero
 
-    /// - Parameter timeout: how long the burst goes on while no write is acknowledged.
+    /// - Parameter timeout: the burst gives up after this time without an acknowledged write.
     package init(of step: ClientRequest, at node: Int, maxClients: Int, timeout: Duration, since now: Duration) {
         missing = step.count
         isAtOnce = step.isAtOnce

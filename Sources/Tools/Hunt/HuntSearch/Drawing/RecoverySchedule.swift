@@ -104,7 +104,7 @@ struct RecoverySchedule: Sendable {
             probes += 1
             return draw.burst(of: count)
         }
-        // Faults wait for a larger size as long as the nodes' files have shown no snapshot.
+        // Add no faults while a larger burst is still being tried, unless we have already seen a snapshot.
         guard profile.volume.probes >= probes || !profile.files.thresholds.isEmpty, let count = draw.burstSize(),
             profile.volume.duration(ofBurst: count) < time / 2, draw.use(.volume)
         else { return nil }

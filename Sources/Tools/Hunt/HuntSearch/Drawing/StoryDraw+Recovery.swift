@@ -1,7 +1,8 @@
 import HuntModel
 import HuntStories
 
-/// Draws stories that make nodes recover: from a snapshot, after a reboot, or from a crash between two calls on files.
+/// Draws stories that test recovery. Nodes have to catch up from a snapshot, restart together, or survive a crash
+/// between two file calls.
 extension StoryDraw {
     /// How many of the usual faults come during one burst.
     private static let maxFaultsInBurst = 3

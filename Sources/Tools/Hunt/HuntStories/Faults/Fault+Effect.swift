@@ -89,7 +89,8 @@ extension Fault {
         let evidence: Evidence
         /// If set, the story waits until the node is ready again, as an operator would.
         var comeback: Comeback?
-        /// Whether the fault ends with an orderly restart, and the node may exit until then.
+        /// Whether the hunt restarts the node when the fault ends. Until that restart, an exit does not count as a
+        /// crash.
         var endsInRestart = false
         let begin: Calls
         let end: Calls

@@ -1,5 +1,5 @@
-/// The writes whose values a story does not name. Each kind has a range of values above ``Story/maxValue``, so that no two
-/// writes have the same value.
+/// The writes for which the hunt chooses the value. Each kind uses its own range above ``Story/maxValue``, so values
+/// never collide.
 package enum OwnWrite: Int, Sendable {
     case warmUp = 1
     case afterHealing, leaderSearch, survey

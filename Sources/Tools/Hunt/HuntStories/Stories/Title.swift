@@ -18,7 +18,7 @@ package enum Title: Hashable, Sendable {
     /// The ends of the message at which a fault begins.
     case sender
     case receiver
-    /// The node that makes the call on a file at which a fault begins.
+    /// The node whose file call has triggered the fault.
     case caller
 
     package var role: String? { if case .role(let name) = self { name } else { nil } }

@@ -2,8 +2,8 @@ import HuntModel
 import HTTP1
 
 extension Exchange {
-    /// A read with a longer answer of several lines goes on until the node has been quiet for ``quietTime``. `yes` may match
-    /// one of the first lines, which does no harm only as long as the whole answer comes in one piece.
+    /// The size above which an answer may arrive in several pieces. `yes` may match an early line, so a read of such an
+    /// answer waits until the node has sent nothing for ``quietTime``.
     private static let bytesInOnePiece = 2_000
     private static let quietTime: Duration = .milliseconds(50)
 

@@ -2,8 +2,8 @@ import Posix
 
 /// The idle connections of a burst, which its next requests use again.
 ///
-/// Many simple servers close a connection after one answer without saying so. A request that meets such an end has an
-/// unknown outcome, so no connection is kept any more if the first that was used again has failed.
+/// Many simple servers silently close a connection after one answer. A request on such a connection gets an unknown
+/// outcome, so we stop keeping connections if the first reuse fails.
 package final class KeptConnections {
     private final class Idle {
         var socket: FileDescriptor?

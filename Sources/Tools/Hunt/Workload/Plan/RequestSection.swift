@@ -4,7 +4,7 @@ import HuntStories
 import Posix
 import YAML
 
-/// Reads and checks the section `write`, `read` or `cas` of hunt.yaml, or one of its `commands`.
+/// Parses and checks one request of hunt.yaml: `write`, `read`, `cas`, or an entry of `commands`.
 struct RequestSection {
     private static let forms = ["http", "line", "websocket", "command"]
     private static let keys: ConfigKeys = [

@@ -1,8 +1,9 @@
 import ControlAPI
 
 extension Fault.Kind {
-    /// Lets a node's writes and syncs fail. The node may exit or refuse writes from then on, so it is restarted in the end,
-    /// as an operator would do. That also reveals a write which it has acknowledged and kept only in memory.
+    /// Makes a node's writes and syncs fail. A correct node may then exit or refuse writes, so the hunt restarts it
+    /// afterwards, as an operator would. The restart also reveals an acknowledged write that the node held only in
+    /// memory.
     package static let diskError = Self(
         name: "disk-error",
         noun: "failing disk",

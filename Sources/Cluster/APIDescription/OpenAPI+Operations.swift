@@ -129,6 +129,12 @@ extension Route.Operation {
                 ),
                 OpenAPI.parameter("file", in: "query", "A pattern for the file of that call.", ["type": "string"]),
                 OpenAPI.parameter("after", in: "query", "Whether the call is carried out first.", flag),
+                OpenAPI.parameter(
+                    "delay",
+                    in: "query",
+                    "How many seconds the call waits first, together with later ones that match.",
+                    ["type": "number", "minimum": 0]
+                ),
             ]
         case .logs:
             let lines: JSONValue = ["type": ["integer", "string"], "default": 100]

@@ -15,8 +15,8 @@ package struct FileCall: Hashable, Sendable {
         self.file = file
     }
 
-    /// The call with `*` for the parts of the path that may differ next time: numbers, and words with digits. It also
-    /// stands for characters that a pattern or a story would misread.
+    /// The call with `*` for the parts of the path that may differ next time: numbers, and words with digits or with
+    /// random capitals. It also stands for characters that a pattern or a story would misread.
     package var generalised: FileCall {
         var pattern = ""
         var rest = file[...]
@@ -24,13 +24,14 @@ package struct FileCall: Hashable, Sendable {
             let word = rest.prefix { $0.isASCII && ($0.isLetter || $0.isNumber) }
             let piece = word.isEmpty ? rest.prefix(1) : word
             rest = rest[piece.endIndex...]
-            if word.isEmpty ? "._-/".contains(piece) : word.allSatisfy(\.isLetter) {
+            let isRandom = word.count(where: \.isUppercase) > 2 && word.contains(where: \.isLowercase)
+            if word.isEmpty ? "._-/".contains(piece) : word.allSatisfy(\.isLetter) && !isRandom {
                 pattern += piece
                 continue
             }
             // `log12` keeps its letters, but a hexadecimal number does not.
             let letters = word.prefix(while: \.isLetter)
-            if !letters.allSatisfy(\.isHexDigit), word.dropFirst(letters.count).allSatisfy(\.isNumber) {
+            if !isRandom, !letters.allSatisfy(\.isHexDigit), word.dropFirst(letters.count).allSatisfy(\.isNumber) {
                 pattern += letters
             }
             if pattern.last != "*" { pattern += "*" }

@@ -49,7 +49,8 @@ extension ControlServer {
             FileCall(operation, of: request.head.query("file") ?? "*"),
             of: try request.head.query("from").map(findNode)?.name,
             nth: nth,
-            isAfter: isAfter
+            isAfter: isAfter,
+            delay: try request.seconds("delay") ?? .zero
         )
     }
 

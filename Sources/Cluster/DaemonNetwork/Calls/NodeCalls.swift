@@ -95,34 +95,20 @@ final class NodeCalls: EventSource {
             let caller = call.caller,
             let trap = all.traps.files.trap(for: named, of: node)
         else { return false }
-        let report = { [traps = all.traps, node] in
-            traps.sprung(trap.id, from: node, to: node, type: "", summary: named.file)
-        }
-        if trap.isAfter {
-            // The kernel carries the call out, and delivers the signal before the thread runs any more of its program.
-            caller.stopProcess()
-            all.traps.files.hold(trap, release: caller.resumeProcess)
-            passToDisk(call)
-            awaitStop(of: caller, in: trap, then: report)
-            return true
-        }
         heldSyncs.insert(call.id)
         announce(heldSync: call.id)
-        all.traps.files.hold(trap) { [weak self] in
-            self?.heldSyncs.remove(call.id)
-            self?.passToDisk(call)
+        all.traps.files.hold(TrappedCall(call, by: caller, of: self), in: trap, all.loop) { [traps = all.traps, node] in
+            traps.sprung(trap.id, from: node, to: node, type: "", summary: named.file)
         }
-        report()
         return true
     }
 
-    /// Polls until the caller has stopped. The kernel reports a stop only to the parent, and we may not be that.
-    private func awaitStop(of caller: ProcessThread, in trap: FileTrap, then report: @escaping () -> Void) {
-        guard all.traps.files.isHolding(trap), let state = ThreadState(of: caller.id) else { return }
-        if state == .stopped { return report() }
-        _ = all.loop.schedule(after: .milliseconds(1)) { [weak self] in
-            self?.awaitStop(of: caller, in: trap, then: report)
-        }
+    func isWaiting(_ call: InterceptedCall) -> Bool { sockets.calls.isWaiting(call) }
+
+    /// Lets a call go on that a trap has held.
+    func resume(_ call: InterceptedCall) {
+        heldSyncs.remove(call.id)
+        passToDisk(call)
     }
 
     private func passToDisk(_ call: InterceptedCall) {

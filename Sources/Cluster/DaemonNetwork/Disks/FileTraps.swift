@@ -1,5 +1,6 @@
 import Basics
 import ControlAPI
+import EventLoop
 import Glibc
 import Posix
 
@@ -14,13 +15,16 @@ package struct FileTrap {
     fileprivate var remaining: Int
     /// Whether the node is stopped after the call, instead of before it.
     let isAfter: Bool
+    /// How long the call waits before the trap springs, as on a slow disk. Further matching calls wait with it.
+    let delay: Duration
 
-    package init(id: Int, _ call: FileCall, of node: String?, nth: Int, isAfter: Bool) {
+    package init(id: Int, _ call: FileCall, of node: String?, nth: Int, isAfter: Bool, delay: Duration) {
         self.id = id
         self.call = call
         self.node = node
         remaining = nth
         self.isAfter = isAfter
+        self.delay = delay
     }
 
     fileprivate func matches(_ other: FileCall, of caller: String) -> Bool {
@@ -35,33 +39,40 @@ package final class FileTraps {
     private static let maxCounts = 200
 
     private var armed: [FileTrap] = []
-    /// The action that lets each held call go on, by the id of its trap.
-    private var releases: [Int: () -> Void] = [:]
+    /// The calls in each trap, by its id.
+    private var held: [Int: [TrappedCall]] = [:]
     private var counts: [FileCall: FileCallCount] = [:]
 
     func arm(_ trap: FileTrap) { armed.append(trap) }
 
-    /// Counts a call, and returns the trap that holds it. The caller then has to ``hold(_:release:)`` it.
+    /// Counts a call, and returns the trap that holds it. The caller then has to ``hold(_:in:_:sprung:)`` it.
     func trap(for call: FileCall, of node: String) -> FileTrap? {
         let pattern = call.generalised
         if counts[pattern] != nil || counts.count < Self.maxCounts {
             counts[pattern, default: FileCallCount(pattern, count: 0, first: Timestamp.microsecondsNow())].count += 1
         }
         for index in armed.indices where armed[index].matches(call, of: node) { armed[index].remaining -= 1 }
-        return armed.firstIndex { $0.remaining <= 0 && $0.matches(call, of: node) }.map { armed.remove(at: $0) }
+        return armed.first { $0.remaining <= 0 && $0.matches(call, of: node) }
     }
 
-    func hold(_ trap: FileTrap, release: @escaping () -> Void) { releases[trap.id] = release }
-
-    func isHolding(_ trap: FileTrap) -> Bool { releases[trap.id] != nil }
-
-    /// Disarms a trap, or lets its call go on. Returns false if the trap is not one of these.
-    func release(_ id: Int) -> Bool {
-        if let index = armed.firstIndex(where: { $0.id == id }) {
-            armed.remove(at: index)
-            return true
+    /// Holds a call. If it is the trap's first, `sprung` is called once all calls have reached the trap's moment.
+    func hold(_ call: TrappedCall, in trap: FileTrap, _ loop: EventLoop, sprung: @escaping () -> Void) {
+        held[trap.id, default: []].append(call)
+        guard held[trap.id]?.count == 1 else { return }
+        let spring = { [self] in
+            armed.removeAll { $0.id == trap.id }
+            guard let calls = held[trap.id], call.isWaiting else { return }
+            if trap.isAfter { TrappedCall.carryOut(calls, on: loop, then: sprung) } else { sprung() }
         }
-        return releases.removeValue(forKey: id)?() != nil
+        if trap.delay == .zero { spring() } else { _ = loop.schedule(after: trap.delay, spring) }
+    }
+
+    /// Disarms a trap, and lets its calls go on. Returns false if the trap is not one of these.
+    func release(_ id: Int) -> Bool {
+        let isKnown = held[id] != nil || armed.contains { $0.id == id }
+        armed.removeAll { $0.id == id }
+        for call in held.removeValue(forKey: id) ?? [] { call.release() }
+        return isKnown
     }
 
     /// Returns the calls since the last time, the earliest first.

@@ -171,6 +171,7 @@ package final class WorkloadClient {
         _ requests: (_ node: Int) -> [(ClientOperation, key: String)],
         among nodes: [Int],
         since origin: Instant,
+        in manner: ClientManner = ClientManner(),
         done: @escaping ([Call]) -> Void
     ) {
         if nodes.isEmpty { return done([]) }
@@ -182,7 +183,7 @@ package final class WorkloadClient {
                 if busy == 0 { done(calls.flatMap(\.self)) }
                 return
             }
-            call(operation, key: key, trying: [nodes[index]], since: origin) {
+            call(operation, key: key, trying: [nodes[index]], since: origin, in: manner) {
                 calls[index].append($0)
                 send($0.isAcknowledged || $0.answer.isMissingKey ? rest.dropFirst() : [], to: index)
             }
@@ -195,10 +196,17 @@ package final class WorkloadClient {
         _ keys: [String],
         among chosen: [Int]? = nil,
         since origin: Instant,
+        in manner: ClientManner = ClientManner(),
         done: @escaping ([Call]) -> Void
     ) {
         let keys = plan.traits.readsKeys ? keys : [ClientRequest.key(1)]
-        callEverywhere({ _ in keys.map { (.read, $0) } }, among: chosen ?? readers, since: origin, done: done)
+        callEverywhere(
+            { _ in keys.map { (.read, $0) } },
+            among: chosen ?? readers,
+            since: origin,
+            in: manner,
+            done: done
+        )
     }
 
     /// Runs one of the operator's commands in hunt.yaml.

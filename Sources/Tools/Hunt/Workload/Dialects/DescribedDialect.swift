@@ -62,10 +62,12 @@ struct DescribedDialect: Dialect {
             exchange.send(line: text.filled(with: values), port: port, rules: rules)
         case .webSocket(let text, let path):
             let (message, path) = (text.filled(with: values), path.filled(with: values))
-            WebSocketCall(message, port: port, path: path, over: client.transport, for: exchange) { reply in
-                if let answer = rules.answer(toMessage: reply) { return exchange.finish(answer) }
+            WebSocketCall(message, port: port, path: path, over: client.transport, for: exchange) { payload in
+                let reply = AnswerText(payload)
+                if let answer = rules.answer(toMessage: reply) { return answer }
                 exchange.remark = "neither yes nor no matches: \(reply.plain)"
                 exchange.unmatchedKey = "yes"
+                return nil
             }
         }
     }

@@ -6,6 +6,7 @@ import HuntModel
 import JSON
 import Posix
 import Submitting
+import Transport
 import WebSocket
 
 /// Writes values as TRANSACTION messages, and reads them from transactions.json.
@@ -49,14 +50,13 @@ final class GossipDialect: Dialect {
         }
         exchange.limit(to: WorkloadLimits.requestTime + client.extraTime)
         let port = NodePort(node.port, of: node, client.loopback)
-        do {
-            let url = try WebSocketURL("\(node.usesWebSocket ? "ws" : "http")://\(port.authority)")
-            let submitter = TransactionClient(url, via: port.addresses, over: client.transport) {
-                self.handle($0, of: $1, writing: value, at: node, for: exchange)
+        let message = TransactionClient.message(data: transaction(value))
+        if node.usesWebSocket {
+            WebSocketCall(message, port: port, path: "/", over: client.transport, for: exchange) {
+                self.answer(in: $0, of: node)
             }
-            exchange.atEnd(submitter.close)
-        } catch {
-            return exchange.fail("\(error)")
+        } else {
+            post(message, to: node, port, over: client.transport, for: exchange)
         }
         look(
             for: value,
@@ -72,32 +72,37 @@ final class GossipDialect: Dialect {
         SampleTransaction(recipient: Self.mark + value, amount: 1, time: time).json.text()
     }
 
-    private func handle(
-        _ event: TransactionClient.Event,
-        of submitter: TransactionClient,
-        writing value: String,
-        at node: NodeSettings,
+    /// Returns the meaning of a message; nil unless it is SUCCESS or ERROR.
+    private func answer(in message: UnsafeRawBufferPointer, of node: NodeSettings) -> NodeAnswer? {
+        guard let answer = TransactionClient.Answer(message) else { return nil }
+        if answer == .success { answering.insert(node.program.command) }
+        // After an error, the node may have forwarded the transaction that it could not store.
+        return NodeAnswer(answer == .success ? .acknowledged : .unknown, AnswerText(message).plain)
+    }
+
+    private func post(
+        _ message: String,
+        to node: NodeSettings,
+        _ port: NodePort,
+        over transport: Transport,
         for exchange: Exchange
     ) {
-        switch event {
-        case .opened:
-            guard exchange.beginSending(on: submitter.connection) else { return }
-            submitter.submit(Array(TransactionClient.message(data: transaction(value)).utf8))
-        case .answered(let answer, let payload):
-            if answer == .success { answering.insert(node.program.command) }
-            // After an error, the node may have forwarded the transaction that it could not store.
-            exchange.finish(NodeAnswer(answer == .success ? .acknowledged : .unknown, AnswerText(payload).plain))
-        case .responded(let response):
-            let result = AnswerRules().answer(toStatus: response.head.status, body: AnswerText(response.body))
-            guard result.outcome == .acknowledged else { return exchange.finish(result) }
-            response.body.withUnsafeBytes { body in
-                guard let answer = TransactionClient.Answer(body) else { return }
-                handle(.answered(answer, body), of: submitter, writing: value, at: node, for: exchange)
+        let url: WebSocketURL
+        do { url = try WebSocketURL("http://\(port.authority)") } catch { return exchange.fail("\(error)") }
+        let submitter = TransactionClient(url, via: port.addresses, over: transport) { [self] event, submitter in
+            switch event {
+            case .opened:
+                if exchange.beginSending(on: submitter.connection) { submitter.submit(Array(message.utf8)) }
+            case .responded(let response):
+                let result = AnswerRules().answer(toStatus: response.head.status, body: AnswerText(response.body))
+                guard result.outcome == .acknowledged else { return exchange.finish(result) }
+                if let answer = response.body.withUnsafeBytes({ answer(in: $0, of: node) }) { exchange.finish(answer) }
+            // The POST has been answered, and the node's file will tell the rest.
+            case .ended(.dropped), .ponged, .answered: break
+            case .ended(let end): exchange.fail(submitter.connection, end)
             }
-        // The POST has been answered, and the node's file will tell the rest.
-        case .ended(.dropped), .ponged: break
-        case .ended(let end): exchange.fail(submitter.connection, end)
         }
+        exchange.atEnd(submitter.close)
     }
 
     private func look(

@@ -2,36 +2,45 @@ import HuntModel
 import HTTP1
 
 extension Exchange {
-    /// The size above which an answer may arrive in several pieces. `yes` may match an early line, so a read of such an
-    /// answer waits until the node has sent nothing for ``quietTime``.
+    /// The size above which an answer may arrive in several pieces.
     private static let bytesInOnePiece = 2_000
     private static let quietTime: Duration = .milliseconds(50)
 
     /// Sends a line, and finishes when the whole lines that have come back match `yes` or `no`.
+    ///
+    /// Nothing marks the end of an answer whose `yes` matches an early line. So a read of a long one waits until the node has
+    /// sent nothing for ``quietTime``.
     func send(line: String, port: NodePort, rules: AnswerRules) {
         let lineFeed = UInt8(ascii: "\n")
         var received: [UInt8] = []
+        var isQuiet = false
+        func answer(to bytes: ArraySlice<UInt8>) -> NodeAnswer? {
+            bytes.lastIndex(of: lineFeed).flatMap { rules.answer(toMessage: AnswerText(bytes[...$0], isLines: true)) }
+        }
         func conclude(_ call: SocketCall) {
-            guard let end = received.lastIndex(of: lineFeed),
-                let answer = rules.answer(toMessage: AnswerText(received[...end], isLines: true))
-            else { return }
+            guard let answer = answer(to: received[...]) else { return }
             call.release()
             finish(answer)
         }
         SocketCall(Array(line.utf8) + (line.utf8.last == lineFeed ? [] : [lineFeed]), port: port, for: self) {
-            piece,
-            call in
+            [self] piece, call in
             received += piece
+            isQuiet = false
             let mayGoOn =
-                rules.purpose == .read && received.count > Self.bytesInOnePiece
+                rules.purpose == .read && (manner.awaitsLastLine || received.count > Self.bytesInOnePiece)
                 && received.dropLast().contains(lineFeed)
             guard !piece.isEmpty else { return mayGoOn ? conclude(call) : () }
             let problem = received.last == lineFeed ? "neither yes nor no matches" : "no line feed follows"
-            self.remark = "\(problem): \(AnswerText(received.prefix(NodeAnswer.maxTextLength)).plain)"
-            self.unmatchedKey = received.last == lineFeed ? "yes" : nil
+            remark = "\(problem): \(AnswerText(received.prefix(NodeAnswer.maxTextLength)).plain)"
+            unmatchedKey = received.last == lineFeed ? "yes" : nil
             guard mayGoOn else { return conclude(call) }
-            self.after(Self.quietTime) { [count = received.count] in
-                if received.count == count { conclude(call) }
+            timedOut = { [self] in
+                isQuiet ? conclude(call) : fail("the answer is still arriving at its timeout", isTooLarge: true)
+            }
+            after(Self.quietTime) { [self, count = received.count] in
+                guard received.count == count else { return }
+                isQuiet = true
+                if !manner.awaitsLastLine || answer(to: received.dropLast()) == nil { conclude(call) }
             }
         }
     }

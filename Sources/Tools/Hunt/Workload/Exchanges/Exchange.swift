@@ -8,8 +8,15 @@ package struct ClientManner {
     let connections: KeptConnections?
     /// Returns the latest time from which the request's timeout counts anew.
     let timeoutStart: (() -> Instant)?
+    /// Whether a read waits its whole timeout for further lines, if `yes` has matched before the last one.
+    let awaitsLastLine: Bool
 
-    package init(connections: KeptConnections? = nil, timeoutStart: (() -> Instant)? = nil) {
+    package init(
+        connections: KeptConnections? = nil,
+        timeoutStart: (() -> Instant)? = nil,
+        awaitsLastLine: Bool = false
+    ) {
+        self.awaitsLastLine = awaitsLastLine
         self.connections = connections
         self.timeoutStart = timeoutStart
     }
@@ -27,6 +34,8 @@ package final class Exchange {
     var unmatchedKey: String?
     /// The node to which the request was redirected last.
     var redirectedTo: Int?
+    /// Gets the chance to finish with what has come, when the time is over.
+    var timedOut: (() -> Void)?
     private var done: ((NodeAnswer) -> Void)?
     private var cleanups: [() -> Void] = []
 
@@ -41,7 +50,9 @@ package final class Exchange {
     func limit(to timeout: Duration, rest: Duration? = nil) {
         after(rest ?? timeout) { [self] in
             let rest = manner.timeoutStart.map { $0() + timeout - loop.now } ?? .zero
-            rest > .zero ? limit(to: timeout, rest: rest) : fail("no answer within \(ReadableText.span(timeout))")
+            if rest > .zero { return limit(to: timeout, rest: rest) }
+            timedOut?()
+            fail("no answer within \(ReadableText.span(timeout))")
         }
     }
 
@@ -74,6 +85,7 @@ package final class Exchange {
 
     func cancel() {
         done = nil
+        timedOut = nil
         while let cleanup = cleanups.popLast() { cleanup() }
     }
 }

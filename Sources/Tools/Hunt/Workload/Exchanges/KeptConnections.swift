@@ -1,4 +1,5 @@
 import Posix
+import Transport
 
 /// The idle connections of a burst, which its next requests use again.
 ///
@@ -18,7 +19,20 @@ package final class KeptConnections {
         deinit { try? socket?.shutdownWriting() }
     }
 
+    private final class IdleWebSocket {
+        var connection: Connection?
+        let url: String
+
+        init(_ connection: Connection, url: String) {
+            self.connection = connection
+            self.url = url
+        }
+
+        deinit { connection?.hangUp() }
+    }
+
     private var idle: [Idle] = []
+    private var webSockets: [IdleWebSocket] = []
     /// Whether the servers answer several requests on one connection; nil until a request has shown it.
     private var areReusable: Bool?
 
@@ -36,9 +50,19 @@ package final class KeptConnections {
         return idle.popLast()?.socket.take()
     }
 
+    func keep(_ connection: Connection, to url: String) {
+        connection.owner = nil
+        webSockets.append(IdleWebSocket(connection, url: url))
+    }
+
+    func take(webSocketTo url: String) -> Connection? {
+        webSockets.removeAll { $0.url != url || $0.connection?.canSend != true }
+        return webSockets.popLast()?.connection.take()
+    }
+
     /// Notes whether a connection that was used again has brought an answer.
     func reused(successfully: Bool) {
         if areReusable == nil { areReusable = successfully }
-        if !successfully { idle = [] }
+        if !successfully { (idle, webSockets) = ([], []) }
     }
 }

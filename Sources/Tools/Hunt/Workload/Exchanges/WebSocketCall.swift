@@ -1,11 +1,20 @@
+import HuntModel
 import Transport
 import WebSocket
 
-/// Sends one message over a WebSocket connection of its own, and passes on the messages that come back.
+/// Sends one message over WebSocket, and passes on the messages that come back. Outside a burst, each call has its own
+/// connection.
 final class WebSocketCall: ConnectionOwner {
+    /// Returns the answer; nil if it is still to come.
+    typealias Reader = (UnsafeRawBufferPointer) -> NodeAnswer?
+
     private let message: String
+    private let url: String
     private let exchange: Exchange
-    private let reader: (AnswerText) -> Void
+    private let reader: Reader
+    private var isReused = false
+    private var isKept = false
+    private var kept: KeptConnections? { exchange.manner.connections }
 
     @discardableResult
     init(
@@ -14,15 +23,22 @@ final class WebSocketCall: ConnectionOwner {
         path: String,
         over transport: Transport,
         for exchange: Exchange,
-        reader: @escaping (AnswerText) -> Void
+        reader: @escaping Reader
     ) {
         self.message = message
+        url = "ws://\(port.authority)\(path)"
         self.exchange = exchange
         self.reader = reader
         do {
-            let connection = transport.dial(try WebSocketURL("ws://\(port.authority)\(path)"), via: port.addresses)
+            let idle = kept?.take(webSocketTo: url)
+            let connection = try idle ?? transport.dial(try WebSocketURL(url), via: port.addresses)
             connection.owner = self
-            exchange.atEnd { connection.canSend ? connection.close(.normal) : connection.drop() }
+            isReused = idle != nil
+            exchange.atEnd { [self] in
+                if isReused { kept?.reused(successfully: isKept) }
+                if !isKept { connection.hangUp() }
+            }
+            if isReused { opened(connection) }
         } catch {
             exchange.fail("\(error)")
         }
@@ -32,11 +48,18 @@ final class WebSocketCall: ConnectionOwner {
         if exchange.beginSending(on: connection) { connection.send(text: Array(message.utf8)) }
     }
 
-    func received(_ payload: UnsafeRawBufferPointer, _: MessageKind, on _: Connection) {
-        if !exchange.isOver { reader(AnswerText(payload)) }
+    func received(_ payload: UnsafeRawBufferPointer, _: MessageKind, on connection: Connection) {
+        guard !exchange.isOver, let answer = reader(payload) else { return }
+        isKept = kept?.keepsMore == true
+        if isKept { kept?.keep(connection, to: url) }
+        exchange.finish(answer)
     }
 
     func ended(_ connection: Connection, _ end: ConnectionEnd) { exchange.fail(connection, end) }
+}
+
+extension Connection {
+    func hangUp() { canSend ? close(.normal) : drop() }
 }
 
 extension Exchange {

@@ -12,6 +12,18 @@ from hunted import AGAIN, BROKEN, UNKNOWN, WRONG_FILE, WRONG_USAGE
 
 REQUESTS = 'write: {line: "ADD {value}", yes: ^OK, timeout: 15s}\nread: {line: LIST, yes: ^OK, timeout: 15s}\n'
 COMPACT = "commands: {compact: {line: COMPACT, yes: ^OK, timeout: 15s}}\n"
+#: Keeps all values but one of a burst.
+WEBSOCKET_SERVER = """
+import os
+from websockets.sync.server import serve
+values = []
+def answer(client):
+    print("a client", flush=True)
+    for message in client:
+        values.extend(value for value in message.split()[1:] if value != "v100007")
+        client.send(" ".join(["OK", *(values if message == "LIST" else [])]))
+serve(answer, "127.0.0.1", int(os.environ["PORT"])).serve_forever()
+"""
 
 
 @pytest.fixture
@@ -61,6 +73,24 @@ class TestBursts:
         store.story("0ms write 60 values at node-1 and wait", nodes=1)
         assert "a read at node-1 is too large for the hunt" in store.run(*AGAIN, code=UNKNOWN).stderr
 
+    def test_a_read_whose_last_lines_are_slow_accuses_nobody(self, journal):
+        store = journal(10_000, "stalls")
+        store.promises(requests=REQUESTS.replace("LIST, yes: ^OK, timeout: 15s", "LIST, yes: ^OK, timeout: 4s"), settle="100ms")
+        store.passes("0ms write 333 values at node-1 and wait", nodes=1)
+
+    def test_clients_keep_their_websockets(self, store):
+        store.write("server.py", WEBSOCKET_SERVER)
+        store.write("cluster.yaml", f"template: none\nworker: {{command: [{sys.executable}, ../server.py]}}\n")
+        store.promises(requests=REQUESTS.replace("line:", "websocket:"), settle="100ms")
+        story = store.finding("0ms write 1200 values at node-1 and wait", nodes=1)
+        assert story["steps"][0].endswith("all acknowledged")
+        assert 0 < (store.folder / story["folders"] / "node-1/node.log").read_text().count("a client") < 600
+
+    def test_of_several_rounds_the_one_with_the_lost_write_is_told(self, journal):
+        steps = journal(60, "drops-one").finding("rounds 3", "0ms write 25 values at node-1 and wait", nodes=1)["steps"]
+        assert steps[0].startswith("in round 3 of 3, clients write 25 values")
+        assert steps[1:-1] == ["the other rounds have the same steps"]
+
     def test_a_search_reaches_the_first_snapshot_and_shrinks_the_burst(self, journal):
         store = journal(120, "drops-one")
         [story] = store.report("hunt", "--faults", "pause", "--clusters", 2, code=BROKEN)["stories"]
@@ -91,6 +121,10 @@ class TestCallsOnFiles:
         store = journal(10)
         steps = store.finding(f"0ms power node-1 for 1ms {moment} 1 sync snapshot.new", self.BURST, nodes=1)["steps"]
         assert any("node-1/snapshot.new" in step for step in steps) == loses
+
+    def test_a_call_that_takes_a_while(self, journal):
+        steps = journal(10, "in-place").finding("0ms kill for 1ms after 1 truncate snapshot taking 30ms", self.BURST, nodes=1)["steps"]
+        assert "just after it truncates snapshot (the disk has held such calls for 30 ms)" in steps[1]
 
     def test_a_call_that_never_comes_is_told(self, journal):
         store = journal(10)
@@ -142,9 +176,10 @@ class TestFindings:
     def test_a_story_ends_at_its_crash_and_tells_it_once(self, journal):
         store = journal(10, more="never: {crash: true}\n")
         store.write("journal.py", (store.folder / "journal.py").read_text().replace("def add(value):", "def add(value):\n    value == 'v7' and os._exit(3)"))
-        store.story("0ms write v7 at node-1 and wait", "1000ms write v8 at node-1 and wait", nodes=1)
+        store.story("0ms write v7 at node-1 and wait", "600000ms write v8 at node-1 and wait", nodes=1)
         steps = store.report(*AGAIN, code=BROKEN)["stories"][0]["steps"]
         assert steps == ["a client writes v7 to node-1, which does not acknowledge it", "node-1 has crashed: exit code 3"]
+        assert "v8" not in [call.get("value") for call in store.history()["calls"]]
 
     def test_the_folders_are_kept_but_never_in_place_of_the_users(self, journal):
         store = journal(10_000, "drops-one", more=COMPACT)

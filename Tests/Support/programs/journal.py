@@ -9,6 +9,7 @@ It answers `ADD v1`, `LIST` and `COMPACT`, several on one connection. The modes 
     drops-one       leaves the newest value out of a snapshot
     ignores-errors  acknowledges a value that it could not write
     pages           lists the first 100 values only
+    stalls          lists a value in each line, and pauses after the 300th
     closes          ends each connection after one answer
 """
 
@@ -16,6 +17,7 @@ import os
 import socketserver
 import sys
 import threading
+import time
 from pathlib import Path
 
 THRESHOLD, MODES = int(sys.argv[1]), sys.argv[2:]
@@ -64,6 +66,11 @@ class Client(socketserver.StreamRequestHandler):
                 elif verb == "COMPACT":
                     compact()
                 shown = list(values)[: 100 if "pages" in MODES else None] if verb == "LIST" else []
+            if shown and "stalls" in MODES:
+                self.wfile.write("\n".join(["OK", *shown[:300], ""]).encode())
+                time.sleep(0.2)
+                self.wfile.write("".join(f"{value}\n" for value in shown[300:]).encode())
+                continue
             self.wfile.write(" ".join(["OK" if verb in ("ADD", "COMPACT", "LIST") else "UNKNOWN", *shown]).encode() + b"\n")
             if "closes" in MODES:
                 return

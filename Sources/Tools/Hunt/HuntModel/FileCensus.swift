@@ -17,6 +17,7 @@ package struct FileCensus: Sendable {
         /// The number of lives with such a call.
         package fileprivate(set) var lives = 0
 
+        fileprivate var needsOnlyBurst: Bool { cause.volume > 0 && cause.faults.isEmpty }
         fileprivate var size: (volume: Int, faults: Int, steps: Int) {
             (cause.volume, cause.faults.count, cause.stepCount)
         }
@@ -40,7 +41,7 @@ package struct FileCensus: Sendable {
             var entry = Self.entry(for: call, count: count, first: first, story, history)
             if let place = entries.firstIndex(where: { $0.call == call }) {
                 let known = entries.remove(at: place)
-                let works = aims.chance(of: Fault.Trigger(call, nth: 1, isAfter: false)) >= 0.5
+                let works = aims.chance(of: call) >= 0.5
                 if works, known.size <= entry.size { entry = known }
                 entry.lives = known.lives
             }
@@ -80,10 +81,12 @@ package struct FileCensus: Sendable {
         )
     }
 
+    package var hasSnapshotOfBurst: Bool { entries.contains(where: \.needsOnlyBurst) }
+
     /// The numbers of writes after which the nodes have done something to their files that no small story causes, and 1
     /// if even such a story makes them replace files.
     package var thresholds: [Int] {
-        entries.filter { $0.cause.volume > 0 && $0.cause.faults.isEmpty }.map(\.writes).distinct
+        entries.filter(\.needsOnlyBurst).map(\.writes).distinct
             + (entries.contains { $0.cause.volume == 0 && $0.writes > 0 && $0.call.operation == .rename } ? [1] : [])
     }
 }

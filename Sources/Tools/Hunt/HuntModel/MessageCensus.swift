@@ -12,7 +12,7 @@ package struct MessageCensus: Sendable {
         /// The messages that directly followed one of their type to another node.
         var fannedOut = 0
         var senders: Set<String> = []
-        /// False while the type has been sent only when a cluster was being set up.
+        /// False while the type has been sent only before or after the stories.
         var isInStories = false
     }
 
@@ -20,8 +20,8 @@ package struct MessageCensus: Sendable {
     /// Whether the nodes have sent each other anything. Otherwise a fault that waits for a message would be wasted.
     package private(set) var hasMessages = false
 
-    /// - Parameter start: the time at which the story began, in the form of a message's.
-    mutating func count(_ messages: [NodeMessage], since start: String) {
+    /// - Parameter story: when the story was played, in the form of a message's time.
+    mutating func count(_ messages: [NodeMessage], during story: ClosedRange<String>) {
         var previous: [String: NodeMessage] = [:]
         // No fault affects the messages of Maelstrom's services.
         for message in messages where [message.from, message.to].allSatisfy({ NodeName.number(ofName: $0) != nil }) {
@@ -32,7 +32,7 @@ package struct MessageCensus: Sendable {
             else { continue }
             counts[type, default: Count()].all += 1
             counts[type]?.senders.insert(message.from)
-            if message.time >= start { counts[type]?.isInStories = true }
+            if story.contains(message.time) { counts[type]?.isInStories = true }
             if before?.type == type, before?.to != message.to { counts[type]?.fannedOut += 1 }
         }
     }

@@ -98,10 +98,10 @@ package struct Profile: FaultProfile {
 
     /// - Parameters:
     ///   - messages: empty if they were not read.
-    ///   - start: the time at which the story began, in the form of a message's.
-    package mutating func countLife(with messages: [NodeMessage], since start: String = "") {
+    ///   - story: when the story was played, in the form of a message's time.
+    package mutating func countLife(with messages: [NodeMessage], during story: ClosedRange<String> = ""..."~") {
         lives += 1
-        census.count(messages, since: start)
+        census.count(messages, during: story)
     }
 
     /// Learns from a life that has kept the promise how long the nodes take to agree, and to replace their leader.

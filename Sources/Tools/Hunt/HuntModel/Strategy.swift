@@ -20,7 +20,11 @@ package enum Strategy: String, CaseIterable, Sendable {
     case volume
     /// A story that has caused a call on a file is played again, with a crash at that call.
     case fileCalls = "file-calls"
-    /// Faults stop waiting for messages that have rarely come.
+    /// The call waits before that crash, so that other threads get ahead and other nodes reach it too.
+    case slowCalls = "slow-calls"
+    /// One crash after the other during a burst, for the bugs that only one crash in many hits.
+    case underLoad = "under-load"
+    /// Faults that have often been idle are drawn less often.
     case aims
 
     // MARK: Guessing the short story
@@ -42,7 +46,7 @@ package enum Strategy: String, CaseIterable, Sendable {
 
     // MARK: Making a lucky story reliable
 
-    /// A race is played several times.
+    /// A race or a burst is played several times.
     case rounds
     /// Each request waits for the one before.
     case inTurn = "in-turn"

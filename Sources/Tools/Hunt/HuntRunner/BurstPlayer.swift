@@ -10,6 +10,8 @@ import Workload
 final class BurstPlayer {
     /// Each write of a `command` starts a process.
     private static let maxProcesses = 4
+    /// Clients that connect together must fit into the usual backlog of 128, or some would wait a second.
+    private static let maxConnections = 120
 
     private let cluster: HuntedCluster
     private let start: Instant
@@ -44,11 +46,13 @@ final class BurstPlayer {
         hasOwnKeys = cluster.profile.hasKeyForEachWrite || isRegister && plan.traits.writesKeys
         // No checker can order hundreds of writes that overlap in one register.
         let clients =
-            isRegister && !hasOwnKeys ? 1 : plan.traits.writesByCommand ? Self.maxProcesses : ClientRequest.maxClients
+            isRegister && !hasOwnKeys ? 1 : plan.traits.writesByCommand ? Self.maxProcesses : Self.maxConnections
         let timeout = cluster.profile.recoveryTime + .milliseconds(cluster.profile.failoverTimeout ?? 0)
         burst = Burst(of: step, at: node, maxClients: clients, timeout: timeout, since: MonotonicClock.now() - start)
         timer.set(after: .zero)
     }
+
+    func stop() { burst.stop() }
 
     private func advance() {
         let now = MonotonicClock.now() - start

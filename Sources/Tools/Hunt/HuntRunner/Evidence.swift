@@ -35,7 +35,9 @@ struct Evidence {
         }
         let all = steps(of: past)
         let ending = ReadableText.onOneLine(Self.time(of: breach, in: life) + breach.text)
-        let told = (Self.decisiveRound(of: life, breach) ?? all.map(\.text)).map(ReadableText.onOneLine)
+        let told =
+            (Self.decisiveRound(of: life, breach) ?? Self.witnessedRound(of: life.story, past, breach, steps)
+            ?? all.map(\.text)).map(ReadableText.onOneLine)
         sentences = past.namingRoles(in: told + [ending])
         outline = past.namingRoles(
             in: steps(of: past.excerpt(around: breach)).map { ReadableText.onOneLine($0.text) } + [ending]
@@ -63,6 +65,23 @@ struct Evidence {
         else { return nil }
         let steps = life.history.only(fault).sentences().map(\.text)
         return steps.prefix(1).map { "in round \(round + 1) of \(story.rounds), \($0)" } + steps.dropFirst()
+    }
+
+    /// Returns the steps of the round with the first witness, if a story repeats a burst. The other rounds are mentioned,
+    /// because one of them may have lost that write.
+    private static func witnessedRound(
+        of story: Story,
+        _ history: History,
+        _ breach: Breach,
+        _ tell: (History) -> [Sentence]
+    ) -> [String]? {
+        guard story.rounds > 1, story.volume > 0, let step = breach.witnesses.lazy.compactMap(\.step).first,
+            let round = story.roundStarts.lastIndex(where: { $0 <= step.at })
+        else { return nil }
+        let start = story.roundStarts[round]
+        let steps = tell(history.only(stepsIn: start...start + story.end)).map(\.text)
+        return steps.prefix(1).map { "in round \(round + 1) of \(story.rounds), \($0)" } + steps.dropFirst()
+            + ["the other rounds have the same steps"]
     }
 
     /// Returns how long the hunt has waited for the breach to go away, as the beginning of a sentence.

@@ -43,7 +43,7 @@ extension Verb {
             `write: {http: "PUT /kv/{value}"}`, `read: {http: GET /kv}` and `keep: acknowledged`.
 
             The usual faults are \(ReadableText.list(Fault.Kind.usual.map(\.name))). The hunt tries
-            \(ReadableText.list(Fault.Kind.allCases.filter { !$0.isUsual }.map(\.name))) only if you name them. The faults
+            \(ReadableText.list(Fault.Kind.allCases.filter { !$0.isUsual }.map(\.name))) only if you or hunt.yaml name them. The faults
             duplicate and reorder affect only datagrams, power takes unsynchronised data from files, and race lets the
             messages of a type through in a chosen order.
             """,

@@ -116,6 +116,7 @@ struct HuntReport {
     static func change(from old: Story, to new: Story) -> String {
         "\(ReadableText.count(old.faults.count, "fault")) → \(new.faults.count), "
             + "\(ReadableText.count(old.writeCount, "write")) → \(new.writeCount)"
+            + (new.rounds > old.rounds ? ", in \(new.rounds) rounds" : "")
     }
 
     // MARK: For programs

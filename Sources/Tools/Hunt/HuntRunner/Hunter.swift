@@ -188,7 +188,11 @@ final class Hunter {
         try checkForRefusedWrite(in: life.cluster, after: life.problem)
         if try life.result?.get() == nil { profile.learn(from: life.history, lull: life.settling.longestLull) }
         let messages = profile.wantsMessages || setup.plan.needsMessages ? try life.messages() : []
-        profile.countLife(with: messages, since: Timestamp.text(microseconds: life.storyStart))
+        let end = life.storyStart + (life.history.healed ?? .zero).nanoseconds / 1_000
+        profile.countLife(
+            with: messages,
+            during: Timestamp.text(microseconds: life.storyStart)...Timestamp.text(microseconds: end)
+        )
         guard life.attempt.purpose == .search else { return }
         profile.aims.learn(from: life.history, of: life.story)
         profile.volume.learn(from: life.history, of: life.story)

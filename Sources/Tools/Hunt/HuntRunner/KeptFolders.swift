@@ -27,18 +27,23 @@ struct KeptFolders {
         for node in try Directory.list(layout.directory) where NodeName.number(ofName: node) != nil {
             Self.list(node, in: layout.directory, into: &files)
         }
+        let limit = ReadableText.byteCount(Int(Self.maxBytes))
         var (room, omitted) = (Self.maxBytes, [String]())
         for (index, (name, _)) in files.sorted(on: \.bytes).enumerated() {
-            // The nodes still run, and may delete a file or cut it short at any time.
-            let copied = index < Self.maxFiles ? try? copy(name, from: layout.directory, within: room) : nil
-            room -= copied ?? 0
-            if copied != nil { continue }
+            var reason = index < Self.maxFiles ? "over \(limit) in all" : "more than \(Self.maxFiles) files"
+            do {
+                if index < Self.maxFiles, let copied = try copy(name, from: layout.directory, within: room) {
+                    room -= copied
+                    continue
+                }
+            } catch {
+                // The nodes still run, and may delete a file or cut it short at any time.
+                reason = "\(error.about("copying"))"
+            }
             _ = try File.remove("\(path)/\(name)")
-            omitted.append(name)
+            omitted.append("\(name) (\(reason))")
         }
-        let limit = ReadableText.byteCount(Int(Self.maxBytes))
-        let gap =
-            omitted.isEmpty ? [] : ["", "Left out, because they were changing or exceed \(limit) in all:"] + omitted
+        let gap = omitted.isEmpty ? [] : ["", "Left out:"] + omitted
         let lines = ["The folders of the nodes, when the hunt gave its verdict on this story:", "", story] + gap
         try File.replace("\(path)/\(Self.readme)", with: Array((lines.joined(separator: "\n") + "\n").utf8))
         return true

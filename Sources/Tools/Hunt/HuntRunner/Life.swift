@@ -14,6 +14,8 @@ import Workload
 final class Life {
     /// How long after healing a life begins to measure the machine's load. Most lives end earlier, and save that work.
     private static let timeBeforeWatchingLoad: Duration = .seconds(1)
+    /// How often a story is checked for what `never` forbids.
+    private static let watchInterval: Duration = .milliseconds(200)
 
     private(set) var attempt: Attempt
     var story: Story { attempt.story }
@@ -34,7 +36,9 @@ final class Life {
     private var untilWrite = History()
     private var leader = 1
     private var wasBusy: (() -> Bool)?
-    private lazy var timer = DeadlineTimer(cluster.loop) { [unowned self] in takeNextStep() }
+    private lazy var timer = DeadlineTimer(cluster.loop) { [unowned self] in
+        if member.phase == .playing { watchStory() } else { takeNextStep() }
+    }
 
     /// Nil while the life goes on.
     private(set) var result: Result<Breach?, Failure>?
@@ -136,18 +140,25 @@ final class Life {
 
     func play() {
         guard let start else { preconditionFailure("the cluster is not warmed up") }
-        proceed(after: Result { () throws(Failure) in story.ranksTraffic ? try messages() : [] }) { messages in
-            (origin, storyStart, member.phase) = (MonotonicClock.now(), Timestamp.microsecondsNow(), .playing)
-            player = StoryPlayer(story.unrolled, in: cluster, after: start, hearing: messages, at: origin) {
-                [unowned self] in
-                proceed(after: $0, to: wasPlayed)
-            }
+        (origin, storyStart, member.phase) = (MonotonicClock.now(), Timestamp.microsecondsNow(), .playing)
+        let hearing = { [unowned self] () throws(Failure) in try messages() }
+        player = StoryPlayer(story, in: cluster, after: start, hearing: hearing, at: origin) { [unowned self] in
+            proceed(after: $0, to: wasPlayed)
+        }
+        if watch != nil { timer.set(after: Self.watchInterval) }
+    }
+
+    /// Ends the story once something forbidden has happened, so that later steps do not change the evidence.
+    private func watchStory() {
+        proceed(after: Result(catching: forbiddenEvent)) { forbidden in
+            if forbidden == nil { timer.set(after: Self.watchInterval) } else { player?.cutShort() }
         }
     }
 
     private func wasPlayed(_ played: (history: History, leader: Int)) {
         (observation.history, leader) = played
         member.phase = .settling
+        timer.cancel()
         observation.history.healed = MonotonicClock.now() - origin
         settling.waits.burstTime = history.burstTime
         settling.nodes = cluster.client.writers.count
@@ -182,7 +193,9 @@ final class Life {
         guard keep.needs.finalReads else { return looked() }
         cluster.client.readEverywhere(
             cluster.keys(of: story, history.calls.filter(\.isOfBurst) + writes),
-            since: origin
+            since: origin,
+            // After a burst, an answer may only seem to lack values because its last lines are slow.
+            in: ClientManner(awaitsLastLine: settling.breach != nil && history.burstTime > .zero)
         ) {
             [unowned self] reads in
             if settling.hasWritten { observation.history.calls = untilWrite.calls + writes }
@@ -230,8 +243,9 @@ final class Life {
 
     /// Returns the exits that no fault allows.
     private func crashes() throws(Failure) -> [History.Crash] {
-        try cluster.crashes(origin: storyStart).filter { crash in
-            !history.faults.contains { $0.excusesExit(of: crash.node, at: crash.at) }
+        let faults = member.phase == .playing ? player?.pastFaults ?? [] : history.faults
+        return try cluster.crashes(origin: storyStart).filter { crash in
+            !faults.contains { $0.excusesExit(of: crash.node, at: crash.at) }
         }
     }
 

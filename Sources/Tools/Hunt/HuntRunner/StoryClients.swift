@@ -47,6 +47,11 @@ final class StoryClients {
         }
     }
 
+    /// Lets the bursts send nothing more.
+    func stopBursts() {
+        for burst in bursts { burst.stop() }
+    }
+
     private func beginBurst(_ step: ClientRequest, at node: Int) {
         if !step.isAtOnce { runningBursts += 1 }
         let timeoutStart = step.isAtOnce ? timeoutStart(of: step) : nil

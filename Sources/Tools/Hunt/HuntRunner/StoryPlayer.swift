@@ -20,16 +20,6 @@ final class StoryPlayer {
     /// If the daemon takes longer than this to answer, the story adds the wait to the length of the active faults.
     private static let maxUnnotedCall: Duration = .milliseconds(200)
 
-    /// Faults are named by their place in the ``script``.
-    private enum Step {
-        case request(ClientRequest)
-        case arm(Int, Fault.Trigger)
-        case awaitMessage(Int, Milliseconds)
-        case disarm(Int)
-        case begin(Int, HeldMessage?)
-        case end(Int)
-    }
-
     /// What the story's clock stands still for.
     private enum Wait: Equatable {
         case answer(to: ClientRequest)
@@ -46,7 +36,8 @@ final class StoryPlayer {
     private let cluster: HuntedCluster
     private var done: Done?
     private lazy var timer = DeadlineTimer(cluster.loop) { [unowned self] in advance() }
-    private var agenda: [(at: Milliseconds, step: Step)] = []
+    private var agenda: Agenda
+    private let messages: () throws(Failure) -> [NodeMessage]
     /// The story's time at the latest step, and when that step was complete.
     private lazy var clock: (time: Milliseconds, since: Instant) = (0, start)
     private var unconfirmed = 0
@@ -61,7 +52,7 @@ final class StoryPlayer {
     private var faults: FaultLedger
     private lazy var hookTimer = DeadlineTimer(cluster.loop) { [unowned self] in followHooks() }
     /// The joins and leaves that wait for an earlier one.
-    private var postponed: [Step] = []
+    private var postponed: [Agenda.Step] = []
     private lazy var removalReader = RemovalReader(in: cluster, since: start) { [unowned self] in
         cluster.keys(of: story, clients.calls)
     }
@@ -69,27 +60,25 @@ final class StoryPlayer {
     private var leader: Int { clients.leader }
 
     /// - Parameters:
-    ///   - messages: those of the warm-up, if the story names a node by its traffic.
+    ///   - messages: returns the messages of the life so far.
     ///   - done: called when all faults are over and all requests are answered.
     init(
         _ story: Story,
         in cluster: HuntedCluster,
         after warmUp: WarmUp.Start,
-        hearing messages: [NodeMessage] = [],
+        hearing messages: @escaping () throws(Failure) -> [NodeMessage] = { [] },
         at start: Instant,
         done: @escaping Done
     ) {
-        self.story = story
+        self.story = story.unrolled
+        self.messages = messages
         self.cluster = cluster
         self.start = start
         self.done = done
         self.warmUp = warmUp
-        faults = FaultLedger(cluster.profile, startsOld: story.startsOld, after: messages)
-        script = story.faults
-        for (index, fault) in story.faults.enumerated() {
-            plan(fault.trigger.map { .arm(index, $0) } ?? .begin(index, nil), at: fault.at)
-        }
-        for request in story.requests { plan(.request(request), at: request.at) }
+        faults = FaultLedger(cluster.profile, startsOld: story.startsOld)
+        script = self.story.faults
+        agenda = Agenda(story)
         // A power cut may take only what the story has written.
         if story.faults.contains(where: \.kind.losesWrites) { send(APICall(.writeBack)) }
         // Discard the calls that the nodes have made while the cluster was set up.
@@ -97,8 +86,15 @@ final class StoryPlayer {
         timer.set(to: start)
     }
 
-    private func plan(_ step: Step, at time: Milliseconds) {
-        agenda.insert((time, step), at: agenda.firstIndex { $0.at > time } ?? agenda.endIndex)
+    var pastFaults: [PastFault] { faults.faults(until: elapsed) }
+
+    /// Begins nothing more, and ends the faults at once.
+    func cutShort() {
+        agenda.cutShort(at: clock.time)
+        postponed = []
+        clients.stopBursts()
+        if awaited != .memberChange { stopWaiting() }
+        advance()
     }
 
     private func advance() {
@@ -113,19 +109,22 @@ final class StoryPlayer {
                 let isNonReader = faults.roster.cast.ofReads != nil && others.count == faults.roster.readers.count
                 return removalReader.read(loss.isWipe && isNonReader ? [] : others, after: loss, done: stopClock())
             }
-            guard awaited == nil, let (time, step) = agenda.first else { break }
+            guard awaited == nil, let (time, step) = agenda.next else { break }
             let due = clock.since + .milliseconds(time - clock.time)
             let now = MonotonicClock.now()
             guard due <= now else { return timer.set(to: due) }
-            agenda.removeFirst()
+            agenda.remove(step)
             // On a busy machine a step can be late, and the story must not understate its faults.
             if now - due > Self.maxUnnotedDelay { faults.extend(by: now - due) }
             clock = (time, now)
             switch step {
+            case .rank:
+                do { faults.rankNodes(by: try messages()) } catch { return done.take()?(.failure(error)) ?? () }
+                clock.since = MonotonicClock.now()
             case .request(let request): ask(request)
             case .arm(let index, let trigger): arm(index, trigger)
             case .awaitMessage(let index, let timeout):
-                guard disarming(of: index) != nil else { continue }
+                guard agenda.contains(.disarm(index)) else { continue }
                 awaited = .message(until: now + .milliseconds(timeout))
                 return advance()
             case .disarm(let index): release(index)
@@ -135,7 +134,8 @@ final class StoryPlayer {
                 if race?.restart == index { race?.player.restarted() }
             }
         }
-        guard agenda.isEmpty, unconfirmed == 0, clients.unanswered + runningCommands == 0, faults.change == nil else {
+        guard agenda.next == nil, unconfirmed == 0, clients.unanswered + runningCommands == 0, faults.change == nil
+        else {
             return
         }
         var history = historyOfCalls
@@ -185,29 +185,24 @@ final class StoryPlayer {
             [
                 "nth": trigger.nth, "half": fault.kind.tearsMessage, "type": trigger.type, "from": sender,
                 "call": trigger.fileCall?.operation.rawValue, "file": trigger.fileCall?.file,
-                "after": trigger.isAfterCall,
+                "after": trigger.isAfterCall, "delay": trigger.delay.map { Double($0) / 1_000 },
             ]
         )
         senders[index] = sender
         // The wait starts after the requests of this millisecond, because one of them may cause the message.
-        if let timeout = trigger.timeout { plan(.awaitMessage(index, timeout), at: clock.time) }
+        if let timeout = trigger.timeout { agenda.add(.awaitMessage(index, timeout), at: clock.time) }
         // Nodes make many of their calls while they start and catch up, after the last step.
         let recovery = trigger.fileCall == nil ? 0 : Self.lastChanceOfCall + 2 * cluster.profile.tempo
-        plan(.disarm(index), at: story.end + Self.lastChance + recovery)
+        agenda.add(.disarm(index), at: story.end + Self.lastChance + recovery + (trigger.delay ?? 0))
         cluster.control.sendAside(call) { [unowned self] in sprang(index, $0) }
     }
 
-    /// Returns the place in the agenda of the step that disarms a fault's trap; nil unless the trap waits for its message.
-    private func disarming(of index: Int) -> Int? {
-        agenda.firstIndex { if case .disarm(index) = $0.step { true } else { false } }
-    }
-
     private func sprang(_ index: Int, _ answer: Result<[UInt8], Failure>) {
-        guard let disarming = disarming(of: index) else { return }
+        guard agenda.contains(.disarm(index)) else { return }
         do {
             let bytes = try answer.get()
             let message = try ControlClient.read(HeldMessage(parsing: bytes))
-            takeAtOnce(.begin(index, message), inPlaceOf: disarming)
+            takeAtOnce(.begin(index, message), inPlaceOf: .disarm(index))
         } catch {
             // A trap is set aside from the other calls, so its sender may have left just before.
             let mayHaveLeft =
@@ -218,14 +213,14 @@ final class StoryPlayer {
 
     /// Takes a step that no time was planned for.
     ///
-    /// - Parameter place: that of a planned step which is no longer needed.
-    private func takeAtOnce(_ step: Step, inPlaceOf place: Int?) {
+    /// - Parameter planned: a step that is no longer needed.
+    private func takeAtOnce(_ step: Agenda.Step, inPlaceOf planned: Agenda.Step?) {
         // The awaited answer may depend on a message that is held.
         stopWaiting()
         let passed = unconfirmed > 0 ? 0 : Int((MonotonicClock.now() - clock.since) / .milliseconds(1))
-        let time = min(clock.time + passed, agenda.first?.at ?? .max)
-        if let place { agenda.remove(at: place) }
-        agenda.insert((time, step), at: 0)
+        let time = min(clock.time + passed, agenda.next?.at ?? .max)
+        if let planned { agenda.remove(planned) }
+        agenda.putFirst(step, at: time)
         advance()
     }
 
@@ -256,11 +251,10 @@ final class StoryPlayer {
             race?.restart = script.count - 1
             takeAtOnce(.begin(script.count - 1, nil), inPlaceOf: nil)
         case .finish:
-            let place = agenda.firstIndex { if case .end(index) = $0.step { true } else { false } }
             // The race has finished early. The clock jumps to its planned end, unless another step or fault needs that
             // time.
-            if place == 0, faults.activeCount == 1 { clock.time = agenda[0].at }
-            takeAtOnce(.end(index), inPlaceOf: place)
+            if let (time, step) = agenda.next, step == .end(index), faults.activeCount == 1 { clock.time = time }
+            takeAtOnce(.end(index), inPlaceOf: .end(index))
         }
     }
 
@@ -280,7 +274,7 @@ final class StoryPlayer {
         let hasHook = script[index].kind == .leave && faults.roster.announcesLeave(of: node)
         let isCalm = faults.activeCount == 0 && script.allSatisfy { $0.trigger == nil }
         let calm = isCalm && !hasHook ? historyOfCalls : nil
-        agenda.insert((clock.time, .begin(index, nil)), at: 0)
+        agenda.putFirst(.begin(index, nil), at: clock.time)
         removalReader.read(faults.roster.readers, before: index, calm: calm, since: elapsed, done: stopClock())
     }
 
@@ -298,7 +292,7 @@ final class StoryPlayer {
             }
             if faults.change == nil {
                 if awaited == .memberChange { stopWaiting() }
-                for step in exchange(&postponed, with: []) { plan(step, at: clock.time) }
+                for step in exchange(&postponed, with: []) { agenda.add(step, at: clock.time) }
             } else {
                 hookTimer.set(after: Waits.pause(afterWaiting: elapsed - change.began))
             }
@@ -329,7 +323,7 @@ final class StoryPlayer {
             active.nodes[0] = caller
         }
         carryOut(faults.begin(active, numbered: index, at: elapsed))
-        plan(.end(index), at: clock.time + planned.length)
+        agenda.add(.end(index), at: clock.time + planned.length)
         if faults.change?.number == index { followHooks() }
         if let name = planned.command, let node = faults[index]?.nodes.first { run(name, at: node, for: index) }
         if let order = planned.race, let fault = faults[index] { begin(order, index, of: fault) }

@@ -6,11 +6,10 @@ extension History {
     /// How many writes of bursts a condensed history keeps as witnesses.
     private static let maxWitnessesInBursts = 3
 
-    /// From the first write of each burst to its last answer, unless all are written at once.
+    /// The time of the longest burst, from its first write to its last answer. Writes at once do not count.
     package var burstTime: Duration {
-        bursts.filter { $0[0].step?.isAtOnce != true }.compactMap(Self.period).reduce(.zero) {
-            $0 + ($1.upperBound - $1.lowerBound)
-        }
+        bursts.filter { $0[0].step?.isAtOnce != true }.compactMap(Self.period).map { $0.upperBound - $0.lowerBound }
+            .max() ?? .zero
     }
 
     private var bursts: [[Call]] {

@@ -66,6 +66,14 @@ extension History {
         return excerpt
     }
 
+    /// Returns this life with only the steps that its story has planned for a period.
+    package func only(stepsIn period: ClosedRange<Milliseconds>) -> History {
+        var excerpt = self
+        excerpt.calls = calls.filter { $0.step.map { period.contains($0.at) } == true }
+        excerpt.faults = faults.filter { period.contains($0.active.fault.at) }
+        return excerpt
+    }
+
     /// Returns this life without the requests, faults and crashes that began after a time.
     package func until(_ time: Duration) -> History {
         var start = self

@@ -7,8 +7,9 @@ import HuntStories
 /// A burst has to load a program without drowning it, since requests that time out in a queue prove nothing. So it
 /// begins with one client, adds another for each quick answer, and halves their number after a failure.
 package struct Burst: Sendable {
-    /// An answer within this time is quick, and so is one within three times the fastest.
-    private static let quickAnswer: Duration = .milliseconds(250)
+    /// An answer within this time is quick, and so is one within three times the fastest. It is a quarter of the usual
+    /// timeout.
+    private static let quickAnswer: Duration = .milliseconds(500)
     /// The time limit of a burst. A handwritten story may ask for far more writes than its program can take.
     private static let maxTime: Duration = .seconds(180)
 
@@ -41,7 +42,9 @@ package struct Burst: Sendable {
 
     package var isIdle: Bool { open.isEmpty }
 
-    package func isOver(at now: Duration) -> Bool { isIdle && (missing == 0 || hasGivenUp(at: now)) }
+    package func isOver(at now: Duration) -> Bool { isIdle && (missing <= 0 || hasGivenUp(at: now)) }
+
+    package mutating func stop() { missing = 0 }
 
     package func wantsWrite(at now: Duration) -> Bool {
         open.count < min(clients, missing) && now >= pauseEnd && !hasGivenUp(at: now)

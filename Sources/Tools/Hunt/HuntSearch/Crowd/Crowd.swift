@@ -8,7 +8,7 @@ import HuntStories
 /// as long as the processors are mostly idle.
 ///
 /// A race is the exception. Its node must restart before the program's timeouts expire, so it gets a quiet machine, on
-/// which no other cluster is starting.
+/// which no other cluster is starting. A large burst can take a processor by itself, so fewer lives run beside it.
 package struct Crowd: Sendable {
     /// One look at the machine.
     package struct Room: Sendable {
@@ -30,10 +30,14 @@ package struct Crowd: Sendable {
         /// Whether the story begins only when ``Crowd/nextToPlay(among:)`` names it.
         package let needsQuiet: Bool
         private let restartsInRace: Bool
+        private let hasLargeBurst: Bool
 
         init(_ story: Story, needsQuiet: Bool) {
             (self.needsQuiet, restartsInRace) = (needsQuiet, story.faults.contains { $0.race?.restarts == true })
+            hasLargeBurst = story.volume >= Crowd.largeBurst
         }
+
+        fileprivate var isHeavy: Bool { hasLargeBurst && phase != .settling }
 
         /// Whether the life is loading the machine with new processes.
         fileprivate var isNoisy: Bool { phase == .starting || phase == .playing && restartsInRace }
@@ -45,6 +49,9 @@ package struct Crowd: Sendable {
     private static let minIdleShare = 0.4
     private static let minFreeShare = 0.5
     private static let quietElections = 4
+    private static let largeBurst = 1_000
+    /// The load of a burst shows only after so many looks, when its cluster has started and its clients have joined in.
+    private static let looksUntilBurstShows = 40
     /// A start can fail by chance, for example if another process has taken a port.
     private static let maxFailedStarts = 3
 
@@ -53,6 +60,7 @@ package struct Crowd: Sendable {
     /// Whether further lives may join.
     package private(set) var grows: Bool
     private var hasRoom = false
+    private var looksToSkip = 0
     private var elections = 0
     private var allowedFailures = 0
 
@@ -61,6 +69,7 @@ package struct Crowd: Sendable {
     }
 
     package mutating func saw(_ room: Room) {
+        looksToSkip = max(0, looksToSkip - 1)
         hasRoom = room.idleShare >= Self.minIdleShare && room.freeShare >= Self.minFreeShare
     }
 
@@ -70,6 +79,10 @@ package struct Crowd: Sendable {
             return false
         }
         let starting = lives.count { $0.phase == .starting }
+        let isHeavy = grows && lives.contains(where: \.isHeavy)
+        if isHeavy, lives.count(where: { $0.phase != .settling }) >= max(1, width / 2), !hasRoom || looksToSkip > 0 {
+            return false
+        }
         // Slow starts that compete for the processors all end late, but those that only wait can be many.
         let isSlow = grows && areSlow
         if lives.count < width, !isSlow || starting < max(1, width / 2) { return true }
@@ -79,6 +92,7 @@ package struct Crowd: Sendable {
     /// Notes that a life begins.
     package mutating func admit(_ story: Story, isSearch: Bool) -> Member {
         hasRoom = false
+        if story.volume >= Self.largeBurst { looksToSkip = Self.looksUntilBurstShows }
         return Member(
             story,
             needsQuiet: isSearch ? countElections(in: story) : story.faults.contains { $0.kind == .race }

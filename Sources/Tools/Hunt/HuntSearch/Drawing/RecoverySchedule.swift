@@ -18,11 +18,21 @@ struct RecoverySchedule: Sendable {
     /// A story with more faults is too hard to shrink after it has got another.
     private static let maxFaultsOfCause = 4
 
+    /// The small stories take turns. Without known calls on files, the turn of a call goes to a usual story.
+    private enum SmallTurn: CaseIterable { case reboot, call, callOrElseReboot }
+    /// A search has time for few bursts, so they take turns too, instead of leaving it to chance which ones are played.
+    private enum LargeTurn { case deposedLeader, call, underLoad, any }
+    private static let largeTurns: [LargeTurn] = [.deposedLeader, .call, .any, .deposedLeader, .call, .underLoad]
+    /// Once a burst has caused a snapshot, so many stories get a larger share of the time.
+    private static let firstAtSnapshot = (stories: 3 * largeTurns.count, share: 3)
+
     private let seed: UInt64
     private var searchTime: Duration?
     private var drawn = 0
     private var usualStories = 0
     private var isSmallOneDue = false
+    private var turns = (small: 0, large: 0)
+    private var storiesAtSnapshot = 0
     /// The time that the other stories have taken beyond that of the bursts.
     private var credit = Duration.zero
     private var probes = 0
@@ -58,7 +68,13 @@ struct RecoverySchedule: Sendable {
         if story == nil, exchange(&isSmallOneDue, with: false) { story = small(&draw, in: rollout) }
         guard let story else { return nil }
         drawn += 1
-        if allowsBursts(within: time) { credit += cost(of: story, profile) * (story.volume > 0 ? -1 : 1) }
+        if story.volume > 0 {
+            if profile.files.hasSnapshotOfBurst { storiesAtSnapshot += 1 }
+            let isAmongFirst = (1...Self.firstAtSnapshot.stories).contains(storiesAtSnapshot)
+            credit -= cost(of: story, profile) / (isAmongFirst ? Self.firstAtSnapshot.share : 1)
+        } else if allowsBursts(within: time) {
+            credit += cost(of: story, profile)
+        }
         var attempt = Attempt(story, for: .search, by: draw.used)
         attempt.countsFileCalls =
             rollout == nil && profile.canTrapFileCalls && (story.volume > 0 || wantsFileCalls(profile))
@@ -80,12 +96,12 @@ struct RecoverySchedule: Sendable {
     }
 
     private mutating func small(_ draw: inout StoryDraw, in rollout: Story?) -> Story? {
-        if rollout == nil, !draw.canReboot || drawn % 3 != 0, let story = interruption(&draw, withBurst: false) {
+        let turn = SmallTurn.allCases[turns.small % SmallTurn.allCases.count]
+        turns.small += 1
+        if rollout == nil, turn != .reboot || !draw.canReboot, let story = interruption(&draw, withBurst: false) {
             return story
         }
-        // A program without calls on files gets no more reboots than any other.
-        guard draw.canReboot, drawn % 3 == 0 || usualStories.isMultiple(of: 2 * (Self.cycle - 1)), draw.use(.reboots)
-        else { return nil }
+        guard turn != .call, draw.canReboot, draw.use(.reboots) else { return nil }
         guard var story = rollout else { return draw.reboot() }
         draw.addReboot(to: &story, at: draw.number(in: 0...story.end))
         return story
@@ -112,25 +128,32 @@ struct RecoverySchedule: Sendable {
             let burst = draw.burst(of: count).requests
             return rollout.retimed { $0 + 1 }.changed { $0.requests += burst }
         }
-        if draw.pick([true, false, false]), let story = interruption(&draw, withBurst: true) { return story }
-        return profile.kinds.isEmpty ? nil : draw.story(aroundBurstOf: count)
+        defer { turns.large += 1 }
+        let story: Story? =
+            switch Self.largeTurns[turns.large % Self.largeTurns.count] {
+            case .call: interruption(&draw, withBurst: true)
+            case .deposedLeader where !profile.files.thresholds.isEmpty: draw.deposedLeader(duringBurstOf: count)
+            // Without a snapshot to fall behind by, load is all that a burst adds.
+            case .deposedLeader, .underLoad: draw.crashesUnderLoad(within: time / 2)
+            case .any: nil
+            }
+        return story ?? (profile.kinds.isEmpty ? nil : draw.story(aroundBurstOf: count))
     }
 
-    /// Returns a story with a fault at the call that has had the fewest, the rarest first. Calls that are hard to cause
-    /// again get fewer.
+    /// Returns a story with a fault at the call that has had the fewest, the rarest first, unless it takes more faults
+    /// to cause. Calls that are hard to cause again get fewer.
     private mutating func interruption(_ draw: inout StoryDraw, withBurst: Bool) -> Story? {
         let profile = draw.profile
         let entries = profile.files.entries.filter {
             ($0.cause.volume > 0) == withBurst && $0.cause.faults.count <= Self.maxFaultsOfCause
         }
-        func burden(_ entry: FileCensus.Entry) -> Double {
-            let chance = profile.aims.chance(of: Fault.Trigger(entry.call, nth: 1, isAfter: false))
-            return Double(triesOfCalls[entry.call] ?? 0) / chance
+        func burden(_ entry: FileCensus.Entry) -> (Double, Int) {
+            (Double(triesOfCalls[entry.call] ?? 0) / profile.aims.chance(of: entry.call), entry.cause.faults.count)
         }
         guard !draw.kindsAtFileCalls.isEmpty, let entry = entries.min(by: { burden($0) < burden($1) }),
             draw.use(.fileCalls)
         else { return nil }
-        triesOfCalls[entry.call, default: 0] += 1
-        return draw.story(interrupting: entry)
+        defer { triesOfCalls[entry.call, default: 0] += 1 }
+        return draw.story(interrupting: entry, isFirstTry: triesOfCalls[entry.call] == nil)
     }
 }

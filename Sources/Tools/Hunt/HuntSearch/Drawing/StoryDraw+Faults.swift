@@ -3,7 +3,8 @@ import HuntStories
 
 /// Draws single faults.
 extension StoryDraw {
-    private static let maxTriggerDraws = 4
+    /// How often a fault or a trigger is drawn, while those that come up have often been idle.
+    private static let maxDraws = 4
 
     /// Returns the same one-way cut from the other nodes, if nobody knows which of them would tell the receiver of a write.
     func otherSenders(of fault: Fault) -> [Fault] {
@@ -18,7 +19,21 @@ extension StoryDraw {
         }
     }
 
+    /// Returns a fault that is likely to have an effect.
     mutating func fault(within span: Milliseconds) -> Fault {
+        for _ in 1..<Self.maxDraws {
+            let fault = anyFault(within: span)
+            if takes(chance: profile.aims.chance(ofEffectOf: fault)) { return fault }
+        }
+        return anyFault(within: span)
+    }
+
+    /// Decides whether to try something with this chance of an effect. What mostly misses still gets a rare try.
+    private mutating func takes(chance: Double) -> Bool {
+        chance == 1 || Double.random(in: 0..<1, using: &random) < chance * chance * chance || !use(.aims)
+    }
+
+    private mutating func anyFault(within span: Milliseconds) -> Fault {
         let weighted = profile.kinds.flatMap { repeatElement($0, count: $0.weight(profile)) }
         let kind = pick(weighted.isEmpty ? profile.kinds : weighted)
         if kind.targets == .race { return race(within: span) }
@@ -56,17 +71,14 @@ extension StoryDraw {
 
     /// Returns a message to wait for; nil if those that were drawn have rarely come.
     private mutating func likelyTrigger() -> Fault.Trigger? {
-        for _ in 0..<Self.maxTriggerDraws {
+        for _ in 0..<Self.maxDraws {
             let sender: Title? = profile.hasLeader ? pick([.leader, nil]) : nil
             let trigger = Fault.Trigger(
                 type: rare(among: profile.census.typesByRarity),
                 nth: pick([1, 1, 1, 2, 3]),
                 from: sender
             )
-            let chance = profile.aims.chance(of: trigger)
-            if chance == 1 || Double.random(in: 0..<1, using: &random) < chance * chance || !use(.aims) {
-                return trigger
-            }
+            if takes(chance: profile.aims.chance(of: trigger)) { return trigger }
         }
         return nil
     }

@@ -6,6 +6,10 @@ import HuntStories
 extension StoryDraw {
     /// How many of the usual faults come during one burst.
     private static let maxFaultsInBurst = 3
+    /// A story of crashes under load has at most so many, which keeps it within 15 steps.
+    private static let maxCrashesInBurst = 12
+    /// How long a slow call waits: the program's tempo, within these limits.
+    private static let callDelays: ClosedRange<Milliseconds> = 100...1_000
 
     /// Whether a kill may take several nodes.
     var canReboot: Bool { profile.kinds.contains(.kill) && min(profile.maxDown, profile.nodes) > 1 }
@@ -66,10 +70,19 @@ extension StoryDraw {
     /// Returns a story with faults during or after a burst.
     mutating func story(aroundBurstOf count: Int) -> Story {
         let absences = [.cut, .cut, .silence, .pause, .kill].filter(profile.kinds.contains)
-        guard profile.nodes > 1, !absences.isEmpty, pick([true, true, false]) else {
+        guard profile.nodes > 1, !absences.isEmpty, pick([true, false]) else {
             return pick([true, false]) ? faults(duringBurstOf: count) : faults(afterBurstOf: count)
         }
         return fallingBehind(byBurstOf: count, pick(absences))
+    }
+
+    /// Returns a story in which the leader is cut off with writes of its own, while the others take a snapshot; nil if no
+    /// allowed fault can do that.
+    mutating func deposedLeader(duringBurstOf count: Int) -> Story? {
+        let cuts = [Fault.Kind.cut, .silence].filter(profile.kinds.contains)
+        guard profile.nodes > 2, !cuts.isEmpty else { return nil }
+        let withBacklog = allowsBacklog(beside: count) && pick([true, false])
+        return absence(pick(cuts), of: leader, whileBurstOf: count, at: pick(followers), withBacklog: withBacklog)
     }
 
     /// A story in which the leader is cut off with a backlog, while the others get a few writes; none if the program or
@@ -78,15 +91,35 @@ extension StoryDraw {
         let count = Volume.enough(for: 1)
         guard profile.nodes > 2, profile.kinds.contains(.cut), profile.volume.allowsBursts, allowsBacklog(beside: count)
         else { return [] }
-        let (leader, follower): (Title, Title) = profile.hasLeader ? (.leader, .follower(1)) : (.busiest, .quietest)
-        return [absence(.cut, of: leader, whileBurstOf: count, at: follower, withBacklog: true)]
+        return [absence(.cut, of: leader, whileBurstOf: count, at: followers[0], withBacklog: true)]
+    }
+
+    /// The titles of the leader and of the others. Where clients see no leader, the traffic tells it.
+    private var leader: Title { profile.hasLeader ? .leader : .busiest }
+    private var followers: [Title] { profile.hasLeader ? profile.titles.filter { $0 != .leader } : [.quietest] }
+
+    /// Returns a story in which nodes crash again and again during the largest burst; nil if none fits into the time.
+    ///
+    /// Each crash comes about when the nodes have recovered from the one before, so some hit a node that catches up.
+    mutating func crashesUnderLoad(within limit: Duration) -> Story? {
+        let kinds = [Fault.Kind.kill, .power].filter(profile.kinds.contains)
+        guard let count = profile.volume.testedSizes.max(), !kinds.isEmpty,
+            case let length = profile.volume.duration(ofBurst: 2 * count), length < limit, use(.underLoad)
+        else { return nil }
+        let recovery = max(Fault.moment, Int(profile.startTime / .milliseconds(1)))
+        var story = burst(of: count).changed { $0.requests[0].isAwaited = false }
+        while story.faults.count < Self.maxCrashesInBurst, .milliseconds(story.end) < length {
+            let titles = canReboot && pick([true, false, false]) ? group() : [pick(profile.titles)]
+            let time = story.end + number(in: recovery / 4...recovery * 3 / 2)
+            story.faults.append(Fault(kind: pick(kinds), at: time, length: Fault.moment, titles: titles))
+        }
+        return story
     }
 
     /// Returns a story in which a node misses a burst, and has to catch up.
     private mutating func fallingBehind(byBurstOf count: Int, _ kind: Fault.Kind) -> Story {
-        let (leader, follower): (Title, Title) =
-            profile.hasLeader ? (.leader, pick(profile.titles.filter { $0 != .leader })) : (.busiest, .quietest)
-        let (absent, writer) = pick([true, true, false]) ? (leader, follower) : (follower, leader)
+        let follower = pick(followers)
+        let (absent, writer) = pick([true, false]) ? (leader, follower) : (follower, leader)
         let withBacklog = allowsBacklog(beside: count) && pick([true, false])
         var story = absence(kind, of: absent, whileBurstOf: count, at: writer, withBacklog: withBacklog)
         if pick([true, false, false]) {
@@ -98,7 +131,7 @@ extension StoryDraw {
     /// Returns whether a backlog of twice this size is possible. A register's checker could not order so many open
     /// writes, and slow clients would overload the machine.
     private func allowsBacklog(beside count: Int) -> Bool {
-        2 * count <= ClientRequest.maxClients && !profile.reads && profile.requestTime < .milliseconds(100)
+        2 * count <= ClientRequest.maxAtOnce && !profile.reads && profile.requestTime < .milliseconds(100)
     }
 
     /// Returns a story in which a node is absent during a burst. That node gets a write that the others never get, or
@@ -148,13 +181,22 @@ extension StoryDraw {
     // MARK: Calls on files
 
     /// Returns the story that has caused a call, with a fault at that call.
-    mutating func story(interrupting entry: FileCensus.Entry) -> Story {
-        let kind = pick(kindsAtFileCalls)
-        let takesAll = kind.targets == .nodesOrAll && profile.maxDown >= profile.nodes && pick([true, false])
+    ///
+    /// - Parameter isFirstTry: chooses the worst case, in which all nodes crash just after the same call. Then no node
+    ///   can repair another.
+    mutating func story(interrupting entry: FileCensus.Entry, isFirstTry: Bool) -> Story {
+        let kind = isFirstTry ? kindsAtFileCalls[0] : pick(kindsAtFileCalls)
+        let takesAll =
+            kind.targets == .nodesOrAll && profile.maxDown >= profile.nodes && (isFirstTry || pick([true, false]))
+        let isSlow =
+            (takesAll && profile.nodes > 1 ? isFirstTry || pick([true, false]) : number(in: 1...4) == 1)
+            && use(.slowCalls)
         // Nodes often make a call at about the same time, so the first few are those of different nodes.
-        let last = min(entry.count, pick([profile.nodes, profile.nodes, Fault.Trigger.places.upperBound]))
-        let isAfter = kind.kills && profile.stopsAfterCalls && pick([true, false])
-        let trigger = Fault.Trigger(entry.call, nth: number(in: 1...last), isAfter: isAfter)
+        let last =
+            isFirstTry ? 1 : min(entry.count, pick([profile.nodes, profile.nodes, Fault.Trigger.places.upperBound]))
+        let isAfter = kind.kills && profile.stopsAfterCalls && (isFirstTry || pick([true, false]))
+        var trigger = Fault.Trigger(entry.call, nth: number(in: 1...last), isAfter: isAfter)
+        if isSlow { trigger.delay = min(max(Self.callDelays.lowerBound, profile.tempo), Self.callDelays.upperBound) }
         var fault = Fault(kind: kind, at: 0, length: Fault.moment, titles: takesAll ? [] : [.caller], trigger: trigger)
         if let amount = kind.amount { fault.amount = pick(amount.choices(Fault.moment, profile)) }
         var story = Story(nodes: profile.nodes)

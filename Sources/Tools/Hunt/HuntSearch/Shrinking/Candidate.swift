@@ -68,8 +68,11 @@ package struct Candidate: Sendable {
         let widest = witnesses.max { $0.story.faults.count < $1.story.faults.count }
         let mayBeStaleLog = breach.property == .convergence && story.faults.contains(where: \.kind.isOutage)
         let recovery = derive(story.recoveryGuesses(from: breach), by: .witnesses)
+        let boldest = recovery.filter { $0.story.volume > 0 && !$0.story.faults.isEmpty && $0.story.allowsRounds }
+            .prefix(1)
         let groups: [[Candidate]] = [
             recovery,
+            boldest.flatMap { $0.derive([$0.story.inRounds], by: .rounds) },
             derive(isStaleRead ? Story.staleReads(profile) : [], by: .staleRead),
             needsOrder ? ordered + short : short + ordered,
             // Where messages show the breach, an election is the likeliest cause, whatever has started it.
@@ -88,10 +91,12 @@ package struct Candidate: Sendable {
 
     /// Returns stories that widen the moment which this one hits only by luck.
     func widenings(_ profile: Profile) -> [Candidate] {
-        if isWidened || story.isSeries { return [] }
+        if isWidened || story.isSeries || story.rounds > 1 { return [] }
         // The order of a race does not depend on its times.
         if story.stepCount == 1, story.faults.first?.race != nil { return derive([story.inRounds], by: .rounds) }
         let groups: [[Candidate]] = [
+            // No step decides the moment at which a node recovers from a burst, so another try helps most.
+            derive(story.volume > 0 && story.allowsRounds ? [story.inRounds] : [], by: .rounds),
             derive([story.inTurn(tempo: profile.tempo)], by: .inTurn),
             derive([story.retimed { 2 * $0 }], by: .slower),
             derive([story.pausingAfterFirstFault(for: 3 * profile.tempo)], by: .patient),

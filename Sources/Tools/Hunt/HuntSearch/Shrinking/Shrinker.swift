@@ -24,7 +24,9 @@ package struct Shrinker: Sendable {
     /// `settle` instead of a probe's shorter wait.
     private static let shortSettle: Duration = .seconds(5)
     /// Lives with a burst are slow. Shrinking gets the time of so many more, up to the limit.
-    private static let extraForBursts = (lives: 8, limit: Duration.seconds(180))
+    private static let extraForBursts = (lives: 8, limit: Duration.seconds(300))
+    /// If a life with a burst takes longer, there is time for only a few dozen.
+    private static let dearLife: Duration = .seconds(10)
     /// So many new stories are drawn at a time, and so many reductions of an unreliable story are tried.
     private static let batch = 16
 
@@ -36,6 +38,9 @@ package struct Shrinker: Sendable {
     /// Whether the original life has shown that nodes can still catch up after the shortened waits have ended.
     private let areProbesTooShort: Bool
     private let extraTime: Duration
+    private let areLivesDear: Bool
+    /// The story in rounds that gets all remaining lives; see ``steadyStory()``.
+    private var steady: Int?
     private var proposals: [Int: (guesses: [Int], reductions: [Int])] = [:]
     /// The guesses from the original and from other long stories. They stay worth a life if their story was lucky.
     private var openGuesses: [Int] = []
@@ -57,6 +62,7 @@ package struct Shrinker: Sendable {
         self.profile = profile
         original = breach
         extraTime = story.volume == 0 ? .zero : min(took * Self.extraForBursts.lives, Self.extraForBursts.limit)
+        areLivesDear = story.volume > 0 && took > Self.dearLife
         areProbesTooShort = lull > profile.shortWaits.quiet
         places = [story: 0]
         candidates = [Candidate(story, by: [])]
@@ -89,7 +95,9 @@ package struct Shrinker: Sendable {
 
     /// The words for the line that shows the progress.
     package var progress: String {
-        if isRepeating { return "repeating it: \(candidates[best].repetitions.lives) of \(Self.repetitions) lives" }
+        if isRepeating {
+            return "repeating it: \(candidates[steady ?? best].repetitions.lives) of \(Self.repetitions) lives"
+        }
         let tried = candidates.dropFirst().count { $0.probes.lives > 0 }
         return "shrinking: \(ReadableText.count(candidates[best].story.stepCount, "step")) left, \(tried) tried"
     }
@@ -140,7 +148,7 @@ package struct Shrinker: Sendable {
 
     // MARK: The agenda
 
-    private var isRepeating: Bool { agenda.allSatisfy { $0.purpose == .repetition(candidate: best) } }
+    private var isRepeating: Bool { agenda.allSatisfy { $0.purpose == .repetition(candidate: steady ?? best) } }
     private var end: Duration { Self.timeToEnd + max(.zero, profile.settle - Self.usualSettle) * 3 + extraTime }
 
     /// The time at which shrinking has to give way to the repetitions, which take about three lives in a row.
@@ -162,6 +170,11 @@ package struct Shrinker: Sendable {
 
     private mutating func plan() {
         agenda = []
+        steady = steady ?? steadyStory()
+        if let steady {
+            if candidates[steady].first != nil { best = steady }
+            return planRepetitions(of: steady)
+        }
         if hasChosen { return planRepetitions(of: best) }
         best = candidates.indices.max { candidates[$0].merit < candidates[$1].merit } ?? 0
         let reliable = candidates.indices.filter { candidates[$0].isReliable }
@@ -170,6 +183,19 @@ package struct Shrinker: Sendable {
         } else {
             planWithoutFavourite()
         }
+    }
+
+    /// Returns the best short story in rounds, if dear lives have found such stories but all are lucky.
+    ///
+    /// Single probes cannot tell a lucky story from a wrong one. Rounds need no probe, because the first is the story itself.
+    private mutating func steadyStory() -> Int? {
+        guard areLivesDear, time >= Self.maxTimeToChoose,
+            !candidates.contains(where: { $0.isReliable && ($0.story.volume == 0 || $0.story.allowsRounds) })
+        else { return nil }
+        let lucky = candidates.filter {
+            $0.first != nil && $0.story.volume > 0 && ($0.story.allowsRounds || $0.story.rounds > 1)
+        }
+        return lucky.max { $0.merit < $1.merit }.flatMap { enter($0.derive([$0.story.inRounds], by: .rounds)).first }
     }
 
     private mutating func plan(around favourite: Int) {
@@ -184,7 +210,10 @@ package struct Shrinker: Sendable {
             if fresh.isEmpty { drawFreshStories() }
             planProbes(of: fresh, smallerThan: favourite)
         }
-        planProbes(of: reductions, smallerThan: favourite)
+        // Small steps are not worth dear lives while a guess may still make a long one.
+        if !areLivesDear || candidates[favourite].isShort || agenda.isEmpty {
+            planProbes(of: reductions, smallerThan: favourite)
+        }
         planProbes(ofFavourite: favourite, upTo: Self.probes.all)
         // A slow program has no time to wait for the probes, so its repetitions run beside them.
         if agenda.isEmpty || profile.isSlow && size(favourite) <= size(best) { best = favourite }

@@ -41,9 +41,9 @@ extension Story {
         let witnesses = witnesses(of: breach).filter { !$0.isBurst }
         let others = changed { $0.faults.removeAll(where: crashes.contains) }.suspects(near: bursts + witnesses)
         let groups = (bursts.isEmpty ? [] : [[]]) + crashes.map { [$0] } + [crashes] + others.map { crashes + [$0] }
-        // A call on a file needs the writes that cause it.
-        let writes = requests.filter { $0.value != nil }
-        return [bursts + witnesses, writes].flatMap { kept in
+        // Without a burst, a call on a file needs the single writes that cause it.
+        let writes = bursts.isEmpty ? [requests.filter { $0.value != nil }] : []
+        return ([bursts + witnesses] + writes).flatMap { kept in
             groups.map { Story(nodes: nodes, requests: kept, faults: $0) }
         }
     }

@@ -14,6 +14,13 @@ extension Story {
 
     var inRounds: Story { changed { $0.rounds = Self.steadyRounds } }
 
+    /// Whether the text of a story can hold these steps in several rounds.
+    var allowsRounds: Bool {
+        rounds == 1 && !faults.contains(where: \.kind.isLasting) && stepCount <= Self.maxSuspects
+            && volume * Self.steadyRounds <= Self.maxVolume
+            && (requests.compactMap(\.number).max() ?? 0) < Self.maxValue / Self.steadyRounds - 1
+    }
+
     /// Returns the story with one version on all nodes, and with restarts in place of upgrades and downgrades.
     func alone(_ version: ProgramVersion, _ profile: Profile) -> Story {
         changed { story in
@@ -98,6 +105,7 @@ extension Fault {
             // A race ends by itself, so its length is only a limit.
             { if $0.race == nil { $0.length = min($0.length, Self.moment) } },
             { $0.trigger?.nth = 1 },
+            { $0.trigger?.delay = nil },
             { if $0.kind.amount?.option != nil { $0.amount = 0 } },
             { if $0.kind == .kill, $0.titles.count > 1 { $0.titles.removeLast() } },
             { if $0.kind == .kill, $0.titles.isEmpty { $0.titles = [$0.fileCall == nil ? .node(1) : .caller] } },

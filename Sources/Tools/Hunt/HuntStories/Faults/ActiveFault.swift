@@ -123,7 +123,11 @@ extension ActiveFault {
         guard let call, let trigger = fault.trigger, let operation = trigger.fileCall?.operation else { return "" }
         let subject = nodes == [call.from] ? "it" : nodeName(call.from)
         let verb = operation == .unlink ? "deletes" : "\(operation.rawValue)s"
-        let place = trigger.nth == 1 ? "" : " (call \(trigger.nth) of its kind)"
+        let details = [
+            trigger.nth == 1 ? nil : "call \(trigger.nth) of its kind",
+            trigger.delay.map { "the disk has held such calls for \(ReadableText.span(.milliseconds($0)))" },
+        ].compactMap(\.self)
+        let place = details.isEmpty ? "" : " (\(details.joined(separator: "; ")))"
         return
             " just \(trigger.isAfterCall ? "after" : "before") \(subject) \(verb) \(call.name == "." ? "its folder" : call.name)\(place)"
     }

@@ -10,6 +10,9 @@ package struct Fault: Hashable, Sendable {
         /// Nil for a message. The call has to come from the first node that the fault names, if it names any.
         package var fileCall: FileCall?
         package var isAfterCall = false
+        /// How long the call waits first, as on a slow disk. Other threads go on meanwhile, and other nodes reach the same
+        /// call, so that the fault finds all of them there.
+        package var delay: Milliseconds?
         /// Nil for any message.
         package var type: String?
         /// Counted from ``Fault/at``.

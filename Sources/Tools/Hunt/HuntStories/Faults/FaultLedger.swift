@@ -46,9 +46,18 @@ package struct FaultLedger: Sendable {
     /// The files that power cuts have spared, a sentence each.
     package private(set) var notes: Set<String> = []
 
-    package init(_ profile: any FaultProfile, startsOld: Bool = false, after messages: [NodeMessage] = []) {
+    package init(_ profile: any FaultProfile, startsOld: Bool = false) {
         self.profile = profile
-        roster = Roster(profile, startsOld: startsOld, after: messages)
+        roster = Roster(profile, startsOld: startsOld)
+    }
+
+    package mutating func rankNodes(by messages: [NodeMessage]) { roster.rank(by: messages) }
+
+    /// Returns the faults so far, as if the active ones ended now.
+    package func faults(until now: Duration) -> [PastFault] {
+        var ledger = self
+        for number in active { ledger.retire(number, at: now) }
+        return Array(ledger.records.values)
     }
 
     package var activeCount: Int { active.count }

@@ -17,8 +17,8 @@ package struct Roster: Sendable {
     private let oldVersion: OldVersion?
     /// The nodes that the daemon has.
     package private(set) var present: [Int]
-    /// The founders, from the one with the fewest messages before the story to the one with the most.
-    package let byTraffic: [Int]
+    /// The founders, from the one with the fewest messages before the round to the one with the most.
+    package private(set) var byTraffic: [Int] = []
     /// The node that has begun to join last. Numbers are never used again.
     package private(set) var newcomer: Int?
     /// The node that has begun to join or leave, and has not finished.
@@ -30,11 +30,7 @@ package struct Roster: Sendable {
     /// The version that a newcomer gets: the one to which a node was moved last.
     private var current: ProgramVersion
 
-    /// - Parameter messages: those before the story, of which the latest count.
-    package init(_ profile: any FaultProfile, startsOld: Bool = false, after messages: [NodeMessage] = []) {
-        let latest = messages.suffix(Self.messagesPerNode * profile.nodes)
-        byTraffic = (1...profile.nodes).sorted(on: { node in latest.count { [$0.from, $0.to].contains(nodeName(node)) }
-        })
+    package init(_ profile: any FaultProfile, startsOld: Bool = false) {
         founders = profile.nodes
         cast = profile.cast
         oldVersion = profile.oldVersion
@@ -42,6 +38,12 @@ package struct Roster: Sendable {
         old = []
         current = startsOld ? .old : .new
         if startsOld { old = Set(present.filter(hasVersions)) }
+    }
+
+    /// Orders the founders by their share of the latest messages.
+    package mutating func rank(by messages: [NodeMessage]) {
+        let latest = messages.suffix(Self.messagesPerNode * founders)
+        byTraffic = (1...founders).sorted(on: { node in latest.count { [$0.from, $0.to].contains(nodeName(node)) } })
     }
 
     /// The nodes that have to keep the promise.

@@ -111,8 +111,8 @@ extension Story {
         let node = try line.nodeOfRequest()
         let isAtOnce = line.skip("at")
         guard !isAtOnce || line.skip("once") else { throw line.expected("\"once\"") }
-        if isAtOnce, count > ClientRequest.maxClients {
-            throw line.mistake("at most \(ClientRequest.maxClients) values can be written at once")
+        if isAtOnce, count > ClientRequest.maxAtOnce {
+            throw line.mistake("at most \(ClientRequest.maxAtOnce) values can be written at once")
         }
         var burst = ClientRequest(at: at, burstOf: count, node: node, isAwaited: try line.skipWait())
         burst.isAtOnce = isAtOnce
@@ -260,7 +260,7 @@ extension Fault.Trigger {
         let event =
             fileCall.map { [isAfterCall ? "after" : "before", "\(nth)", $0.operation.rawValue, $0.file] }
             ?? ["on", "\(nth)", type ?? "*"] + (from.map { ["from", $0.word] } ?? [])
-        return event + (timeout.map { ["and", "wait", "\($0)ms"] } ?? [])
+        return event + (delay.map { ["taking", "\($0)ms"] } ?? []) + (timeout.map { ["and", "wait", "\($0)ms"] } ?? [])
     }
 
     fileprivate init(atMessage line: inout StoryLine) throws(StoryError) {
@@ -282,6 +282,7 @@ extension Fault.Trigger {
         }
         guard let file = line.words.popFirst() else { throw line.expected("a file, or a pattern such as *.wal") }
         self.init(FileCall(operation, of: String(file)), nth: nth, isAfter: isAfter)
+        if line.skip("taking") { delay = try line.milliseconds(in: 1...Story.times.upperBound) }
         if try line.skipWait() { timeout = try line.milliseconds(in: 1...Story.times.upperBound) }
     }
 }

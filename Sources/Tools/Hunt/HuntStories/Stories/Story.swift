@@ -38,10 +38,19 @@ package struct Story: Hashable, Sendable {
     package var unrolled: Story {
         var round = self
         round.rounds = 1
-        return repeatElement(round, count: rounds - 1).reduce(round) {
-            $0.followed(by: $1, within: max(2_000, 2 * end))
-        }
+        return repeatElement(round, count: rounds - 1).reduce(round) { $0.followed(by: $1, within: timeToRecover) }
     }
+
+    /// The time at which each round begins.
+    package var roundStarts: [Milliseconds] {
+        (0..<rounds).map { $0 * (end + 1 + Self.pause(afterWriteWithin: timeToRecover)) }
+    }
+
+    /// How long the next round waits for a leader. A node that has missed a burst needs longer to catch up.
+    private var timeToRecover: Milliseconds { max(volume > 0 ? 20_000 : 2_000, 2 * end) }
+
+    /// Returns the time in which a write between two stories reaches all nodes.
+    private static func pause(afterWriteWithin timeout: Milliseconds) -> Milliseconds { timeout / 20 }
 
     /// Returns this story, and then another, once the cluster has a leader again. The other's writes get new values.
     ///
@@ -50,8 +59,7 @@ package struct Story: Hashable, Sendable {
         if stepCount == 0 { return other }
         let offset = highestValue + 1
         let write = ClientRequest(at: end + 1, value: "v\(offset)", seeking: .init(wantsNew: false, timeout: timeout))
-        // The pause lets the write reach all nodes.
-        let later = other.retimed { $0 + write.at + timeout / 20 }
+        let later = other.retimed { $0 + write.at + Self.pause(afterWriteWithin: timeout) }
         let renamed = later.requests.map { request in
             var request = request
             if let number = request.number { request.value = "v\(offset + number)" }
@@ -89,8 +97,8 @@ package struct Story: Hashable, Sendable {
 package typealias Milliseconds = Int
 
 package struct ClientRequest: Hashable, Sendable {
-    /// How many writes of a burst can be open at a time.
-    package static let maxClients = 100
+    /// How many values can be written at once.
+    package static let maxAtOnce = 100
 
     /// The value that a compare-and-set expects.
     package enum Expectation: Hashable, Sendable {
@@ -153,7 +161,7 @@ package struct ClientRequest: Hashable, Sendable {
     package var isBurst: Bool { count > 1 }
 
     /// The number in the value; nil for a read or a burst.
-    var number: Int? { isBurst ? nil : value.flatMap { Int($0.dropFirst()) } }
+    package var number: Int? { isBurst ? nil : value.flatMap { Int($0.dropFirst()) } }
 
     package static func key(_ number: Int) -> String { "k\(number)" }
 }

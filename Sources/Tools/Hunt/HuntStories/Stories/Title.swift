@@ -7,7 +7,7 @@ package enum Title: Hashable, Sendable {
     case formerLeader
     /// One of the others, counted from 1.
     case follower(Int)
-    /// The nodes with the most and the fewest messages just before the story. Where any node takes writes, the busiest is
+    /// The nodes with the most and the fewest messages just before the round. Where any node takes writes, the busiest is
     /// usually a leader that clients cannot see.
     case busiest
     case quietest

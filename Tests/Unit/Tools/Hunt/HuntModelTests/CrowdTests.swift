@@ -49,6 +49,20 @@ import Testing
         #expect(!crowd.admits(beside: lives(5, starting: 0)))
     }
 
+    @Test func besideALargeBurstALifeJoinsOnlyOnceItsLoadHasShown() {
+        var crowd = Crowd(width: 4, grows: true)
+        let burst = Story(nodes: 3, requests: [ClientRequest(at: 0, burstOf: 6_000, node: .leader, isAwaited: true)])
+        let running = [crowd.admit(burst, isSearch: true)] + [member(.playing, needsQuiet: false)]
+        #expect(crowd.admits(beside: [running[0]]))
+        let admissions = (0..<100).map { _ in
+            crowd.saw(Crowd.Room(idleShare: 1, freeShare: 1))
+            return crowd.admits(beside: running)
+        }
+        #expect(admissions.first == false && admissions.last == true)
+        crowd.saw(Crowd.Room(idleShare: 0, freeShare: 1))
+        #expect(!crowd.admits(beside: running))
+    }
+
     @Test func slowStartsDoNotCompeteForABusyMachine() {
         var crowd = Crowd(width: 4, grows: true)
         #expect(

@@ -37,7 +37,7 @@ private func probe(of count: Int) -> Story {
         "write 6000 values at leader and wait", "write 20 values at node-1 at once", "kill for 20ms",
         "kill node-1 node-3 for 20ms",
         "kill caller for 20ms before 2 rename snap/*.tmp and wait 500ms",
-        "power node-2 torn 30% for 20ms after 1 sync *",
+        "kill for 20ms after 1 rename dump.tmp taking 400ms", "power node-2 torn 30% for 20ms after 1 sync *",
         "disk-error follower-1 for 20ms", "command compact node-1",
     ])
     func aStepIsReadBackFromItsText(step: String) throws {
@@ -60,7 +60,8 @@ private func probe(of count: Int) -> Story {
     @Test(arguments: [
         ("wal/0000000000000000-00000000000003e8.wal", "wal/*-*.wal"), ("log12.old", "log*.old"),
         ("db.tmp.81fe", "db.tmp.*"),
-        ("abc123", "*"), ("my file#1", "my*file*"), ("../data/node-2/x", "../data/node-*/x"),
+        ("S-KRovRsDk/currentEpoch", "S-*/currentEpoch"), ("MANIFEST", "MANIFEST"), ("abc123", "*"),
+        ("my file#1", "my*file*"), ("../data/node-2/x", "../data/node-*/x"),
     ])
     func namesThatVaryBecomePatterns(path: String, pattern: String) {
         #expect(FileCall(.sync, of: path).generalised.file == pattern)
@@ -70,8 +71,51 @@ private func probe(of count: Int) -> Story {
         let messages = [(2, 1), (1, 2), (2, 3)].map {
             NodeMessage(cursor: 0, time: "", from: nodeName($0), to: nodeName($1), type: nil, bytes: 0, text: nil)
         }
-        let roster = Roster(Profile(nodes: 3, settle: .zero), after: messages)
+        var roster = Roster(Profile(nodes: 3, settle: .zero))
+        roster.rank(by: messages)
         #expect([Title.busiest, .quietest].map { $0.number(leader: 1, in: roster) } == [2, 3])
+    }
+
+    private func steps(of agenda: Agenda) -> [(at: Milliseconds, step: Agenda.Step)] {
+        var agenda = agenda
+        return Array(
+            AnyIterator {
+                defer { if let next = agenda.next { agenda.remove(next.step) } }
+                return agenda.next
+            }
+        )
+    }
+
+    @Test func eachRoundBeginsByFindingTheBusiestNode() throws {
+        let story = try Story(parsing: "nodes 3\nrounds 3\n0ms cut busiest for 20ms\n2ms write 50 values at quietest")
+        let planned = steps(of: Agenda(story))
+        let ranks = planned.indices.filter { planned[$0].step == .rank }
+        #expect(ranks.map { planned[$0 + 1].step } == (0..<3).map { .begin($0, nil) })
+        #expect(ranks.map { planned[$0].at } == story.unrolled.faults.map(\.at))
+    }
+
+    @Test func aStoryThatIsCutShortOnlyEndsItsFaults() throws {
+        var agenda = Agenda(try Story(parsing: "nodes 3\n50ms kill for 20ms\n60ms write v1 at node-1"))
+        agenda.add(.end(7), at: 900)
+        agenda.cutShort(at: 5)
+        #expect(steps(of: agenda).map(\.step) == [.end(7)] && agenda.next?.at == 5)
+    }
+
+    @Test func faultsThatHaveBeenIdleAreDrawnRarely() {
+        var profile = Profile(nodes: 3, settle: .seconds(1))
+        profile.wantedKinds = [.disk, .pause]
+        var kinds: [Fault.Kind] = []
+        for turn in 0..<400 {
+            var draw = StoryDraw(profile, seed: "\(turn)")
+            let fault = draw.fault(within: 100)
+            var history = History()
+            history.faults = [
+                PastFault(ActiveFault(fault, leader: 1), time: .zero ... .zero, hadEffect: fault.kind == .pause)
+            ]
+            profile.aims.learn(from: history, of: Story(nodes: 3, faults: [fault]))
+            kinds.append(fault.kind)
+        }
+        #expect((1..<40).contains(kinds.count { $0 == .disk }))
     }
 
     @Test func oneRefusedKillDoesNotLeaveTheOtherNodesDead() throws {
@@ -184,6 +228,10 @@ private func probe(of count: Int) -> Story {
         #expect(stories.contains { $0.faults.contains { $0.kind == .kill && $0.titles.isEmpty && $0.trigger == nil } })
         #expect(stories.contains { $0.volume == 0 && $0.faults.contains { $0.fileCall?.file == "log" } })
         #expect(stories.contains { $0.volume > 1_000 && $0.faults.contains { $0.fileCall?.file == "snap" } })
+        #expect(stories.contains { $0.volume > 0 && $0.faults.count > 3 && $0.faults.allSatisfy(\.kind.kills) })
+        #expect(stories.contains { $0.volume > 0 && $0.faults.first?.titles == [.busiest] })
+        let first = try #require(stories.flatMap(\.faults).first { $0.fileCall?.file == "snap" })
+        #expect(first.titles.isEmpty && first.trigger?.isAfterCall == true && first.trigger?.delay != nil)
         for story in stories { #expect(try Story(parsing: story.text(comments: [])) == story) }
     }
 

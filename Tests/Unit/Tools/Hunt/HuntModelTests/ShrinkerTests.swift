@@ -64,6 +64,14 @@ import Testing
         #expect(result.story.stepCount < 10 && result.trial.lives == 10)
     }
 
+    @Test func aLuckyStoryWithADearBurstGetsRounds() throws {
+        let story = try Story(parsing: "nodes 3\n0ms cut busiest for 20ms\n2ms write 6000 values at quietest and wait")
+        let result = shrink(story, life: .seconds(20)) {
+            $0.story.volume < 5_500 || $0.story.faults.isEmpty ? 0 : $0.story.rounds > 1 ? 4 : 2
+        }.result
+        #expect(result.story == story.inRounds && result.trial.breaches == 10)
+    }
+
     @Test func aStoryThatNeedsTheShortenedWaitsIsNoFinding() {
         #expect(shrink(story, life: .seconds(1)) { $0.isProbe || $0.story == story ? 4 : 0 }.result.story == story)
     }

@@ -19,8 +19,16 @@ from typing import Any
 
 from cluster import REPOSITORY, SUPERVISOR, SUPPORT
 
-#: Debian has no Consul, and its etcd has the cure for the lost write. These come from conda-forge.
-INSTALLED = {"OLD_ETCD": str(REPOSITORY / ".build/etcd-3.4.16/bin/etcd"), "CONSUL": str(REPOSITORY / ".build/consul/bin/consul")}
+#: What Debian lacks, or has only with the cure. Tests/Soak/real-bugs --help says how to install it.
+INSTALLED = {
+    name: str(REPOSITORY / ".build" / path)
+    for name, path in (
+        ("OLD_ETCD", "etcd-3.4.16/bin/etcd"),
+        ("ETCD_3_5_1", "etcd-3.5.1/etcd"),
+        ("CONSUL", "consul/bin/consul"),
+        ("PYSYNCOBJ", "pysyncobj/bin/python3"),
+    )
+}
 
 
 @dataclass
@@ -91,6 +99,12 @@ class Server:
     search_seconds: int = 60
     #: Further options for each hunt, also of the cure.
     options: tuple[str, ...] = ()
+    #: How much later the short story and the end may come, because the anomaly needs a burst.
+    burst_seconds: int = 0
+    #: False if only one crash in many shows the anomaly, so that no short story repeats it.
+    repeats: bool = True
+    #: Further variables for cluster.yaml.
+    variables: tuple[tuple[str, str], ...] = ()
 
     def missing(self) -> list[str]:
         return [need for need in self.needs if not (shutil.which(need) or Path(need).is_file())]
@@ -104,7 +118,8 @@ class Server:
                     file.write_text(file.read_text().replace(*self.cure))
             if self.build:
                 subprocess.run(self.build.split(), cwd=folder, check=True)
-            variables = os.environ | INSTALLED | {"BUG": "" if is_cured else self.bug, "SUPERVISOR_HUNT_WITHOUT": without}
+            variables = os.environ | INSTALLED | dict(self.variables)
+            variables |= {"BUG": "" if is_cured else self.bug, "SUPERVISOR_HUNT_WITHOUT": without}
             errors = PIPE if "--json" in options else STDOUT
             command = [str(SUPERVISOR), "hunt", *self.options, *options]
             with subprocess.Popen(command, cwd=folder, env=variables, stdout=PIPE, stderr=errors, text=True) as process:
@@ -148,6 +163,19 @@ SERVERS = [
         ("java", "/usr/share/java/zookeeper.jar"),
         ("localSessionsEnabled=true", "localSessionsEnabled=false"),
     ),
+    *(
+        Server(
+            f"pysyncobj-{faults}",
+            (INSTALLED["PYSYNCOBJ"],),
+            source=SUPPORT / "servers/pysyncobj",
+            search_seconds=300,
+            options=("--faults", faults),
+            burst_seconds=300,
+        )
+        for faults in ("cut", "kill")
+    ),
+    Server("hashicorp-raft", ("go", "/usr/share/gocode/src/github.com/hashicorp/raft-boltdb/bolt_store.go"), search_seconds=300),
+    Server("etcd-skipped-entry", (INSTALLED["ETCD_3_5_1"],), ("${ETCD_3_5_1:-etcd}", "etcd"), search_seconds=1200, repeats=False),
 ]
 CHURN = ("--faults", "usual,join,leave,wipe")
 FROM_OLD_PERL = ("--from", "perl ../node.pl --old")
@@ -174,6 +202,11 @@ PLANTED = [
 ]
 #: These have no known anomaly, and have to pass.
 CONTROLS = [
+    *(
+        Server(engine, needs, source=SUPPORT / "servers/embedded", variables=(("ENGINE", engine),))
+        for engine, needs in (("sqlite", ()), ("sqlite-wal", ()), ("lmdb", ("/usr/lib/python3/dist-packages/lmdb/__init__.py",)))
+    ),
+    Server("nats-jetstream", ("nats-server",)),
     Server("etcd-churn", ("etcd", "etcdctl"), source=REPOSITORY / "Examples/etcd", options=("--faults", "usual,join,leave")),
     *(
         Server(name, (old,), source=source, options=("--from", old, "--faults", "usual,downgrade"))

@@ -1,0 +1,5 @@
+name: embedded
+nodes: 1
+template: none
+worker:
+  command: [/usr/bin/python3, ../node.py, "${ENGINE:-sqlite}"]

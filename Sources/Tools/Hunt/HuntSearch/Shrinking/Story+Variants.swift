@@ -14,11 +14,11 @@ extension Story {
 
     var inRounds: Story { changed { $0.rounds = Self.steadyRounds } }
 
-    /// Whether the text of a story can hold these steps in several rounds.
+    /// Whether the story is short enough to repeat in rounds, and would stay within the limits of a saved story.
     var allowsRounds: Bool {
         rounds == 1 && !faults.contains(where: \.kind.isLasting) && stepCount <= Self.maxSuspects
             && volume * Self.steadyRounds <= Self.maxVolume
-            && (requests.compactMap(\.number).max() ?? 0) < Self.maxValue / Self.steadyRounds - 1
+            && highestValue < Self.maxValue / Self.steadyRounds - 1
     }
 
     /// Returns the story with one version on all nodes, and with restarts in place of upgrades and downgrades.

@@ -90,7 +90,7 @@ package struct Story: Hashable, Sendable {
         return story
     }
 
-    var highestValue: Int { requests.compactMap(\.number).max() ?? 0 }
+    package var highestValue: Int { requests.compactMap(\.number).max() ?? 0 }
 }
 
 /// Stories count in whole milliseconds, so that their text holds them exactly.
@@ -161,7 +161,7 @@ package struct ClientRequest: Hashable, Sendable {
     package var isBurst: Bool { count > 1 }
 
     /// The number in the value; nil for a read or a burst.
-    package var number: Int? { isBurst ? nil : value.flatMap { Int($0.dropFirst()) } }
+    var number: Int? { isBurst ? nil : value.flatMap { Int($0.dropFirst()) } }
 
     package static func key(_ number: Int) -> String { "k\(number)" }
 }

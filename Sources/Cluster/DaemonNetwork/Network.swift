@@ -18,7 +18,7 @@ import WireModel
 //     Connections/   Connector refuses, holds or relays one connection, as the pure ConnectRules decide; GuardedDials
 //                    leads it through NATs and firewalls
 //     Links/         RelayedLinks turns connections and datagrams into the links of the mesh
-//     Disks/         NodeDisk delays or fails a node's calls on files, FileTraps holds some of them, and PageCache knows
+//     Disks/         NodeDisk delays or fails a node's file calls, FileTraps suspends chosen ones, and PageCache tracks
 //                    what a power cut would lose
 //
 // docs/internals/wire.md explains the mechanism.

@@ -89,7 +89,7 @@ final class NodeCalls: EventSource {
 
     // MARK: The disk
 
-    /// Holds a call that matches a trap. Returns false if no trap matches.
+    /// Suspends the call if a trap matches it, and returns whether one does.
     private func isTrapped(_ call: InterceptedCall) -> Bool {
         guard all.addedCalls.contains(.file), let named = FileCall(call, of: node, in: all.layout),
             let caller = call.caller,

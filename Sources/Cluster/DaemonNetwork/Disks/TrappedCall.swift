@@ -36,7 +36,7 @@ final class TrappedCall {
         awaitStop(of: waiting, on: loop, then: done)
     }
 
-    /// Polls until the callers have stopped. The kernel reports a stop only to the parent, and we may not be that.
+    /// Polls until the calling threads have stopped. The kernel notifies only their parent, which may not be the daemon.
     private static func awaitStop(of calls: [TrappedCall], on loop: EventLoop, then done: @escaping () -> Void) {
         let states = calls.map { ThreadState(of: $0.caller.id) }
         guard calls.first?.state == .stopped, states[0] != nil else { return }

@@ -3,7 +3,7 @@ import HuntStories
 
 /// Counts how often similar faults have met their trigger and had an effect, so that the search can avoid idle ones.
 package struct Aims: Sendable {
-    /// A fault below this length may fall between two heartbeats.
+    /// Shorter faults have their own counts, because they may end before any node sends a message.
     private static let briefLength: Milliseconds = 150
 
     private enum Aim: Hashable {

@@ -28,7 +28,7 @@ package struct FileCensus: Sendable {
 
     /// - Parameters:
     ///   - counts: with times that count from the beginning of the story.
-    ///   - aims: the hit rates of triggers. The new story replaces a known cause that has mostly missed its call.
+    ///   - aims: how often each trigger has fired. If the stored story rarely causes its call, this one replaces it.
     package mutating func learn(
         _ counts: [(call: FileCall, count: Int, first: Duration)],
         from story: Story,

@@ -20,7 +20,7 @@ package enum Strategy: String, CaseIterable, Sendable {
     case volume
     /// A story that has caused a call on a file is played again, with a crash at that call.
     case fileCalls = "file-calls"
-    /// The call waits before that crash, so that other threads get ahead and other nodes reach it too.
+    /// Delays a file call before crashing at it. Other threads run on meanwhile, and other nodes reach the same call.
     case slowCalls = "slow-calls"
     /// One crash after the other during a burst, for the bugs that only one crash in many hits.
     case underLoad = "under-load"

@@ -173,8 +173,8 @@ final class Hunt {
         report.printedNotes.append(note)
     }
 
-    /// Copies the nodes' folders next to a story. Call this before the cluster is reset. A failure only adds a note to
-    /// the report.
+    /// Saves a copy of the nodes' folders beside the story's file. Call this before the cluster is reset. If copying
+    /// fails, the report says so and the hunt goes on.
     func keepFolders(of life: Life, _ evidence: Evidence, beside file: StoryFile) {
         let path = file.folders.path
         do {

@@ -18,8 +18,7 @@ struct FinalReads {
             holdings = Dictionary(uniqueKeysWithValues: reads.map { ($0.key, ($0, Set($0.answer.values))) })
         }
 
-        /// Returns this node's read of a key and the set of values that it showed; nil if no client has read the key
-        /// here.
+        /// Returns the read of a key at this node, with its values. Returns nil if no client has read the key here.
         func holding(of key: String) -> (read: Call, values: Set<String>)? { holdings[onlyKey ?? key] }
 
         func read(of key: String) -> Call? { holding(of: key)?.read }

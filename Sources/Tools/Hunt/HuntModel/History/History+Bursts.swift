@@ -6,7 +6,7 @@ extension History {
     /// How many writes of bursts a condensed history keeps as witnesses.
     private static let maxWitnessesInBursts = 3
 
-    /// The time of the longest burst, from its first write to its last answer. Writes at once do not count.
+    /// How long the longest burst took, from its first write to its last answer. This ignores bursts with `at once`.
     package var burstTime: Duration {
         bursts.filter { $0[0].step?.isAtOnce != true }.compactMap(Self.period).map { $0.upperBound - $0.lowerBound }
             .max() ?? .zero

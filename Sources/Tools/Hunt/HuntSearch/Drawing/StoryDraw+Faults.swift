@@ -3,7 +3,7 @@ import HuntStories
 
 /// Draws single faults.
 extension StoryDraw {
-    /// How often a fault or a trigger is drawn, while those that come up have often been idle.
+    /// The maximum number of attempts to draw a fault or trigger that is likely to work.
     private static let maxDraws = 4
 
     /// Returns the same one-way cut from the other nodes, if nobody knows which of them would tell the receiver of a write.
@@ -28,7 +28,7 @@ extension StoryDraw {
         return anyFault(within: span)
     }
 
-    /// Decides whether to try something with this chance of an effect. What mostly misses still gets a rare try.
+    /// Decides whether to keep a fault or trigger that works with this probability. It rarely keeps an unlikely one.
     private mutating func takes(chance: Double) -> Bool {
         chance == 1 || Double.random(in: 0..<1, using: &random) < chance * chance * chance || !use(.aims)
     }

@@ -6,9 +6,9 @@ import HuntStories
 extension StoryDraw {
     /// How many of the usual faults come during one burst.
     private static let maxFaultsInBurst = 3
-    /// A story of crashes under load has at most so many, which keeps it within 15 steps.
+    /// The maximum number of crashes during one burst. It keeps the story's file within 15 steps.
     private static let maxCrashesInBurst = 12
-    /// How long a slow call waits: the program's tempo, within these limits.
+    /// The shortest and the longest delay of a file call. Between them, the delay equals the program's tempo.
     private static let callDelays: ClosedRange<Milliseconds> = 100...1_000
 
     /// Whether a kill may take several nodes.
@@ -76,8 +76,8 @@ extension StoryDraw {
         return fallingBehind(byBurstOf: count, pick(absences))
     }
 
-    /// Returns a story in which the leader is cut off with writes of its own, while the others take a snapshot; nil if no
-    /// allowed fault can do that.
+    /// Returns a story that isolates the leader and writes to it, while the others take a snapshot. Returns nil if the
+    /// cluster is too small, or the hunt may not cut links.
     mutating func deposedLeader(duringBurstOf count: Int) -> Story? {
         let cuts = [Fault.Kind.cut, .silence].filter(profile.kinds.contains)
         guard profile.nodes > 2, !cuts.isEmpty else { return nil }
@@ -94,7 +94,7 @@ extension StoryDraw {
         return [absence(.cut, of: leader, whileBurstOf: count, at: followers[0], withBacklog: true)]
     }
 
-    /// The titles of the leader and of the others. Where clients see no leader, the traffic tells it.
+    /// The titles of the leader and of the others. If clients see no leader, we assume that the busiest node leads.
     private var leader: Title { profile.hasLeader ? .leader : .busiest }
     private var followers: [Title] { profile.hasLeader ? profile.titles.filter { $0 != .leader } : [.quietest] }
 

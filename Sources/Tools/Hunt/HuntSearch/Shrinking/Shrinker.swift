@@ -25,7 +25,7 @@ package struct Shrinker: Sendable {
     private static let shortSettle: Duration = .seconds(5)
     /// Lives with a burst are slow. Shrinking gets the time of so many more, up to the limit.
     private static let extraForBursts = (lives: 8, limit: Duration.seconds(300))
-    /// If a life with a burst takes longer, there is time for only a few dozen.
+    /// A life with a burst counts as expensive above this time, because only a few dozen then fit into the shrinking.
     private static let dearLife: Duration = .seconds(10)
     /// So many new stories are drawn at a time, and so many reductions of an unreliable story are tried.
     private static let batch = 16
@@ -185,9 +185,9 @@ package struct Shrinker: Sendable {
         }
     }
 
-    /// Returns the best short story in rounds, if dear lives have found such stories but all are lucky.
+    /// Returns the best short story in rounds, if lives are expensive and no short story repeats reliably.
     ///
-    /// Single probes cannot tell a lucky story from a wrong one. Rounds need no probe, because the first is the story itself.
+    /// We skip the probe for it, because its first round is a story that has already broken the promise.
     private mutating func steadyStory() -> Int? {
         guard areLivesDear, time >= Self.maxTimeToChoose,
             !candidates.contains(where: { $0.isReliable && ($0.story.volume == 0 || $0.story.allowsRounds) })
@@ -210,7 +210,7 @@ package struct Shrinker: Sendable {
             if fresh.isEmpty { drawFreshStories() }
             planProbes(of: fresh, smallerThan: favourite)
         }
-        // Small steps are not worth dear lives while a guess may still make a long one.
+        // Expensive lives go to the guesses first, because a guess can remove many steps at once.
         if !areLivesDear || candidates[favourite].isShort || agenda.isEmpty {
             planProbes(of: reductions, smallerThan: favourite)
         }

@@ -10,8 +10,8 @@ package struct Fault: Hashable, Sendable {
         /// Nil for a message. The call has to come from the first node that the fault names, if it names any.
         package var fileCall: FileCall?
         package var isAfterCall = false
-        /// How long the call waits first, as on a slow disk. Other threads go on meanwhile, and other nodes reach the same
-        /// call, so that the fault finds all of them there.
+        /// How long the daemon delays the call, as a slow disk would. Other nodes can reach the same call meanwhile, and
+        /// then crash at it too.
         package var delay: Milliseconds?
         /// Nil for any message.
         package var type: String?

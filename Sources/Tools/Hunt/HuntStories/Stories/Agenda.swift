@@ -1,8 +1,8 @@
 /// The steps of a life that are still to come, in the order of their times.
 package struct Agenda: Sendable {
-    /// Faults are named by their places in the story.
+    /// A step refers to a fault by its index in the story's faults.
     package enum Step: Equatable, Sendable {
-        /// Finds the busiest and the quietest node.
+        /// Counts recent messages, to decide which nodes the titles `busiest` and `quietest` mean.
         case rank
         case request(ClientRequest)
         case arm(Int, Fault.Trigger)
@@ -42,7 +42,7 @@ package struct Agenda: Sendable {
         if let place = steps.firstIndex(where: { $0.step == step }) { steps.remove(at: place) }
     }
 
-    /// Drops the steps that would begin something, and moves the others to a time.
+    /// Removes the remaining requests and new faults, and moves the ends of active faults to the given time.
     package mutating func cutShort(at time: Milliseconds) {
         steps = steps.compactMap { _, step in
             switch step {

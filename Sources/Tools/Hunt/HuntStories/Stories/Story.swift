@@ -97,7 +97,7 @@ package struct Story: Hashable, Sendable {
 package typealias Milliseconds = Int
 
 package struct ClientRequest: Hashable, Sendable {
-    /// How many values can be written at once.
+    /// The maximum size of a burst with `at once`.
     package static let maxAtOnce = 100
 
     /// The value that a compare-and-set expects.

@@ -4,7 +4,7 @@ import HuntStories
 import Posix
 import YAML
 
-/// Parses and checks one request of hunt.yaml: `write`, `read`, `cas`, or an entry of `commands`.
+/// Parses and checks one request in hunt.yaml, such as `write` or one of the `commands`.
 struct RequestSection {
     private static let forms = ["http", "line", "websocket", "command"]
     private static let keys: ConfigKeys = [

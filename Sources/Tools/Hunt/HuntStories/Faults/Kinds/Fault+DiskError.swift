@@ -2,8 +2,7 @@ import ControlAPI
 
 extension Fault.Kind {
     /// Makes a node's writes and syncs fail. A correct node may then exit or refuse writes, so the hunt restarts it
-    /// afterwards, as an operator would. The restart also reveals an acknowledged write that the node held only in
-    /// memory.
+    /// afterwards, as an operator would. If the node kept an acknowledged write only in memory, the restart loses it.
     package static let diskError = Self(
         name: "disk-error",
         noun: "failing disk",

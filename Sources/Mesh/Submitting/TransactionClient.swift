@@ -66,9 +66,7 @@ package final class TransactionClient: ConnectionOwner {
         connection.request("POST", "/broadcast", fields: HTTPFields(fields), body: message)
     }
 
-    package func close() {
-        if connection?.canSend == true { connection?.close(.normal) } else { connection?.drop() }
-    }
+    package func close() { connection?.hangUp() }
 
     // MARK: Events of the connection
 

@@ -183,6 +183,9 @@ extension Connection {
         finish(.dropped)
     }
 
+    /// Begins WebSocket's closing handshake, or drops a connection that cannot send one.
+    package func hangUp() { canSend ? close(.normal) : drop() }
+
     /// Makes closing the socket reset the connection, so that neither side keeps its port in TIME_WAIT.
     package func resetWhenClosed() throws(SystemCallError) {
         try socket?.resetWhenClosed()

@@ -58,10 +58,6 @@ final class WebSocketCall: ConnectionOwner {
     func ended(_ connection: Connection, _ end: ConnectionEnd) { exchange.fail(connection, end) }
 }
 
-extension Connection {
-    func hangUp() { canSend ? close(.normal) : drop() }
-}
-
 extension Exchange {
     /// Prepares an open connection for the request. Returns false if that has failed, and the exchange with it.
     func beginSending(on connection: Connection?) -> Bool {

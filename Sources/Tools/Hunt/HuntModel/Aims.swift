@@ -5,12 +5,28 @@ import HuntStories
 package struct Aims: Sendable {
     /// Shorter faults have their own counts, because they may end before any node sends a message.
     private static let briefLength: Milliseconds = 150
+    /// The share of idle faults that a search spends on unlikely aims, because rare messages reach rarely run code.
+    private static let idleBudget = 0.06
+    /// An aim's chance is raised to one of these powers, to give the probability of keeping it.
+    private static let strictness = (withinBudget: 2, beyondBudget: 10)
 
     private enum Aim: Hashable {
         case message(type: String?, from: Title?)
         case call(FileCall)
         case race(type: String?)
         case effect(Fault.Kind, namedNodes: Int, isBrief: Bool)
+        case anyNamedType
+        case any(Fault.Kind)
+
+        /// The wider aim, whose chance stands in for this one's until it has been tried.
+        var family: Aim? {
+            switch self {
+            case .message(type: .some, _): .anyNamedType
+            case .race: .any(.race)
+            case .effect(let kind, _, _): .any(kind)
+            case .message, .call, .anyNamedType, .any: nil
+            }
+        }
 
         init(_ trigger: Fault.Trigger) {
             self = trigger.fileCall.map(Aim.call) ?? .message(type: trigger.type, from: trigger.from)
@@ -24,14 +40,32 @@ package struct Aims: Sendable {
     }
 
     private var counts: [Aim: (tries: Int, hits: Int)] = [:]
+    private var faults = (all: 0, idle: 0)
 
     package mutating func learn(from history: History, of story: Story) {
         let effects = Dictionary(history.faults.map { ($0.active.fault, $0.hadEffect) }) { $0 || $1 }
         for fault in story.faults {
+            faults.all += 1
+            if effects[fault] != true { faults.idle += 1 }
             if let trigger = fault.trigger { count(Aim(trigger), isHit: effects[fault] != nil) }
             // The user has asked for lasting faults by name, and a hunt needs one that succeeds.
             if let hadEffect = effects[fault], !fault.kind.isLasting { count(Aim(effectOf: fault), isHit: hadEffect) }
         }
+    }
+
+    /// Counts a drawn fault as idle if no similar one has worked yet, so that one story does not repeat an untested aim.
+    package mutating func doubt(_ fault: Fault) {
+        let effect = fault.kind.isLasting || fault.kind.hasCertainEffect ? nil : Aim(effectOf: fault)
+        for case let aim? in [fault.trigger.map(Aim.init), effect] where counts[aim]?.hits ?? 0 == 0 {
+            counts[aim, default: (0, 0)].tries += 1
+        }
+    }
+
+    /// Returns the probability of keeping a drawn fault or trigger that works with this chance.
+    package func acceptance(of chance: Double) -> Double {
+        let isWithinBudget = Double(faults.idle) <= Self.idleBudget * Double(faults.all)
+        let power = isWithinBudget ? Self.strictness.withinBudget : Self.strictness.beyondBudget
+        return repeatElement(chance, count: power).reduce(1, *)
     }
 
     /// These return estimates, which are 1 until a similar fault has missed.
@@ -39,9 +73,13 @@ package struct Aims: Sendable {
     package func chance(of call: FileCall) -> Double { chance(of: .call(call)) }
     package func chance(ofEffectOf fault: Fault) -> Double { chance(of: Aim(effectOf: fault)) }
 
-    private func chance(of aim: Aim) -> Double { counts[aim].map { Double($0.hits + 1) / Double($0.tries + 1) } ?? 1 }
+    private func chance(of aim: Aim) -> Double {
+        let (tries, hits) = counts[aim] ?? (0, 0)
+        return (Double(hits) + (aim.family.map(chance) ?? 1)) / Double(tries + 1)
+    }
 
     private mutating func count(_ aim: Aim, isHit: Bool) {
+        if let family = aim.family { count(family, isHit: isHit) }
         counts[aim, default: (0, 0)].tries += 1
         if isHit { counts[aim]?.hits += 1 }
     }

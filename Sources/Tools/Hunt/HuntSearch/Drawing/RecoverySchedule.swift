@@ -154,6 +154,6 @@ struct RecoverySchedule: Sendable {
             draw.use(.fileCalls)
         else { return nil }
         defer { triesOfCalls[entry.call, default: 0] += 1 }
-        return draw.story(interrupting: entry, isFirstTry: triesOfCalls[entry.call] == nil)
+        return triesOfCalls[entry.call] == nil ? draw.worstCase(at: entry) : draw.anyFault(at: entry)
     }
 }

@@ -4,7 +4,7 @@ import HuntStories
 /// Draws single faults.
 extension StoryDraw {
     /// The maximum number of attempts to draw a fault or trigger that is likely to work.
-    private static let maxDraws = 4
+    private static let maxDraws = 6
 
     /// Returns the same one-way cut from the other nodes, if nobody knows which of them would tell the receiver of a write.
     func otherSenders(of fault: Fault) -> [Fault] {
@@ -21,16 +21,18 @@ extension StoryDraw {
 
     /// Returns a fault that is likely to have an effect.
     mutating func fault(within span: Milliseconds) -> Fault {
+        var fault = anyFault(within: span)
         for _ in 1..<Self.maxDraws {
-            let fault = anyFault(within: span)
-            if takes(chance: profile.aims.chance(ofEffectOf: fault)) { return fault }
+            if takes(chance: profile.aims.chance(ofEffectOf: fault)) { break }
+            fault = anyFault(within: span)
         }
-        return anyFault(within: span)
+        profile.aims.doubt(fault)
+        return fault
     }
 
-    /// Decides whether to keep a fault or trigger that works with this probability. It rarely keeps an unlikely one.
+    /// Decides whether to keep a fault or trigger that works with this chance.
     private mutating func takes(chance: Double) -> Bool {
-        chance == 1 || Double.random(in: 0..<1, using: &random) < chance * chance * chance || !use(.aims)
+        chance == 1 || Double.random(in: 0..<1, using: &random) < profile.aims.acceptance(of: chance) || !use(.aims)
     }
 
     private mutating func anyFault(within span: Milliseconds) -> Fault {
@@ -74,7 +76,7 @@ extension StoryDraw {
         for _ in 0..<Self.maxDraws {
             let sender: Title? = profile.hasLeader ? pick([.leader, nil]) : nil
             let trigger = Fault.Trigger(
-                type: rare(among: profile.census.typesByRarity),
+                type: isNearEnd && use(.aims) ? nil : rare(among: profile.census.typesByRarity),
                 nth: pick([1, 1, 1, 2, 3]),
                 from: sender
             )

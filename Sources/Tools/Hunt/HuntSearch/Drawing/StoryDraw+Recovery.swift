@@ -6,8 +6,8 @@ import HuntStories
 extension StoryDraw {
     /// How many of the usual faults come during one burst.
     private static let maxFaultsInBurst = 3
-    /// The maximum number of crashes during one burst. It keeps the story's file within 15 steps.
-    private static let maxCrashesInBurst = 12
+    /// The maximum number of crashes during one burst. With their restarts, a finding tells them in 15 steps.
+    private static let maxCrashesInBurst = 7
     /// The shortest and the longest delay of a file call. Between them, the delay equals the program's tempo.
     private static let callDelays: ClosedRange<Milliseconds> = 100...1_000
 
@@ -180,24 +180,42 @@ extension StoryDraw {
 
     // MARK: Calls on files
 
-    /// Returns the story that has caused a call, with a fault at that call.
-    ///
-    /// - Parameter isFirstTry: chooses the worst case, in which all nodes crash just after the same call. Then no node
-    ///   can repair another.
-    mutating func story(interrupting entry: FileCensus.Entry, isFirstTry: Bool) -> Story {
-        let kind = isFirstTry ? kindsAtFileCalls[0] : pick(kindsAtFileCalls)
-        let takesAll =
-            kind.targets == .nodesOrAll && profile.maxDown >= profile.nodes && (isFirstTry || pick([true, false]))
-        let isSlow =
-            (takesAll && profile.nodes > 1 ? isFirstTry || pick([true, false]) : number(in: 1...4) == 1)
-            && use(.slowCalls)
+    /// Returns the story that has caused a call, with the worst crash there: all nodes die just after the same call, so
+    /// none can repair another.
+    mutating func worstCase(at entry: FileCensus.Entry) -> Story {
+        let kind = kindsAtFileCalls.first(where: \.kills) ?? kindsAtFileCalls[0]
+        let takesAll = canTakeAll(kind)
+        let trigger = Fault.Trigger(entry.call, nth: 1, isAfter: kind.kills && profile.stopsAfterCalls)
+        return story(causing: entry, kind, at: trigger, takesAll: takesAll, isSlow: takesAll && profile.nodes > 1)
+    }
+
+    /// Returns the story that has caused a call, with any fault at that call.
+    mutating func anyFault(at entry: FileCensus.Entry) -> Story {
+        let kind = pick(kindsAtFileCalls)
+        let takesAll = canTakeAll(kind) && pick([true, false])
+        let isSlow = number(in: 1...(takesAll && profile.nodes > 1 ? 2 : 4)) == 1
         // Nodes often make a call at about the same time, so the first few are those of different nodes.
-        let last =
-            isFirstTry ? 1 : min(entry.count, pick([profile.nodes, profile.nodes, Fault.Trigger.places.upperBound]))
-        let isAfter = kind.kills && profile.stopsAfterCalls && (isFirstTry || pick([true, false]))
-        var trigger = Fault.Trigger(entry.call, nth: number(in: 1...last), isAfter: isAfter)
-        if isSlow { trigger.delay = min(max(Self.callDelays.lowerBound, profile.tempo), Self.callDelays.upperBound) }
+        let last = min(entry.count, pick([profile.nodes, profile.nodes, Fault.Trigger.places.upperBound]))
+        let isAfter = kind.kills && profile.stopsAfterCalls && pick([true, false])
+        let trigger = Fault.Trigger(entry.call, nth: number(in: 1...last), isAfter: isAfter)
+        return story(causing: entry, kind, at: trigger, takesAll: takesAll, isSlow: isSlow)
+    }
+
+    private func canTakeAll(_ kind: Fault.Kind) -> Bool {
+        kind.targets == .nodesOrAll && profile.maxDown >= profile.nodes
+    }
+
+    private mutating func story(
+        causing entry: FileCensus.Entry,
+        _ kind: Fault.Kind,
+        at trigger: Fault.Trigger,
+        takesAll: Bool,
+        isSlow: Bool
+    ) -> Story {
         var fault = Fault(kind: kind, at: 0, length: Fault.moment, titles: takesAll ? [] : [.caller], trigger: trigger)
+        if isSlow, use(.slowCalls) {
+            fault.trigger?.delay = min(max(Self.callDelays.lowerBound, profile.tempo), Self.callDelays.upperBound)
+        }
         if let amount = kind.amount { fault.amount = pick(amount.choices(Fault.moment, profile)) }
         var story = Story(nodes: profile.nodes)
         add(entry.cause.requests, entry.cause.faults, to: &story, at: Fault.timeToArm)

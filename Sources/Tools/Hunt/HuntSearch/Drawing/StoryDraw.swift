@@ -14,11 +14,13 @@ struct StoryDraw {
     /// A series may take so long to play and to check, so none begins closer to the end of a search.
     static let maxSeriesTime: Duration = .seconds(20)
 
-    /// The profile without the faults that only a rollout has.
-    private(set) var profile: Profile
+    /// The profile without the faults that only a rollout has, and with doubts about the aims of this story.
+    var profile: Profile
     let allowsDowngrades: Bool
     var random: SeededGenerator
     private(set) var used: Set<Strategy> = []
+    /// Whether the story ends so soon that a fault should not wait for a message of a certain type.
+    private(set) var isNearEnd = false
 
     init(_ profile: Profile, seed: String) {
         self.profile = profile
@@ -60,7 +62,9 @@ struct StoryDraw {
     mutating func series() -> Story {
         var story = Story(nodes: profile.nodes)
         var time = 0
-        while time < min(Self.maxStretch, Self.seriesLength * max(profile.tempo, Self.minSeriesTempo)) {
+        let length = min(Self.maxStretch, Self.seriesLength * max(profile.tempo, Self.minSeriesTempo))
+        while time < length {
+            isNearEnd = time > length * 2 / 3
             let span = max(minSpan, min(profile.tempo, pick(Self.spansInSeries)))
             let before = story.faults.count
             addEpisode(to: &story, at: time, span: span, faults: pick([1, 1, 2]), requests: 0...1)

@@ -171,6 +171,15 @@ extension Fault.Kind {
     package var holdsMessage: Bool { if case .hold = effect { true } else { false } }
     package var blocksDirection: Bool { if case .block = effect { true } else { false } }
 
+    /// Whether the fault has an effect as soon as it begins, whatever the nodes do.
+    package var hasCertainEffect: Bool {
+        switch nodeEffect?.evidence {
+        case .acceptance, .lostData: true
+        case .counter: false
+        case nil: needsTrigger
+        }
+    }
+
     /// Whether the fault can keep a write from a node that is known in advance.
     package var canDelayWrites: Bool {
         nodeEffect?.process != .altered && targets != .race && !changesMembers && self != .command

@@ -80,15 +80,9 @@ package struct FaultLedger: Sendable {
             }
             for pause in pauses { retire(pause, at: now) }
         }
-        let isCertain =
-            switch fault.kind.nodeEffect?.evidence {
-            case .acceptance, .lostData: true
-            case .counter: false
-            case nil: fault.kind.needsTrigger
-            }
         let before = active
         let orders = nodeOrders(\.begin, of: fault, begun: number, replacing: twins(of: fault))
-        records[number] = PastFault(fault, time: now...now, hadEffect: isCertain)
+        records[number] = PastFault(fault, time: now...now, hadEffect: fault.kind.hasCertainEffect)
         active.append(number)
         if let direction = fault.kind.direction {
             change = MemberChange(direction, of: fault.nodes[0], numbered: number, at: now)

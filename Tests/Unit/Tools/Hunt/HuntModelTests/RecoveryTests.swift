@@ -118,6 +118,22 @@ private func probe(of count: Int) -> Story {
         #expect((1..<40).contains(kinds.count { $0 == .disk }))
     }
 
+    @Test func aSearchTriesFewerUnlikelyAimsOnceManyFaultsWereIdle() {
+        let fault = Fault(kind: .disk, at: 0, length: 5, titles: [.node(1)])
+        var aims = Aims()
+        let lenient = aims.acceptance(of: 0.8)
+        aims.learn(from: History(), of: Story(nodes: 3, faults: [fault]))
+        #expect(lenient > 0.5 && aims.acceptance(of: 0.8) < 0.2 && aims.acceptance(of: 1) == 1)
+    }
+
+    @Test(arguments: [(Fault.Kind.disk, 0.5), (.pause, 1), (.join, 1)])
+    func aStoryDoubtsItsUntestedAims(kind: Fault.Kind, chance: Double) {
+        let fault = Fault(kind: kind, at: 0, length: 5, titles: [.node(1)])
+        var aims = Aims()
+        aims.doubt(fault)
+        #expect(aims.chance(ofEffectOf: fault) == chance)
+    }
+
     @Test func oneRefusedKillDoesNotLeaveTheOtherNodesDead() throws {
         var ledger = FaultLedger(Profile(nodes: 3, settle: .seconds(1)))
         let kill = ActiveFault(Fault(kind: .kill, at: 0, length: 5), leader: 1)

@@ -194,8 +194,11 @@ final class Life {
         cluster.client.readEverywhere(
             cluster.keys(of: story, history.calls.filter(\.isOfBurst) + writes),
             since: origin,
-            // After a burst, an answer may only seem to lack values because its last lines are slow.
-            in: ClientManner(awaitsLastLine: settling.breach != nil && history.burstTime > .zero)
+            // After a burst, a node may only seem to be silent or to lack values because its long answer is slow.
+            in: ClientManner(
+                extraTime: history.burstTime / 2,
+                awaitsLastLine: settling.breach != nil && history.burstTime > .zero
+            )
         ) {
             [unowned self] reads in
             if settling.hasWritten { observation.history.calls = untilWrite.calls + writes }

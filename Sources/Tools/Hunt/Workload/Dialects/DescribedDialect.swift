@@ -38,7 +38,8 @@ struct DescribedDialect: Dialect {
             request.rules.content = .values
         }
         let rules = request.rules
-        exchange.limit(to: request.timeout + client.extraTime)
+        request.timeout += client.extraTime + exchange.manner.extraTime
+        exchange.limit(to: request.timeout)
         switch request.form {
         case .command(let words):
             let command = words.map { $0.filled(with: values) }

@@ -30,6 +30,7 @@ struct MaelstromDialect: Dialect {
         let connection = MaelstromClient(of: port.addresses[0], exchange.loop)
         exchange.atEnd { withExtendedLifetime(connection) {} }
         let conversation = Conversation(workload.request(for: request.operation, key: request.key), workload)
+        let timeout = timeout + exchange.manner.extraTime
         connection.hold(conversation, timeout: timeout) { [weak exchange] answer, _ in exchange?.finish(answer) }
     }
 

@@ -8,14 +8,18 @@ package struct ClientManner {
     let connections: KeptConnections?
     /// Returns the latest time from which the request's timeout counts anew.
     let timeoutStart: (() -> Instant)?
-    /// Whether a read waits its whole timeout for further lines, if `yes` has matched before the last one.
+    /// The time that a read gets beyond its timeout, because a burst has made its answer long.
+    let extraTime: Duration
+    /// Whether a read waits its whole time for further lines, if `yes` has matched before the last one.
     let awaitsLastLine: Bool
 
     package init(
         connections: KeptConnections? = nil,
         timeoutStart: (() -> Instant)? = nil,
+        extraTime: Duration = .zero,
         awaitsLastLine: Bool = false
     ) {
+        self.extraTime = extraTime
         self.awaitsLastLine = awaitsLastLine
         self.connections = connections
         self.timeoutStart = timeoutStart

@@ -78,6 +78,8 @@ final class Hunt {
     static let junit = CommandOption("junit", value: "FILE", "also write the result as JUnit XML")
     fileprivate static let searchOptions = [seconds, seed, faults, nodes]
     fileprivate static let againOptions = [times, slow, shrink]
+    /// A finding with a longer story says how to shrink it further.
+    private static let maxReadableSteps = 15
     fileprivate static let runOptions = [from, clusters, TemporaryMesh.copy, TemporaryMesh.freePorts]
 
     var setup: HuntSetup
@@ -177,6 +179,7 @@ final class Hunt {
     /// fails, the report says so and the hunt goes on.
     func keepFolders(of life: Life, _ evidence: Evidence, beside file: StoryFile) {
         let path = file.folders.path
+        report.keptFolders.remove(path)
         do {
             let story = life.story.text(comments: evidence.sentences)
             guard try file.folders.save(from: life.cluster.mesh.layout, story: story) else {
@@ -184,7 +187,8 @@ final class Hunt {
             }
             report.keptFolders.insert(path)
         } catch {
-            report.notes.append("the nodes' folders were not kept: \(error)")
+            let note = "the nodes' folders were not kept: \(error)"
+            if !report.notes.contains(note) { report.notes.append(note) }
         }
     }
 
@@ -234,12 +238,14 @@ final class Hunt {
         let again = "supervisor hunt again \(ReadableText.forShell(first.argument))"
         let steps = invocation.arguments.has(Self.slow) ? try showSteps(of: first) : "\(again) --slow"
         let folders = broken.map(\.folders.path).filter(report.keptFolders.contains).joined(separator: " ")
+        let isLong = report.stories.first { $0.evidence != nil }?.story.stepCount ?? 0 > Self.maxReadableSteps
         throw Failure(
             .failed,
             "a promise is broken by \(ReadableText.list(broken.map(\.path)))",
             advice:
                 "Again:         \(again)\nSee it:        \(broken.map(\.pagePath).joined(separator: " "))\nStep by step:  \(steps)"
                 + (folders.isEmpty ? "" : "\nNodes' files:  \(folders)")
+                + (isLong ? "\nShorten it:    \(again) --shrink" : "")
         )
     }
 

@@ -20,6 +20,17 @@ struct KeptFolders {
     /// - Parameter story: the story's text, which goes into the folder's README.
     func save(from layout: Layout, story: String) throws(SystemCallError) -> Bool {
         guard try delete() else { return false }
+        do {
+            try fill(from: layout, story: story)
+        } catch {
+            // Half a copy would keep the disk full, and the shorter story needs room.
+            try Tree.deleteAny(path)
+            throw error
+        }
+        return true
+    }
+
+    private func fill(from layout: Layout, story: String) throws(SystemCallError) {
         try Directory.createParents(of: "\(path)/\(Self.readme)")
         try File.create("\(path)/\(Self.readme)", with: [])
         try File.create("\(path)/.gitignore", with: Array("*\n".utf8))
@@ -37,6 +48,7 @@ struct KeptFolders {
                     continue
                 }
             } catch {
+                if error.isDiskFull { throw error }
                 // The nodes still run, and may delete a file or cut it short at any time.
                 reason = "\(error.about("copying"))"
             }
@@ -46,7 +58,6 @@ struct KeptFolders {
         let gap = omitted.isEmpty ? [] : ["", "Left out:"] + omitted
         let lines = ["The folders of the nodes, when the hunt gave its verdict on this story:", "", story] + gap
         try File.replace("\(path)/\(Self.readme)", with: Array((lines.joined(separator: "\n") + "\n").utf8))
-        return true
     }
 
     /// Deletes the copied folders. Returns false, and deletes nothing, if the path belongs to the user.

@@ -14,6 +14,8 @@ package struct FileCensus: Sendable {
         package let count: Int
         /// How many writes had been acknowledged before the first.
         package let writes: Int
+        /// Which of these calls to crash at first, counted from 1.
+        package fileprivate(set) var target = 1
         /// The number of lives with such a call.
         package fileprivate(set) var lives = 0
 
@@ -42,7 +44,7 @@ package struct FileCensus: Sendable {
             if let place = entries.firstIndex(where: { $0.call == call }) {
                 let known = entries.remove(at: place)
                 let works = aims.chance(of: call) >= 0.5
-                if works, known.size <= entry.size { entry = known }
+                if works, known.size <= entry.size || known.target > 1 && entry.needsOnlyBurst { entry = known }
                 entry.lives = known.lives
             }
             entry.lives += 1
@@ -61,13 +63,15 @@ package struct FileCensus: Sendable {
         guard history.faults.allSatisfy({ $0.time.lowerBound > first }), let node = acknowledged.first?.step?.node,
             writes <= maxSingleWrites || story.volume > 0
         else { return Entry(call: call, cause: story, count: count, writes: writes) }
+        // A second snapshot has to replace the first, so a crash there tests more. We aim at it if it has been seen.
+        let reachesSecond = count >= 2 * story.nodes && story.volume >= Volume.enough(for: 2 * writes)
         let requests =
             writes <= maxSingleWrites
             ? (1...writes + 2).map { ClientRequest(at: $0, value: "v\($0)", node: node, isAwaited: true) }
             : [
                 ClientRequest(
                     at: 0,
-                    burstOf: min(story.volume, Volume.enough(for: writes)),
+                    burstOf: min(story.volume, Volume.enough(for: reachesSecond ? 2 * writes : writes)),
                     node: node,
                     isAwaited: true
                 )
@@ -77,7 +81,8 @@ package struct FileCensus: Sendable {
             call: call,
             cause: cause,
             count: max(1, min(count, count * cause.writeCount / acknowledged.count)),
-            writes: writes
+            writes: writes,
+            target: reachesSecond && cause.volume > 0 ? story.nodes + 1 : 1
         )
     }
 

@@ -1,13 +1,15 @@
 """The hunt reaches snapshots and recovery: bursts, kills of several nodes, faults at calls on files, and an operator's commands."""
 
 import json
+import os
 import re
 import shutil
+import subprocess
 import sys
 
 import pytest
 
-from cluster import SUPPORT
+from cluster import SUPERVISOR, SUPPORT
 from hunted import AGAIN, BROKEN, UNKNOWN, WRONG_FILE, WRONG_USAGE
 
 REQUESTS = 'write: {line: "ADD {value}", yes: ^OK, timeout: 15s}\nread: {line: LIST, yes: ^OK, timeout: 15s}\n'
@@ -28,10 +30,10 @@ serve(answer, "127.0.0.1", int(os.environ["PORT"])).serve_forever()
 
 @pytest.fixture
 def journal(store):
-    """Returns a function that makes the store's folder that of programs/journal.py."""
+    """Returns a function that makes the store's folder that of programs/journal/journal.py."""
 
     def prepare(threshold, *modes, more=""):
-        shutil.copy(SUPPORT / "programs/journal.py", store.folder)
+        shutil.copy(SUPPORT / "programs/journal/journal.py", store.folder)
         command = json.dumps([sys.executable, "-S", "../journal.py", str(threshold), *modes])
         store.write("cluster.yaml", f"nodes: 1\ntemplate: none\nworker: {{command: {command}}}\n")
         store.promises(requests=REQUESTS, settle="100ms", more=more)
@@ -77,6 +79,13 @@ class TestBursts:
         store = journal(10_000, "stalls")
         store.promises(requests=REQUESTS.replace("LIST, yes: ^OK, timeout: 15s", "LIST, yes: ^OK, timeout: 4s"), settle="100ms")
         store.passes("0ms write 333 values at node-1 and wait", nodes=1)
+
+    def test_a_read_that_a_burst_has_made_slow_accuses_nobody(self, journal):
+        store = journal(10_000)
+        source = (store.folder / "journal.py").read_text().replace("def add(value):", "def add(value):\n    time.sleep(0.03)")
+        store.write("journal.py", source.replace("if shown and", "time.sleep(2.1 * (len(shown) > 50))\n            if shown and"))
+        store.promises(requests=REQUESTS.replace("LIST, yes: ^OK, timeout: 15s", "LIST, yes: ^OK, timeout: 2s"), settle="100ms")
+        store.passes("0ms write 150 values at node-1 and wait", nodes=1)
 
     def test_clients_keep_their_websockets(self, store):
         store.write("server.py", WEBSOCKET_SERVER)
@@ -129,7 +138,7 @@ class TestCallsOnFiles:
     def test_a_call_that_never_comes_is_told(self, journal):
         store = journal(10)
         store.story("0ms kill node-1 for 1ms before 1 unlink snapshot", self.BURST, nodes=1)
-        assert store.report(*AGAIN)["reasons"] == ["hunt/1.story: a fault never happened; does the program still make its call?"]
+        assert store.report(*AGAIN)["reasons"] == ["hunt/1.story: a fault never happened; does the program still make the call `1 unlink snapshot`?"]
 
     def test_a_search_learns_the_call_and_aims_at_it(self, journal):
         store = journal(4, "clears-first", more="volume: 0\n")
@@ -161,7 +170,7 @@ class TestCommands:
     def test_a_story_needs_its_command(self, journal):
         store = journal(10, more=COMPACT)
         store.story("0ms command defragment node-1", nodes=1)
-        assert "hunt.yaml has no defragment among its `commands`" in store.run(*AGAIN, code=WRONG_FILE).stderr
+        assert "hunt.yaml has no defragment among its `commands`, only compact" in store.run(*AGAIN, code=WRONG_FILE).stderr
 
 
 class TestFindings:
@@ -189,9 +198,24 @@ class TestFindings:
         (folders / "README.txt").rename(folders / "mine.txt")
         assert store.finding(*steps, nodes=1)["folders"] is None and (folders / "mine.txt").exists()
 
+    @pytest.mark.skipif(os.geteuid() != 0, reason="only root can mount a small disk")
+    def test_folders_that_would_fill_the_disk_leave_room_for_the_story(self, journal):
+        store = journal(10_000, "drops-one", more=COMPACT)
+        store.write("journal.py", "open('bulk', 'w').write('x' * 2**21)\n" + (store.folder / "journal.py").read_text())
+        (store.folder / "hunt").mkdir()
+        script = """mount -t tmpfs -o size=1m none hunt
+            printf 'nodes 1\\n0ms write v1 at node-1 and wait\\n1ms pause node-1 for 1ms\\n9ms command compact node-1\\n' > hunt/1.story
+            "$0" hunt again 1 --shrink --json; ls hunt >&2"""
+        command = ["unshare", "-m", "sh", "-c", script, SUPERVISOR]
+        result = subprocess.run(command, cwd=store.folder, env=store.environment, capture_output=True, text=True, check=False)
+        [story] = json.loads(result.stdout)["stories"]
+        assert (story["faults"], story["folders"]) == (1, None) and "folders were not kept" in result.stderr
+        assert result.stderr.endswith("1.story\n2.html\n2.json\n2.story\n")
+
     def test_a_saved_story_is_shrunk_into_a_new_one(self, journal):
         store = journal(10_000, "drops-one", more=COMPACT)
-        store.story(*[f"{n}ms write v{n} at node-1 and wait" for n in range(1, 9)], "10ms pause node-1 for 5ms", "50ms command compact node-1", nodes=1)
+        store.story(*[f"{n}ms write v{n} at node-1 and wait" for n in range(1, 15)], "20ms pause node-1 for 5ms", "50ms command compact node-1", nodes=1)
+        assert "Shorten it:    supervisor hunt again 1 --shrink" in store.run(*AGAIN, code=BROKEN).stderr
         before = (store.folder / "hunt/1.story").read_text()
         [story] = store.report("hunt", "again", "1", "--shrink", code=BROKEN)["stories"]
         assert (story["file"], story["faults"]) == ("hunt/2.story", 1) and story["writes"] < 2

@@ -10,6 +10,8 @@ package struct Load: Sendable {
         readings = [isMachineBusy, areNodesWorking].compactMap(\.self)
     }
 
+    package var isHigh: Bool { !readings.isEmpty && !readings.contains(false) }
+
     /// Returns a warning if the breach rests on timeouts, and the load was high or is unknown.
     package func caveat(on breach: Breach) -> String? {
         if mayExplain(breach) { return "all processors were busy when the requests timed out" }
@@ -19,7 +21,6 @@ package struct Load: Sendable {
 
     /// - Parameter hasBacklog: whether the nodes are known to have requests or messages left to handle.
     package func mayExplain(_ breach: Breach, hasBacklog: Bool = false) -> Bool {
-        let isHigh = !readings.isEmpty && !readings.contains(false)
-        return isHigh && breach.property != .safety && (breach.restsOnTimeout || hasBacklog)
+        isHigh && breach.property != .safety && (breach.restsOnTimeout || hasBacklog)
     }
 }

@@ -1,3 +1,4 @@
+import Basics
 import ControlAPI
 import HuntStories
 
@@ -200,7 +201,10 @@ package struct Profile: FaultProfile {
 
     /// Returns why a fault of a written story cannot happen; nil if it may.
     package func obstacle(to fault: Fault) -> String? {
-        if let name = fault.command, commands[name] == nil { return "hunt.yaml has no \(name) among its `commands`" }
+        if let name = fault.command, commands[name] == nil {
+            let known = commands.isEmpty ? "" : ", only \(ReadableText.list(commands.keys.sorted()))"
+            return "hunt.yaml has no \(name) among its `commands`\(known)"
+        }
         if fault.trigger?.isAfterCall == true, !stopsAfterCalls { return "`after` needs Linux 5.19" }
         if let trigger = fault.trigger, let obstacle = obstacles[trigger.fileCall == nil ? .hold : .disk] {
             return obstacles[fault.kind] ?? obstacle

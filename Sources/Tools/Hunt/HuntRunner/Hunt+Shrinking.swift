@@ -12,6 +12,7 @@ extension Hunt {
 
     /// Prints and saves the original story, then shrinks it. Returns false if the finding is withdrawn.
     func follow(_ life: Life, _ evidence: Evidence, _ hunter: Hunter) throws(Failure) -> Bool {
+        let mayBeSlow = evidence.breach.property == .convergence && life.load.isHigh
         if report.coverage.lives > 0 { try print(report.prelude) }
         try print(style(.bad, "✗ life \(report.coverage.lives + 1): ") + ReadableText.onOneLine(evidence.breach.text))
         let file = try save(life.story, evidence)
@@ -28,6 +29,12 @@ extension Hunt {
             report.needsWholeWait = false
             try file.delete()
             return false
+        }
+        if mayBeSlow, report.stories[0].trial.breaches == 1 {
+            report.notes.append(
+                "the promise broke only once, while all processors were busy, so the nodes may only have been slow; "
+                    + "repeat the story on an idle machine, or raise `settle`"
+            )
         }
         if report.stories[0].story.faults.isEmpty { report.notes.append("the promise breaks even without any fault") }
         if case let story = report.stories[0].story, setup.oldVersion != nil, !story.mixesVersions {
@@ -48,6 +55,7 @@ extension Hunt {
         var saved: Int? = 0
         var told: Int?
         var storyOfFolders = first.story
+        defer { report.mayShrinkFurther = shrinker.isUnfinished }
         func keep(_ place: Int) throws(Failure) {
             let candidate = shrinker.candidates[place]
             if saved != place { try file.save(candidate.story, evidence[place] ?? original) }

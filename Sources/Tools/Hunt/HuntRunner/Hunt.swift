@@ -179,13 +179,13 @@ final class Hunt {
     /// fails, the report says so and the hunt goes on.
     func keepFolders(of life: Life, _ evidence: Evidence, beside file: StoryFile) {
         let path = file.folders.path
-        report.keptFolders.remove(path)
+        report.keptFolders[path] = nil
         do {
             let story = life.story.text(comments: evidence.sentences)
             guard try file.folders.save(from: life.cluster.mesh.layout, story: story) else {
                 return report.notes.append("the nodes' folders were not kept, because \(path) is not the hunt's")
             }
-            report.keptFolders.insert(path)
+            report.keptFolders[path] = life.story
         } catch {
             let note = "the nodes' folders were not kept: \(error)"
             if !report.notes.contains(note) { report.notes.append(note) }
@@ -237,7 +237,7 @@ final class Hunt {
         if let reason = report.interruption { invocation.console.note("the hunt has ended early: \(reason)") }
         let again = "supervisor hunt again \(ReadableText.forShell(first.argument))"
         let steps = invocation.arguments.has(Self.slow) ? try showSteps(of: first) : "\(again) --slow"
-        let folders = broken.map(\.folders.path).filter(report.keptFolders.contains).joined(separator: " ")
+        let folders = broken.map(\.folders.path).filter(report.keptFolders.keys.contains).joined(separator: " ")
         let isLong = report.stories.first { $0.evidence != nil }?.story.stepCount ?? 0 > Self.maxReadableSteps
         throw Failure(
             .failed,
@@ -245,7 +245,7 @@ final class Hunt {
             advice:
                 "Again:         \(again)\nSee it:        \(broken.map(\.pagePath).joined(separator: " "))\nStep by step:  \(steps)"
                 + (folders.isEmpty ? "" : "\nNodes' files:  \(folders)")
-                + (isLong ? "\nShorten it:    \(again) --shrink" : "")
+                + (isLong || report.mayShrinkFurther ? "\nShorten it:    \(again) --shrink" : "")
         )
     }
 

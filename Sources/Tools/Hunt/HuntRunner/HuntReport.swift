@@ -42,8 +42,10 @@ struct HuntReport {
     /// Whether the saved story has so far broken the promise only with the shortened waits of shrinking.
     var needsWholeWait = false
     var stories: [Entry] = []
-    /// The paths of the nodes' folders that were kept.
-    var keptFolders: Set<String> = []
+    /// The story of each copy of the nodes' folders, by its path.
+    var keptFolders: [String: Story] = [:]
+    /// Whether the shrinker had smaller stories left to try.
+    var mayShrinkFurther = false
 
     var isBroken: Bool { stories.contains { $0.evidence != nil } }
     /// Why "not broken" would say too much.
@@ -70,7 +72,11 @@ struct HuntReport {
         let ownRules = stories.compactMap { entry in
             entry.evidence?.breach.leniency.map { "\(entry.file.path) breaks a rule of ours. \($0)" }
         }
-        return notes + coverage.notesOnCrashes + doubts + ownRules + coverage.notesOnUnchecked(isBroken: isBroken)
+        let otherFolders = stories.filter { keptFolders[$0.file.folders.path] ?? $0.story != $0.story }.map {
+            "\($0.file.folders.path) has the files of an earlier story than \($0.file.path); its README.txt tells that one"
+        }
+        return notes + coverage.notesOnCrashes + doubts + ownRules + otherFolders
+            + coverage.notesOnUnchecked(isBroken: isBroken)
     }
 
     // MARK: Text
@@ -146,7 +152,7 @@ struct HuntReport {
             "steps": .strings(evidence?.sentences ?? []),
             "page": evidence == nil ? .null : .string(entry.file.pagePath),
             "history": evidence == nil ? .null : .string(entry.file.historyPath),
-            "folders": keptFolders.contains(entry.file.folders.path) ? .string(entry.file.folders.path) : .null,
+            "folders": keptFolders[entry.file.folders.path] == nil ? .null : .string(entry.file.folders.path),
         ]
     }
 

@@ -10,7 +10,7 @@ package struct Trial: Sendable {
     private var wereMovesComplete = false
     private var hadEffect = false
     private var hasLastingFaults = false
-    private var lacksFileCall = false
+    private var missingCall: String?
 
     package init(lives: Int = 0, breaches: Int = 0) {
         self.lives = lives
@@ -25,7 +25,7 @@ package struct Trial: Sendable {
         if history.omittedFaults.isEmpty { wereFaultsComplete = true }
         if history.faults.allSatisfy({ $0.race?.isComplete != false }) { wereMovesComplete = true }
         hasLastingFaults = (history.omittedFaults + history.faults.map(\.kind)).contains(where: \.isLasting)
-        lacksFileCall = history.lacksFileCall
+        missingCall = history.missingCall.map { "\($1) \($0.operation.rawValue) \($0.file)" }
         let isFaultless = history.faults.isEmpty && history.omittedFaults.isEmpty
         if isFaultless || history.faults.contains(where: \.hadEffect) { hadEffect = true }
     }
@@ -38,7 +38,7 @@ package struct Trial: Sendable {
         }
         if !wereFaultsComplete {
             return "a fault never happened; does the program still "
-                + (lacksFileCall ? "make its call?" : "send its message?")
+                + (missingCall.map { "make the call `\($0)`?" } ?? "send its message?")
         }
         if !wereMovesComplete {
             return "a race never got through its moves; does the program still send their messages?"

@@ -31,8 +31,8 @@ package struct History: Sendable {
     package var faults: [PastFault] = []
     /// The faults that have not happened, as when their message has not come.
     package var omittedFaults: [Fault.Kind] = []
-    /// Whether one of them has waited for a call on a file.
-    package private(set) var lacksFileCall = false
+    /// The first call on a file that one of them has waited for.
+    package private(set) var missingCall: (call: FileCall, nth: Int)?
     /// The nodes that a fault has started without data, each with the first such fault: a join or a wipe.
     var startedEmpty: [String: Fault.Kind] = [:]
     /// The role of each node, by its name.
@@ -69,7 +69,8 @@ package struct History: Sendable {
         }
         let omitted = planned.indices.filter { ledger.records[$0] == nil }.map { planned[$0] }
         omittedFaults = omitted.map(\.kind)
-        lacksFileCall = omitted.contains { $0.fileCall != nil }
+        missingCall =
+            omitted.compactMap(\.trigger).compactMap { trigger in trigger.fileCall.map { ($0, trigger.nth) } }.first
     }
 
     /// The time of the fastest acknowledged request; zero without any.

@@ -54,6 +54,7 @@ package struct Shrinker: Sendable {
     package private(set) var best = 0
     /// Whether the best story stays, because only the time for its repetitions is left.
     private var hasChosen = false
+    private var wasCutShort = false
 
     /// - Parameters:
     ///   - took: the time of the life that has broken the promise.
@@ -108,9 +109,17 @@ package struct Shrinker: Sendable {
         candidates[best].isConfirmed || candidates[best].repetitions.misses <= 1 ? best : 0
     }
 
+    /// Whether a story with fewer steps than the best one has not been tried, for lack of time.
+    package var isUnfinished: Bool {
+        wasCutShort || agenda.contains { isUntried($0.place) && size($0.place).steps < size(best).steps }
+    }
+
     package mutating func advance(to time: Duration) {
         self.time = time
-        if time >= end { return agenda.removeAll() }
+        if time >= end {
+            wasCutShort = isUnfinished
+            return agenda.removeAll()
+        }
         // A series is too long to be of use, however well it repeats. So its shrinking gets all the time.
         if !hasChosen, time >= timeToChoose, !candidates[best].story.isSeries { choose() }
     }
@@ -159,6 +168,7 @@ package struct Shrinker: Sendable {
     }
 
     private mutating func choose() {
+        wasCutShort = isUnfinished
         hasChosen = true
         // Lives that keep the promise end first, so a count that was cut short is too low.
         if !candidates[best].isReliable, candidates[best].repetitions.lives < Self.repetitions {

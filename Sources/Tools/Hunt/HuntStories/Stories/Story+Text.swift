@@ -211,6 +211,8 @@ extension Fault {
             length = 1
         } else if kind.changesMembers, kind.targets.counts(among: line.nodes).contains(titles.count) {
             throw line.expected("\"over\" and a duration, or the end of the line")
+        } else if line.words.first == "all", kind.targets == .nodesOrAll {
+            throw line.mistake("leave out \"all\": \(kind.name) without nodes affects all of them")
         } else {
             throw line.expected("one of the \(line.nodes + line.joins) nodes, or \"\(word)\"")
         }
@@ -275,8 +277,11 @@ extension Fault.Trigger {
 
     fileprivate init(atFileCall line: inout StoryLine) throws(StoryError) {
         let isAfter = line.words.popFirst() == "after"
-        let nth = try line.number(in: Self.places)
         let operations = FileCall.Operation.allCases
+        if let word = line.words.first, operations.contains(where: { $0.rawValue == word }) {
+            throw line.expected("a count first, as in \"1 \(word)\"")
+        }
+        let nth = try line.number(in: Self.places)
         guard let operation = operations.first(where: { line.skip($0.rawValue) }) else {
             throw line.expected("one of " + operations.map(\.rawValue).joined(separator: ", "))
         }

@@ -50,7 +50,8 @@ private func probe(of count: Int) -> Story {
         ("kill caller for 5ms", "expected the call"), ("kill sender for 5ms before 1 sync a", "expected the message"),
         ("pause node-1 for 5ms before 1 sync a", "only kill, power and disk-error can"),
         ("kill for 5ms before 1 read a", "expected one of create, sync"),
-        ("kill for 5ms after 1 sync", "expected a file"),
+        ("kill for 5ms after 1 sync", "expected a file"), ("kill for 5ms after sync a", "a count first"),
+        ("kill all for 5ms", "leave out \"all\""),
     ])
     func aMistakeIsExplained(step: String, words: String) {
         let error = #expect(throws: StoryError.self) { try Story(parsing: "nodes 3\n0ms \(step)") }
@@ -249,6 +250,18 @@ private func probe(of count: Int) -> Story {
         let first = try #require(stories.flatMap(\.faults).first { $0.fileCall?.file == "snap" })
         #expect(first.titles.isEmpty && first.trigger?.isAfterCall == true && first.trigger?.delay != nil)
         for story in stories { #expect(try Story(parsing: story.text(comments: [])) == story) }
+    }
+
+    @Test(arguments: [(3, 1), (6, 4)])
+    func theFirstCrashAimsAtTheSecondSnapshotIfThereWasOne(calls: Int, target: Int) throws {
+        var (census, history) = (FileCensus(), History())
+        history.calls = (1...1_500).map { write($0, from: $0, to: $0) }
+        let snapshot = FileCall(.rename, of: "snap")
+        census.learn([(snapshot, calls, .milliseconds(500))], from: probe(of: 1_500), history, Aims())
+        history.calls.removeLast(900)
+        census.learn([(snapshot, 3, .milliseconds(500))], from: probe(of: 600), history, Aims())
+        let entry = try #require(census.entries.first)
+        #expect(entry.target == target && (entry.cause.volume > 1_000) == (target > 1))
     }
 
     @Test func noKillTakesMoreNodesThanTheUserAllows() {

@@ -16,7 +16,7 @@ import Testing
     ///
     /// - Parameter breaches: in how many of four lives an attempt breaks the promise.
     private func shrink(_ story: Story, life: Duration = .milliseconds(100), breaches: (Attempt) -> Int)
-        -> (result: Candidate, told: Duration?, ended: Duration)
+        -> (result: Candidate, told: Duration?, ended: Duration, isUnfinished: Bool)
     {
         let breach = Breach(of: "equal", .convergence, "")
         var profile = profile
@@ -40,11 +40,11 @@ import Testing
                 running.append((next, time + life))
             }
         } while !running.isEmpty
-        return (shrinker.candidates[shrinker.result], told, time)
+        return (shrinker.candidates[shrinker.result], told, time, shrinker.isUnfinished)
     }
 
     @Test func onlyWhatTheBreachNeedsRemains() throws {
-        let (result, told, ended) = shrink(story) {
+        let (result, told, ended, _) = shrink(story) {
             $0.story.faults.contains { $0.kind == .kill }
                 && Set($0.story.requests.map(\.value)).isSuperset(of: ["v7", "v33"]) ? 4 : 0
         }
@@ -52,6 +52,14 @@ import Testing
         #expect(result.story.text(comments: []) == text)
         #expect(result.trial.lives == 10 && result.trial.breaches == 10)
         #expect(try #require(told) < ended)
+    }
+
+    @Test(arguments: [(100, false), (20_000, true)])
+    func itKnowsWhetherTimeHasRunOut(milliseconds: Int, isUnfinished: Bool) {
+        let end = shrink(story, life: .milliseconds(milliseconds)) {
+            Set($0.story.requests.map(\.value)).isSuperset(of: ["v7", "v20", "v33"]) ? 4 : 0
+        }
+        #expect(end.isUnfinished == isUnfinished)
     }
 
     @Test func aShorterStoryThatRepeatsBadlyIsRefused() {
@@ -77,7 +85,7 @@ import Testing
     }
 
     @Test(arguments: [5, 12, 25]) func aSlowProgramGetsItsStoryAndItsEndInTime(seconds: Int) throws {
-        let (result, told, ended) = shrink(story, life: .seconds(seconds)) { $0.story.faults.isEmpty ? 0 : 4 }
+        let (result, told, ended, _) = shrink(story, life: .seconds(seconds)) { $0.story.faults.isEmpty ? 0 : 4 }
         #expect(result.story.faults.count == 1 && result.story.writeCount < story.writeCount)
         // With lives of 25 s the story is still long after a minute, and no repetition fits into the rest.
         #expect(seconds == 25 || result.repetitions.lives >= 4)

@@ -1,0 +1,4 @@
+write: {line: "ADD {value}", yes: ^OK}
+read: {line: LIST, yes: ^OK}
+keep: acknowledged
+settle: 1s

@@ -32,7 +32,10 @@ package struct Aims: Sendable {
             self = trigger.fileCall.map(Aim.call) ?? .message(type: trigger.type, from: trigger.from)
         }
 
-        init(effectOf fault: Fault) {
+        /// Returns nil if the search must not avoid such faults. The user has asked for lasting ones by name, and one with
+        /// a certain effect is idle only if its node happens to be dead.
+        init?(effectOf fault: Fault) {
+            if fault.kind.isLasting || fault.kind.hasCertainEffect { return nil }
             self =
                 fault.race.map { .race(type: $0.type) }
                 ?? .effect(fault.kind, namedNodes: fault.titles.count, isBrief: fault.length < briefLength)
@@ -48,15 +51,13 @@ package struct Aims: Sendable {
             faults.all += 1
             if effects[fault] != true { faults.idle += 1 }
             if let trigger = fault.trigger { count(Aim(trigger), isHit: effects[fault] != nil) }
-            // The user has asked for lasting faults by name, and a hunt needs one that succeeds.
-            if let hadEffect = effects[fault], !fault.kind.isLasting { count(Aim(effectOf: fault), isHit: hadEffect) }
+            if let hadEffect = effects[fault], let aim = Aim(effectOf: fault) { count(aim, isHit: hadEffect) }
         }
     }
 
     /// Counts a drawn fault as idle if no similar one has worked yet, so that one story does not repeat an untested aim.
     package mutating func doubt(_ fault: Fault) {
-        let effect = fault.kind.isLasting || fault.kind.hasCertainEffect ? nil : Aim(effectOf: fault)
-        for case let aim? in [fault.trigger.map(Aim.init), effect] where counts[aim]?.hits ?? 0 == 0 {
+        for case let aim? in [fault.trigger.map(Aim.init), Aim(effectOf: fault)] where counts[aim]?.hits ?? 0 == 0 {
             counts[aim, default: (0, 0)].tries += 1
         }
     }
@@ -71,7 +72,7 @@ package struct Aims: Sendable {
     /// These return estimates, which are 1 until a similar fault has missed.
     package func chance(of trigger: Fault.Trigger) -> Double { chance(of: Aim(trigger)) }
     package func chance(of call: FileCall) -> Double { chance(of: .call(call)) }
-    package func chance(ofEffectOf fault: Fault) -> Double { chance(of: Aim(effectOf: fault)) }
+    package func chance(ofEffectOf fault: Fault) -> Double { Aim(effectOf: fault).map(chance) ?? 1 }
 
     private func chance(of aim: Aim) -> Double {
         let (tries, hits) = counts[aim] ?? (0, 0)

@@ -16,6 +16,7 @@ extension StoryDraw {
     ) {
         var faults = (0..<count).map { _ in fault(within: span) }
         involveNewcomer(in: &faults)
+        faults = faults.filter { !faults.contains(where: $0.isFutile) }
         var times = (0..<number(in: requests)).map { _ in number(in: 0...span) }
         // Bugs hide at the edges of a fault.
         for fault in faults {
@@ -121,4 +122,13 @@ extension StoryDraw {
 
 extension Fault {
     fileprivate var removesLeader: Bool { kind.isOutage && titles == [.leader] && trigger == nil && length > 5 }
+
+    /// Returns whether this fault would only stop nodes that the other one keeps dead. A power cut can still take their data.
+    fileprivate func isFutile(beside other: Fault) -> Bool {
+        guard kind.onlyStopsProcesses, !kind.losesWrites, other.kind.kills, trigger == nil, other.trigger == nil else {
+            return false
+        }
+        let hasSameNodes = other.titles.isEmpty || !titles.isEmpty && titles.allSatisfy(other.titles.contains)
+        return hasSameNodes && other.at < at && at < other.at + other.length
+    }
 }

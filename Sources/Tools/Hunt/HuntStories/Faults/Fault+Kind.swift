@@ -171,7 +171,9 @@ extension Fault.Kind {
     package var holdsMessage: Bool { if case .hold = effect { true } else { false } }
     package var blocksDirection: Bool { if case .block = effect { true } else { false } }
 
-    /// Whether the fault has an effect as soon as it begins, whatever the nodes do.
+    package var onlyStopsProcesses: Bool { !isLasting && (kills || nodeEffect?.process == .paused) }
+
+    /// Whether the fault has an effect as soon as it begins, whatever the running nodes do.
     package var hasCertainEffect: Bool {
         switch nodeEffect?.evidence {
         case .acceptance, .lostData: true

@@ -82,7 +82,7 @@ package struct FaultLedger: Sendable {
         }
         let before = active
         let orders = nodeOrders(\.begin, of: fault, begun: number, replacing: twins(of: fault))
-        records[number] = PastFault(fault, time: now...now, hadEffect: fault.kind.hasCertainEffect)
+        records[number] = PastFault(fault, time: now...now, hadEffect: fault.kind.hasCertainEffect && !isFutile(fault))
         active.append(number)
         if let direction = fault.kind.direction {
             change = MemberChange(direction, of: fault.nodes[0], numbered: number, at: now)
@@ -163,6 +163,7 @@ package struct FaultLedger: Sendable {
             guard let number = order.begun, let noun = records[number]?.kind.noun else { return }
             let result = try PowerCutResult(parsing: answer)
             records[number]?.losses = result.losses
+            if !result.losses.isEmpty { records[number]?.hadEffect = true }
             notes.formUnion(result.notes.map { "in a \(noun), \($0)" })
         }
     }
@@ -196,6 +197,11 @@ package struct FaultLedger: Sendable {
 
     /// The nodes that the active faults keep without a process.
     private var dead: Set<Int> { Set(numbers(where: \.kind.kills).flatMap { self[$0]?.nodes ?? [] }) }
+
+    /// Returns whether a fault would only stop processes that are dead already.
+    private func isFutile(_ fault: ActiveFault) -> Bool {
+        fault.kind.onlyStopsProcesses && dead.isSuperset(of: fault.nodes)
+    }
 
     /// - Parameter fault: is not among the active ones.
     private func nodeOrders(

@@ -109,10 +109,17 @@ class TestBursts:
 class TestCallsOnFiles:
     BURST = "10ms write 30 values at node-1 and wait"
 
-    def test_a_kill_just_before_a_rename(self, journal):
+    @pytest.mark.parametrize("file", ["snapshot.new", "./snapshot.new"])
+    def test_a_kill_just_before_a_rename(self, journal, file):
         store = journal(10, "clears-first")
-        story = store.finding("0ms kill node-1 for 1ms before 1 rename snapshot.new", self.BURST, nodes=1)
-        assert story["steps"][1].startswith("node-1 is killed just before it renames snapshot.new, and starts again")
+        story = store.finding(f"0ms kill node-1 for 1ms before 1 rename {file}", self.BURST, nodes=1)
+        assert story["steps"][1].startswith("during the burst, node-1 is killed just before it renames snapshot.new, and starts again")
+
+    def test_a_write_that_the_fault_interrupts_is_named(self, journal):
+        store = journal(3, "clears-first")
+        writes = [f"1{n}ms write v{n} at node-1 and wait" for n in range(1, 4)]
+        steps = store.finding("0ms kill for 1ms before 1 rename snapshot.new", *writes, nodes=1)["steps"]
+        assert re.search(r"while the write of v\d is still open, node-1 is killed", "\n".join(steps))
 
     def test_after_that_rename_nothing_is_lost(self, journal):
         store = journal(10, "clears-first")

@@ -12,7 +12,7 @@ package struct FileCall: Hashable, Sendable {
 
     package init(_ operation: Operation, of file: String) {
         self.operation = operation
-        self.file = file
+        self.file = file.hasPrefix("./") && file.count > 2 ? String(file.dropFirst(2)) : file
     }
 
     /// The call with `*` for the parts of the path that may differ next time: numbers, and words with digits or with

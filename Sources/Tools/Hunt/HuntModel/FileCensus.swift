@@ -19,9 +19,10 @@ package struct FileCensus: Sendable {
         /// The number of lives with such a call.
         package fileprivate(set) var lives = 0
 
-        fileprivate var needsOnlyBurst: Bool { cause.volume > 0 && cause.faults.isEmpty }
-        fileprivate var size: (volume: Int, faults: Int, steps: Int) {
-            (cause.volume, cause.faults.count, cause.stepCount)
+        package var needsOnlyBurst: Bool { cause.volume > 0 && cause.faults.isEmpty }
+        /// Orders the causes of a call. A larger burst repeats better than a smaller one with a fault.
+        fileprivate var size: (bursts: Int, faults: Int, volume: Int, steps: Int) {
+            (cause.volume.signum(), cause.faults.count, cause.volume, cause.stepCount)
         }
     }
 

@@ -48,7 +48,7 @@ package struct Coverage: Sendable {
     private var writesBesideRemovals = 0
     private var excusedWrites = 0
     private var hookFailure: String?
-    private var faultsAtFileCalls = 0
+    private var faultsAtFileCalls: [FileCall: Int] = [:]
     private var reboots = 0
     private var cutsWithLosses = 0
     private var typesAtFaults: Set<String> = []
@@ -86,7 +86,7 @@ package struct Coverage: Sendable {
             if call.isAcknowledged, isEndangered { endangeredWrites += 1 }
         }
         mostWrites = max(mostWrites, history.calls.count { !$0.isRead && $0.isAcknowledged })
-        faultsAtFileCalls += effective.count { $0.active.fault.fileCall != nil }
+        for call in effective.compactMap(\.active.fault.fileCall) { faultsAtFileCalls[call, default: 0] += 1 }
         reboots += effective.count { $0.kind.kills && $0.active.nodes.count > 1 }
         longestFault = (effective.map(\.length) + [longestFault]).max() ?? .zero
         if let outage = effective.filter(\.kind.isOutage).map(\.length).max() {
@@ -215,6 +215,8 @@ package struct Coverage: Sendable {
     /// Returns what the faults have done to the program, and what not; a line each.
     package func lines(_ profile: Profile) -> [String] {
         let untouchedTypes = untouchedTypes(profile)
+        let untouchedCalls = profile.files.entries.map(\.call).filter { faultsAtFileCalls[$0] == nil }.map(\.text)
+        let missingKinds = profile.kinds.distinct.filter { faults[$0] == nil }.map(\.name)
         let suggestsPower = profile.wantedKinds == Fault.Kind.usual && profile.obstacles[.disk] == nil
         let suggestsRebind = profile.wantedKinds == Fault.Kind.usual && !profile.nodesBehindNAT.isEmpty
         let leader =
@@ -234,6 +236,10 @@ package struct Coverage: Sendable {
             faults[.power] == nil ? nil : "not checked: the fsync of folders; a power cut here keeps every file's name",
             lineOnExcuses,
             idle == 0 ? nil : "not counted: \(ReadableText.count(idle, "fault")) that had no effect",
+            missingKinds.isEmpty
+                ? nil : "kinds of fault that have had no effect yet: \(ReadableText.list(missingKinds))",
+            untouchedCalls.isEmpty
+                ? nil : "calls on files at which no fault has begun yet: \(ReadableText.few(untouchedCalls))",
             untouchedTypes.isEmpty
                 ? nil : "types of message at which no fault has begun yet: \(ReadableText.few(untouchedTypes))",
             suggestsPower
@@ -248,7 +254,7 @@ package struct Coverage: Sendable {
         let volume = "the largest life had \(ReadableText.count(mostWrites, "write"))"
         guard profile.kinds.contains(where: \.kills) else { return [volume] }
         return [volume] + (profile.nodes > 1 ? ["several nodes died together \(ReadableText.times(reboots))"] : [])
-            + ["\(ReadableText.count(faultsAtFileCalls, "fault")) began at a call on a file"]
+            + ["\(ReadableText.count(faultsAtFileCalls.values.reduce(0, +), "fault")) began at a call on a file"]
     }
 
     package var lineOnExcuses: String? {
@@ -284,7 +290,7 @@ package struct Coverage: Sendable {
                 "power_cuts_with_losses": .integer(cutsWithLosses),
                 "idle_faults": .integer(idleFaults.values.reduce(0, +)),
                 "most_writes": .integer(mostWrites), "group_kills": .integer(reboots),
-                "faults_at_file_calls": .integer(faultsAtFileCalls),
+                "faults_at_file_calls": .integer(faultsAtFileCalls.values.reduce(0, +)),
                 "untouched_types": .strings(untouchedTypes(profile)),
             ],
             "crashes": .array(crashes.map { ["reason": .string($0.first.reason), "count": .integer($0.count)] }),

@@ -1,3 +1,4 @@
+import ControlAPI
 import HuntModel
 
 /// How often a story breaks a promise.
@@ -10,7 +11,7 @@ package struct Trial: Sendable {
     private var wereMovesComplete = false
     private var hadEffect = false
     private var hasLastingFaults = false
-    private var missingCall: String?
+    private var missingCall: (call: FileCall, nth: Int)?
 
     package init(lives: Int = 0, breaches: Int = 0) {
         self.lives = lives
@@ -25,7 +26,7 @@ package struct Trial: Sendable {
         if history.omittedFaults.isEmpty { wereFaultsComplete = true }
         if history.faults.allSatisfy({ $0.race?.isComplete != false }) { wereMovesComplete = true }
         hasLastingFaults = (history.omittedFaults + history.faults.map(\.kind)).contains(where: \.isLasting)
-        missingCall = history.missingCall.map { "\($1) \($0.operation.rawValue) \($0.file)" }
+        missingCall = history.missingCall
         let isFaultless = history.faults.isEmpty && history.omittedFaults.isEmpty
         if isFaultless || history.faults.contains(where: \.hadEffect) { hadEffect = true }
     }
@@ -37,8 +38,10 @@ package struct Trial: Sendable {
                 "a fault never happened; it may lack its node or its message, or it would have taken the majority away"
         }
         if !wereFaultsComplete {
-            return "a fault never happened; does the program still "
-                + (missingCall.map { "make the call `\($0)`?" } ?? "send its message?")
+            let question = "a fault never happened; does the program still"
+            guard let (call, nth) = missingCall else { return "\(question) send its message?" }
+            return "\(question) make the call `\(nth) \(call.text)`?"
+                + (call.operation == .rename ? " For a rename, give the file's old name" : "")
         }
         if !wereMovesComplete {
             return "a race never got through its moves; does the program still send their messages?"

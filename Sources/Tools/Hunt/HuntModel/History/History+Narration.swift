@@ -18,7 +18,7 @@ extension History {
         let starts = (calls + all.filter(\.isOfBurst)).map(\.began) + faults.map(\.time.lowerBound)
         let lastStart = max(starts.max() ?? .zero, forbidden?.at ?? .zero)
         var sentences: [Sentence] = version.map { [(.zero, "all nodes run the \($0) version")] } ?? []
-        sentences += faults.sentences(lastStart: lastStart)
+        sentences += faults.sentences(lastStart: lastStart) { occasion(of: $0, among: all, writes) }
         for burst in all where burst.isOfBurst {
             guard let gist = burst.answer.gist else { continue }
             let length = ReadableText.span(burst.ended - burst.began)
@@ -42,6 +42,15 @@ extension History {
             sentences.append((first.began, text))
         }
         return sentences.sorted(on: \.at)
+    }
+
+    /// Names the writes that a fault has interrupted. Their sentence comes first, and already tells how they ended.
+    private func occasion(of fault: PastFault, among calls: [Call], _ writes: CheckerNeeds.Writes) -> String {
+        let start = fault.time.lowerBound
+        let open = calls.filter { !$0.isRead && $0.outcome != .refused && $0.began < start && start < $0.ended }
+        if open.contains(where: \.isOfBurst) { return "during the burst, " }
+        guard fault.active.fault.fileCall != nil, let write = open.first else { return "" }
+        return "while \(subject(of: write, writes)) is still open, "
     }
 
     /// Adds a node's role where the sentences first name it, as in "node-1 (tracker) is killed".

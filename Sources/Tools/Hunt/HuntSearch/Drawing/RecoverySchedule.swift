@@ -129,8 +129,12 @@ struct RecoverySchedule: Sendable {
             return rollout.retimed { $0 + 1 }.changed { $0.requests += burst }
         }
         defer { turns.large += 1 }
+        var turn = Self.largeTurns[turns.large % Self.largeTurns.count]
+        // Each call of a snapshot gets a crash before any burst with random faults is played.
+        let hasUntriedCall = profile.files.entries.contains { $0.needsOnlyBurst && triesOfCalls[$0.call] == nil }
+        if hasUntriedCall, wantsFileCalls(profile), turn != .deposedLeader || !draw.canDeposeLeader { turn = .call }
         let story: Story? =
-            switch Self.largeTurns[turns.large % Self.largeTurns.count] {
+            switch turn {
             case .call: interruption(&draw, withBurst: true)
             case .deposedLeader where !profile.files.thresholds.isEmpty: draw.deposedLeader(duringBurstOf: count)
             // Without a snapshot to fall behind by, load is all that a burst adds.

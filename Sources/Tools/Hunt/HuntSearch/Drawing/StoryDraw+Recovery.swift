@@ -14,6 +14,9 @@ extension StoryDraw {
     /// Whether a kill may take several nodes.
     var canReboot: Bool { profile.kinds.contains(.kill) && min(profile.maxDown, profile.nodes) > 1 }
 
+    var canDeposeLeader: Bool { profile.nodes > 2 && !cuts.isEmpty }
+    private var cuts: [Fault.Kind] { [.cut, .silence].filter(profile.kinds.contains) }
+
     /// The faults that can begin at a call on a file.
     var kindsAtFileCalls: [Fault.Kind] { profile.canTrapFileCalls ? profile.kinds.filter(\.beginsAtFileCalls) : [] }
 
@@ -79,8 +82,7 @@ extension StoryDraw {
     /// Returns a story that isolates the leader and writes to it, while the others take a snapshot. Returns nil if the
     /// cluster is too small, or the hunt may not cut links.
     mutating func deposedLeader(duringBurstOf count: Int) -> Story? {
-        let cuts = [Fault.Kind.cut, .silence].filter(profile.kinds.contains)
-        guard profile.nodes > 2, !cuts.isEmpty else { return nil }
+        guard canDeposeLeader else { return nil }
         let withBacklog = allowsBacklog(beside: count) && pick([true, false])
         return absence(pick(cuts), of: leader, whileBurstOf: count, at: pick(followers), withBacklog: withBacklog)
     }

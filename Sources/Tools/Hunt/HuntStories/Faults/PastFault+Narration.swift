@@ -4,10 +4,12 @@ package typealias Sentence = (at: Duration, text: String)
 
 /// Describes the faults of a life.
 extension [PastFault] {
-    /// - Parameter lastStart: when the last step of the life began.
-    package func sentences(lastStart: Duration) -> [Sentence] {
+    /// - Parameters:
+    ///   - lastStart: when the last step of the life began.
+    ///   - occasion: returns the words that open a fault's sentence.
+    package func sentences(lastStart: Duration, occasion: (PastFault) -> String) -> [Sentence] {
         let beginnings: [Sentence] = flatMap { fault in
-            ([fault.beginning] + fault.sentencesOnLosses).map { (fault.time.lowerBound, $0) }
+            ([occasion(fault) + fault.beginning] + fault.sentencesOnLosses).map { (fault.time.lowerBound, $0) }
                 + moves(of: fault)
         }
         // An end is worth a sentence only if something follows it, and no fault like it goes on.

@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ControlAPI
 
 /// A mistake in the text of a story.
@@ -124,9 +125,10 @@ extension Story {
         let isCAS = line.skip("cas")
         let value = isCAS || line.skip("write") ? "v\(try line.number(in: 1...Self.maxValue, prefix: "v"))" : nil
         guard value != nil || line.skip("read") else {
-            throw line.expected(
-                "write, read or a fault (\(Fault.Kind.allCases.map(\.name).joined(separator: ", "))), or cas"
-            )
+            let faults = Fault.Kind.allCases.map(\.name)
+            let error = line.expected("write, read or a fault (\(faults.joined(separator: ", "))), or cas")
+            let nearest = line.words.first.flatMap { NearestName.find(String($0), in: ["write", "read"] + faults) }
+            throw nearest.map { line.mistake("\(error.message); did you mean \($0)?") } ?? error
         }
         let from = isCAS && line.skip("from") ? "v\(try line.number(in: 0...Self.maxValue, prefix: "v"))" : nil
         let node = try line.nodeOfRequest()
@@ -201,6 +203,7 @@ extension Fault {
         if kind == .command {
             guard let name = line.words.popFirst() else { throw line.expected("the name of a command in hunt.yaml") }
             command = String(name)
+            _ = line.skip("at")
         }
         while let title = line.title(ofMessage: true) { titles.append(title) }
         amount = try kind.amount?.read(from: &line) ?? 0
@@ -211,10 +214,12 @@ extension Fault {
             length = 1
         } else if kind.changesMembers, kind.targets.counts(among: line.nodes).contains(titles.count) {
             throw line.expected("\"over\" and a duration, or the end of the line")
+        } else if kind == .command, !titles.isEmpty {
+            throw line.expected("the end of the line (a story cannot wait for a command)")
         } else if line.words.first == "all", kind.targets == .nodesOrAll {
             throw line.mistake("leave out \"all\": \(kind.name) without nodes affects all of them")
         } else {
-            throw line.expected("one of the \(line.nodes + line.joins) nodes, or \"\(word)\"")
+            throw line.expected("\(line.anyNode), or \"\(word)\"")
         }
         let namesRoleToJoin = kind == .join && titles.count == 1 && titles[0].role != nil
         guard namesRoleToJoin || kind.targets.counts(among: line.nodes).contains(titles.count) else {
@@ -242,7 +247,7 @@ extension Fault.Amount {
     fileprivate func read(from line: inout StoryLine) throws(StoryError) -> Int {
         guard line.skip(option ?? "by") else {
             if option != nil { return 0 }
-            throw line.expected("one of the \(line.nodes) nodes, or \"by\"")
+            throw line.expected("\(line.anyNode), or \"by\"")
         }
         return switch unit {
         case .milliseconds: try line.milliseconds(in: range)
@@ -250,6 +255,11 @@ extension Fault.Amount {
         case .percent: try line.number(in: range, unit: unit.rawValue)
         }
     }
+}
+
+extension FileCall {
+    /// The call as a story names it, such as `rename snapshot.new`.
+    package var text: String { "\(operation.rawValue) \(file)" }
 }
 
 extension Fault.Trigger {
@@ -260,7 +270,7 @@ extension Fault.Trigger {
 
     fileprivate var words: [String] {
         let event =
-            fileCall.map { [isAfterCall ? "after" : "before", "\(nth)", $0.operation.rawValue, $0.file] }
+            fileCall.map { [isAfterCall ? "after" : "before", "\(nth)", $0.text] }
             ?? ["on", "\(nth)", type ?? "*"] + (from.map { ["from", $0.word] } ?? [])
         return event + (delay.map { ["taking", "\($0)ms"] } ?? []) + (timeout.map { ["and", "wait", "\($0)ms"] } ?? [])
     }

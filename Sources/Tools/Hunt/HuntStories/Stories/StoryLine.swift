@@ -27,6 +27,9 @@ struct StoryLine {
         return (titles + (ofMessage ? [.sender, .receiver, .caller] : [])).first { skip($0.word) }
     }
 
+    /// The words with which an error asks for a node.
+    var anyNode: String { nodes + joins == 1 ? "node-1" : "one of the \(nodes + joins) nodes" }
+
     /// Whether the words begin like `write 6000 values`.
     var isBurst: Bool {
         words.first == "write" && words.dropFirst().first?.first?.isNumber == true && words.dropFirst(2).first != "at"

@@ -51,11 +51,12 @@ private func probe(of count: Int) -> Story {
         ("pause node-1 for 5ms before 1 sync a", "only kill, power and disk-error can"),
         ("kill for 5ms before 1 read a", "expected one of create, sync"),
         ("kill for 5ms after 1 sync", "expected a file"), ("kill for 5ms after sync a", "a count first"),
-        ("kill all for 5ms", "leave out \"all\""),
+        ("kill all for 5ms", "leave out \"all\""), ("disk_error node-1 for 5ms", "did you mean disk-error?"),
+        ("command compact at node-1 and wait", "a story cannot wait for a command"),
     ])
     func aMistakeIsExplained(step: String, words: String) {
         let error = #expect(throws: StoryError.self) { try Story(parsing: "nodes 3\n0ms \(step)") }
-        #expect(error?.message.hasPrefix(words) == true)
+        #expect(error?.message.contains(words) == true)
     }
 
     @Test(arguments: [
@@ -133,6 +134,16 @@ private func probe(of count: Int) -> Story {
         var aims = Aims()
         aims.doubt(fault)
         #expect(aims.chance(ofEffectOf: fault) == chance)
+    }
+
+    @Test(arguments: [Fault.Kind.kill, .pause, .power], [1, 2])
+    func aFaultCountsOnlyIfItsNodeIsAlive(kind: Fault.Kind, node: Int) {
+        var ledger = FaultLedger(Profile(nodes: 3, settle: .seconds(1)))
+        let faults = [(Fault.Kind.kill, 1), (kind, node)].map { Fault(kind: $0, at: 0, length: 5, titles: [.node($1)]) }
+        for (number, fault) in faults.enumerated() {
+            _ = ledger.begin(ActiveFault(fault, leader: 1), numbered: number, at: .zero)
+        }
+        #expect(ledger.records[1]?.hadEffect == (node == 2))
     }
 
     @Test func oneRefusedKillDoesNotLeaveTheOtherNodesDead() throws {
@@ -262,6 +273,18 @@ private func probe(of count: Int) -> Story {
         census.learn([(snapshot, 3, .milliseconds(500))], from: probe(of: 600), history, Aims())
         let entry = try #require(census.entries.first)
         #expect(entry.target == target && (entry.cause.volume > 1_000) == (target > 1))
+    }
+
+    @Test func eachCallOfASnapshotGetsACrashBeforeOtherBursts() {
+        var profile = Profile(nodes: 1, settle: .seconds(1))
+        let (story, history) = (probe(of: 12_000), life(writing: 1_500))
+        let calls = FileCall.Operation.allCases.map { FileCall($0, of: "snap") }
+        profile.volume.learn(from: history, of: story)
+        profile.files.learn(calls.map { ($0, 1, .seconds(1)) }, from: story, history, Aims())
+        var generator = StoryGenerator(seed: 1)
+        let stories = (0..<500).map { generator.next(for: profile, within: .seconds(600 - $0)).story }
+        let first = stories.filter { $0.volume > 0 }.prefix(calls.count)
+        #expect(Set(first.compactMap(\.faults.first?.fileCall)) == Set(calls))
     }
 
     @Test func noKillTakesMoreNodesThanTheUserAllows() {

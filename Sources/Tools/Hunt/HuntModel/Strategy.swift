@@ -31,6 +31,8 @@ package enum Strategy: String, CaseIterable, Sendable {
 
     /// The story without the steps that came after its breach.
     case untilBreach = "until-breach"
+    /// Only the crashes of a long story, with a write before each, where damage builds up over several restarts.
+    case restarts
     /// A node is cut off and then read, whatever has caused the first stale read.
     case staleRead = "stale-read"
     /// Only the witnesses of the breach, and the faults next to them.

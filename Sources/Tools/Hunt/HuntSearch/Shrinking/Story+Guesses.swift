@@ -48,6 +48,21 @@ extension Story {
         }
     }
 
+    /// Returns a guess with only the crashes of a long story. Each follows a write, once the nodes have had time to start.
+    func restartGuesses(_ profile: Profile) -> [Story] {
+        let crashes = faults.filter(\.kind.kills)
+        guard isSeries, volume == 0, crashes.count > 1 else { return [] }
+        let period = Fault.moment + Int(profile.startTime * 1.5 / .milliseconds(1))
+        var story = Story(nodes: nodes)
+        for (index, var crash) in crashes.enumerated() {
+            crash.at = 1
+            crash.length = Fault.moment
+            let write = ClientRequest(at: 0, value: "v", node: profile.titles[0], isAwaited: true)
+            StoryDraw(profile, seed: "").add([write], [crash], to: &story, at: index * period)
+        }
+        return [story]
+    }
+
     /// Returns guesses that name a call on a file where a crash has hit the moment between two calls by luck.
     func guessesAtFileCalls(_ profile: Profile) -> [Story] {
         guard rounds == 1, faults.allSatisfy({ $0.fileCall == nil }),

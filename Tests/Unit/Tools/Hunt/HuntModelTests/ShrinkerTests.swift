@@ -62,6 +62,16 @@ import Testing
         #expect(end.isUnfinished == isUnfinished)
     }
 
+    @Test func aSlowSeriesIsReducedToItsRestarts() {
+        let faults = (0..<30).map {
+            Fault(kind: $0 % 10 == 3 ? .kill : .pause, at: 100 * $0, length: 50, titles: [.node(1)])
+        }
+        let end = shrink(story.changed { $0.faults = faults }, life: .seconds(20)) {
+            $0.story.faults.count(where: \.kind.kills) == 3 ? 4 : 0
+        }
+        #expect(end.result.story.stepCount <= 6 && end.result.strategies.contains(.restarts))
+    }
+
     @Test func aShorterStoryThatRepeatsBadlyIsRefused() {
         #expect(shrink(story) { $0.story.requests.count }.result.story.requests.count == 4)
     }

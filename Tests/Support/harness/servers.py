@@ -156,6 +156,7 @@ SERVERS = [
     Server("consul-stale", (INSTALLED["CONSUL"],), ("&stale", "&consistent")),
     Server("etcd-serializable", ("etcd", "curl"), ('"serializable":true', '"serializable":false')),
     Server("etcd-single-node", ("etcd", "curl", INSTALLED["OLD_ETCD"]), ("${OLD_ETCD:-etcd}", "etcd")),
+    Server("nats-jetstream", ("nats-server",), search_seconds=300, burst_seconds=300),
     Server("redis-everysec", ("redis-server", "redis-cli"), ("appendfsync, everysec", "appendfsync, always")),
     Server("redis-sentinel", ("redis-server", "redis-cli", "redis-sentinel")),
     Server(
@@ -199,6 +200,10 @@ PLANTED = [
             ("counter", "perl", "no-way-back", (*FROM_OLD_PERL, "--faults", "usual,downgrade")),
         )
     ),
+    *(
+        Server(bug, source=SUPPORT / "programs/journal", bug=bug, search_seconds=90, burst_seconds=60)
+        for bug in ("drops-one", "clears-first")
+    ),
 ]
 #: These have no known anomaly, and have to pass.
 CONTROLS = [
@@ -206,7 +211,6 @@ CONTROLS = [
         Server(engine, needs, source=SUPPORT / "servers/embedded", variables=(("ENGINE", engine),))
         for engine, needs in (("sqlite", ()), ("sqlite-wal", ()), ("lmdb", ("/usr/lib/python3/dist-packages/lmdb/__init__.py",)))
     ),
-    Server("nats-jetstream", ("nats-server",)),
     Server("etcd-churn", ("etcd", "etcdctl"), source=REPOSITORY / "Examples/etcd", options=("--faults", "usual,join,leave")),
     *(
         Server(name, (old,), source=source, options=("--from", old, "--faults", "usual,downgrade"))

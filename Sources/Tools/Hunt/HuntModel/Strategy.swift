@@ -22,8 +22,6 @@ package enum Strategy: String, CaseIterable, Sendable {
     case fileCalls = "file-calls"
     /// Delays a file call before crashing at it. Other threads run on meanwhile, and other nodes reach the same call.
     case slowCalls = "slow-calls"
-    /// One crash after the other during a burst, for the bugs that only one crash in many hits.
-    case underLoad = "under-load"
     /// Faults that have often been idle are drawn less often.
     case aims
 

@@ -7,7 +7,6 @@ It answers `ADD v1`, `LIST` and `COMPACT`, several on one connection. The modes 
     clears-first    empties the journal before the new snapshot has its name
     in-place        overwrites the snapshot instead of renaming a new one
     drops-one       leaves the newest value out of a snapshot
-    defers          under load, acknowledges one value in twenty before it writes that with the next
     ignores-errors  acknowledges a value that it could not write
     pages           lists the first 100 values only
     stalls          lists a value in each line, and pauses after the 300th
@@ -27,7 +26,6 @@ lock = threading.Lock()
 journal = open("journal", "ab", buffering=0)
 logged = Path("journal").read_text().split()
 values = dict.fromkeys((SNAPSHOT.read_text().split() if SNAPSHOT.exists() else []) + logged)
-unwritten = []
 
 
 def compact():
@@ -46,13 +44,9 @@ def compact():
 
 
 def add(value):
-    unwritten.append(f"{value}\n")
     try:
-        if not ("defers" in MODES and threading.active_count() > 10 and len(values) % 20 == 13):
-            journal.write("".join(unwritten).encode())
-            unwritten.clear()
+        journal.write(f"{value}\n".encode())
     except OSError:
-        unwritten.clear()
         if "ignores-errors" not in MODES:
             os._exit(1)
     values[value] = None

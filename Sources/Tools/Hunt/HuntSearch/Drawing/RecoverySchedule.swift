@@ -21,10 +21,9 @@ struct RecoverySchedule: Sendable {
     /// The small stories take turns. Without known calls on files, the turn of a call goes to a usual story.
     private enum SmallTurn: CaseIterable { case reboot, call, callOrElseReboot }
     /// A search has time for few bursts, so they take turns too, instead of leaving it to chance which ones are played.
-    private enum LargeTurn { case deposedLeader, call, underLoad, any }
-    private static let largeTurns: [LargeTurn] = [.deposedLeader, .call, .any, .deposedLeader, .call, .underLoad]
+    private enum LargeTurn: CaseIterable { case deposedLeader, call, any }
     /// Once a burst has caused a snapshot, so many stories get a larger share of the time.
-    private static let firstAtSnapshot = (stories: 3 * largeTurns.count, share: 3)
+    private static let firstAtSnapshot = (stories: 6 * LargeTurn.allCases.count, share: 3)
 
     private let seed: UInt64
     private var searchTime: Duration?
@@ -129,7 +128,7 @@ struct RecoverySchedule: Sendable {
             return rollout.retimed { $0 + 1 }.changed { $0.requests += burst }
         }
         defer { turns.large += 1 }
-        var turn = Self.largeTurns[turns.large % Self.largeTurns.count]
+        var turn = LargeTurn.allCases[turns.large % LargeTurn.allCases.count]
         // Each call of a snapshot gets a crash before any burst with random faults is played.
         let hasUntriedCall = profile.files.entries.contains { $0.needsOnlyBurst && triesOfCalls[$0.call] == nil }
         if hasUntriedCall, wantsFileCalls(profile), turn != .deposedLeader || !draw.canDeposeLeader { turn = .call }
@@ -137,9 +136,7 @@ struct RecoverySchedule: Sendable {
             switch turn {
             case .call: interruption(&draw, withBurst: true)
             case .deposedLeader where !profile.files.thresholds.isEmpty: draw.deposedLeader(duringBurstOf: count)
-            // Without a snapshot to fall behind by, load is all that a burst adds.
-            case .deposedLeader, .underLoad: draw.crashesUnderLoad(within: time / 2)
-            case .any: nil
+            case .deposedLeader, .any: nil
             }
         return story ?? (profile.kinds.isEmpty ? nil : draw.story(aroundBurstOf: count))
     }

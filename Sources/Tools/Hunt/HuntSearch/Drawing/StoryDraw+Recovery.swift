@@ -6,8 +6,6 @@ import HuntStories
 extension StoryDraw {
     /// How many of the usual faults come during one burst.
     private static let maxFaultsInBurst = 3
-    /// The maximum number of crashes during one burst. With their restarts, a finding tells them in 15 steps.
-    private static let maxCrashesInBurst = 7
     /// The shortest and the longest delay of a file call. Between them, the delay equals the program's tempo.
     private static let callDelays: ClosedRange<Milliseconds> = 100...1_000
 
@@ -99,24 +97,6 @@ extension StoryDraw {
     /// The titles of the leader and of the others. If clients see no leader, we assume that the busiest node leads.
     private var leader: Title { profile.hasLeader ? .leader : .busiest }
     private var followers: [Title] { profile.hasLeader ? profile.titles.filter { $0 != .leader } : [.quietest] }
-
-    /// Returns a story in which nodes crash again and again during the largest burst; nil if none fits into the time.
-    ///
-    /// Each crash comes about when the nodes have recovered from the one before, so some hit a node that catches up.
-    mutating func crashesUnderLoad(within limit: Duration) -> Story? {
-        let kinds = [Fault.Kind.kill, .power].filter(profile.kinds.contains)
-        guard let count = profile.volume.testedSizes.max(), !kinds.isEmpty,
-            case let length = profile.volume.duration(ofBurst: 2 * count), length < limit, use(.underLoad)
-        else { return nil }
-        let recovery = max(Fault.moment, Int(profile.startTime / .milliseconds(1)))
-        var story = burst(of: count).changed { $0.requests[0].isAwaited = false }
-        while story.faults.count < Self.maxCrashesInBurst, .milliseconds(story.end) < length {
-            let titles = canReboot && pick([true, false, false]) ? group() : [pick(profile.titles)]
-            let time = story.end + number(in: recovery / 4...recovery * 3 / 2)
-            story.faults.append(Fault(kind: pick(kinds), at: time, length: Fault.moment, titles: titles))
-        }
-        return story
-    }
 
     /// Returns a story in which a node misses a burst, and has to catch up.
     private mutating func fallingBehind(byBurstOf count: Int, _ kind: Fault.Kind) -> Story {

@@ -256,7 +256,7 @@ private func probe(of count: Int) -> Story {
         #expect(stories.contains { $0.faults.contains { $0.kind == .kill && $0.titles.isEmpty && $0.trigger == nil } })
         #expect(stories.contains { $0.volume == 0 && $0.faults.contains { $0.fileCall?.file == "log" } })
         #expect(stories.contains { $0.volume > 1_000 && $0.faults.contains { $0.fileCall?.file == "snap" } })
-        #expect(stories.contains { $0.volume > 0 && $0.faults.count > 3 && $0.faults.allSatisfy(\.kind.kills) })
+        #expect(stories.contains { $0.requests.contains { $0.isBurst && !$0.isAwaited && !$0.isAtOnce } })
         #expect(stories.contains { $0.volume > 0 && $0.faults.first?.titles == [.busiest] })
         let first = try #require(stories.flatMap(\.faults).first { $0.fileCall?.file == "snap" })
         #expect(first.titles.isEmpty && first.trigger?.isAfterCall == true && first.trigger?.delay != nil)

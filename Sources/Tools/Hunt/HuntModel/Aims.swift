@@ -69,6 +69,13 @@ package struct Aims: Sendable {
         return repeatElement(chance, count: power).reduce(1, *)
     }
 
+    /// Returns the probability of keeping a drawn kind. One that works half the time keeps its whole share, whatever the
+    /// budget: `reorder` often finds no two datagrams to swap, yet some bugs need it.
+    package func acceptance(of kind: Fault.Kind) -> Double {
+        let share = min(1, 2 * chance(of: .any(kind)))
+        return share * share
+    }
+
     /// These return estimates, which are 1 until a similar fault has missed.
     package func chance(of trigger: Fault.Trigger) -> Double { chance(of: Aim(trigger)) }
     package func chance(of call: FileCall) -> Double { chance(of: .call(call)) }

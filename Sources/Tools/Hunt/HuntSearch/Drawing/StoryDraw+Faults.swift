@@ -21,23 +21,35 @@ extension StoryDraw {
 
     /// Returns a fault that is likely to have an effect.
     mutating func fault(within span: Milliseconds) -> Fault {
-        var fault = anyFault(within: span)
+        let kind = usefulKind()
+        var fault = anyFault(kind, within: span)
         for _ in 1..<Self.maxDraws {
             if takes(chance: profile.aims.chance(ofEffectOf: fault)) { break }
-            fault = anyFault(within: span)
+            let other = anyFault(kind, within: span)
+            if profile.aims.chance(ofEffectOf: other) >= profile.aims.chance(ofEffectOf: fault) { fault = other }
         }
         profile.aims.doubt(fault)
         return fault
     }
 
     /// Decides whether to keep a fault or trigger that works with this chance.
-    private mutating func takes(chance: Double) -> Bool {
-        chance == 1 || Double.random(in: 0..<1, using: &random) < profile.aims.acceptance(of: chance) || !use(.aims)
+    private mutating func takes(chance: Double) -> Bool { keeps(withProbability: profile.aims.acceptance(of: chance)) }
+
+    private mutating func keeps(withProbability probability: Double) -> Bool {
+        probability == 1 || Double.random(in: 0..<1, using: &random) < probability || !use(.aims)
     }
 
-    private mutating func anyFault(within span: Milliseconds) -> Fault {
+    private mutating func usefulKind() -> Fault.Kind {
         let weighted = profile.kinds.flatMap { repeatElement($0, count: $0.weight(profile)) }
-        let kind = pick(weighted.isEmpty ? profile.kinds : weighted)
+        let kinds = weighted.isEmpty ? profile.kinds : weighted
+        for _ in 1..<Self.maxDraws {
+            let kind = pick(kinds)
+            if keeps(withProbability: profile.aims.acceptance(of: kind)) { return kind }
+        }
+        return pick(kinds)
+    }
+
+    private mutating func anyFault(_ kind: Fault.Kind, within span: Milliseconds) -> Fault {
         if kind.targets == .race { return race(within: span) }
         // Kills of several nodes have stories of their own, which give them time to start.
         let targets = kind == .kill ? .node : kind.targets

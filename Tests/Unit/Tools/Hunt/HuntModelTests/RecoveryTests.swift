@@ -103,7 +103,8 @@ private func probe(of count: Int) -> Story {
         #expect(steps(of: agenda).map(\.step) == [.end(7)] && agenda.next?.at == 5)
     }
 
-    @Test func faultsThatHaveBeenIdleAreDrawnRarely() {
+    @Test(arguments: [(false, 1..<40), (true, 170..<230)])
+    func aKindLosesItsShareOnlyIfItHardlyEverWorks(worksHalfTheTime: Bool, draws: Range<Int>) {
         var profile = Profile(nodes: 3, settle: .seconds(1))
         profile.wantedKinds = [.disk, .pause]
         var kinds: [Fault.Kind] = []
@@ -111,13 +112,12 @@ private func probe(of count: Int) -> Story {
             var draw = StoryDraw(profile, seed: "\(turn)")
             let fault = draw.fault(within: 100)
             var history = History()
-            history.faults = [
-                PastFault(ActiveFault(fault, leader: 1), time: .zero ... .zero, hadEffect: fault.kind == .pause)
-            ]
+            let works = fault.kind == .pause || worksHalfTheTime && kinds.count { $0 == .disk }.isMultiple(of: 2)
+            history.faults = [PastFault(ActiveFault(fault, leader: 1), time: .zero ... .zero, hadEffect: works)]
             profile.aims.learn(from: history, of: Story(nodes: 3, faults: [fault]))
             kinds.append(fault.kind)
         }
-        #expect((1..<40).contains(kinds.count { $0 == .disk }))
+        #expect(draws.contains(kinds.count { $0 == .disk }))
     }
 
     @Test func aSearchTriesFewerUnlikelyAimsOnceManyFaultsWereIdle() {

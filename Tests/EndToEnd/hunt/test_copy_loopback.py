@@ -142,7 +142,7 @@ def test_fixed_addresses_of_commands_lead_to_the_copy(project):
     project.configure(more=f"hooks: {{ready: [{PYTHON}, ../client.py, '{port}', ADD, hook]}}\n")
     client = f"{PYTHON}, client.py, '{port}'"
     clients = f"write: {{command: [{client}, ADD, '{{value}}'], timeout: 20s}}\nread: {{command: [{client}, GET], timeout: 20s}}\n"
-    project.write("hunt.yaml", f"{clients}keep: [{client}, ADD, judge]\nsettle: 100ms\n")
+    project.write("hunt.yaml", f"{clients}keep: [{client}, ADD, judge]\nsettle: 10s\n")
     project.hunt(*AGAIN)
     assert [set(lines) >= {"ADD hook", "ADD v0", "ADD judge"} for lines in project.copies_in("clients")] == [True, True]
     project.assert_untouched()

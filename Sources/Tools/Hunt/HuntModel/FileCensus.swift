@@ -20,7 +20,7 @@ package struct FileCensus: Sendable {
         package fileprivate(set) var lives = 0
 
         package var needsOnlyBurst: Bool { cause.volume > 0 && cause.faults.isEmpty }
-        /// Orders the causes of a call. A larger burst repeats better than a smaller one with a fault.
+        /// The sort key of the story that causes the call. Faults weigh more than writes, because they repeat badly.
         fileprivate var size: (bursts: Int, faults: Int, volume: Int, steps: Int) {
             (cause.volume.signum(), cause.faults.count, cause.volume, cause.stepCount)
         }
@@ -64,7 +64,7 @@ package struct FileCensus: Sendable {
         guard history.faults.allSatisfy({ $0.time.lowerBound > first }), let node = acknowledged.first?.step?.node,
             writes <= maxSingleWrites || story.volume > 0
         else { return Entry(call: call, cause: story, count: count, writes: writes) }
-        // A second snapshot has to replace the first, so a crash there tests more. We aim at it if it has been seen.
+        // The crash aims at the second snapshot if the nodes took one, because that snapshot also replaces old files.
         let reachesSecond = count >= 2 * story.nodes && story.volume >= Volume.enough(for: 2 * writes)
         let requests =
             writes <= maxSingleWrites

@@ -32,16 +32,18 @@ package struct FileCensus: Sendable {
     /// - Parameters:
     ///   - counts: with times that count from the beginning of the story.
     ///   - aims: how often each trigger has fired. If the stored story rarely causes its call, this one replaces it.
+    ///   - wantsSecond: whether a cause should reach the second snapshot, if the nodes have taken one.
     package mutating func learn(
         _ counts: [(call: FileCall, count: Int, first: Duration)],
         from story: Story,
         _ history: History,
-        _ aims: Aims
+        _ aims: Aims,
+        wantsSecond: Bool = true
     ) {
         // Ignore the calls that follow the write after healing, because the traps are disarmed by then.
         let end = (history.calls + history.after).first { $0.step == nil && !$0.isRead }?.began
         for (call, count, first) in counts where first < end ?? .seconds(Int.max) {
-            var entry = Self.entry(for: call, count: count, first: first, story, history)
+            var entry = Self.entry(for: call, count: count, first: first, story, history, wantsSecond: wantsSecond)
             if let place = entries.firstIndex(where: { $0.call == call }) {
                 let known = entries.remove(at: place)
                 let works = aims.chance(of: call) >= 0.5
@@ -56,16 +58,20 @@ package struct FileCensus: Sendable {
 
     /// If only writes have come before a call, the cause is a few more writes than those, one after the other. That repeats
     /// better than a story with faults and times.
-    private static func entry(for call: FileCall, count: Int, first: Duration, _ story: Story, _ history: History)
-        -> Entry
-    {
+    private static func entry(
+        for call: FileCall,
+        count: Int,
+        first: Duration,
+        _ story: Story,
+        _ history: History,
+        wantsSecond: Bool
+    ) -> Entry {
         let acknowledged = history.calls.filter { !$0.isRead && $0.isAcknowledged }
         let writes = acknowledged.count { $0.ended <= first }
         guard history.faults.allSatisfy({ $0.time.lowerBound > first }), let node = acknowledged.first?.step?.node,
             writes <= maxSingleWrites || story.volume > 0
         else { return Entry(call: call, cause: story, count: count, writes: writes) }
-        // The crash aims at the second snapshot if the nodes took one, because that snapshot also replaces old files.
-        let reachesSecond = count >= 2 * story.nodes && story.volume >= Volume.enough(for: 2 * writes)
+        let reachesSecond = wantsSecond && count >= 2 * story.nodes && story.volume >= Volume.enough(for: 2 * writes)
         let requests =
             writes <= maxSingleWrites
             ? (1...writes + 2).map { ClientRequest(at: $0, value: "v\($0)", node: node, isAwaited: true) }

@@ -199,7 +199,8 @@ final class Hunter {
         let calls = try life.cluster.fileCalls().map {
             ($0.call, $0.count, Duration.microseconds($0.first - life.storyStart))
         }
-        profile.files.learn(calls, from: life.story, life.history, profile.aims)
+        let wantsSecond = profile.strategies.contains(.secondSnapshot)
+        profile.files.learn(calls, from: life.story, life.history, profile.aims, wantsSecond: wantsSecond)
     }
 
     /// Looks for a refused write in the first life, and in each that has gone wrong. Otherwise a program that could not

@@ -67,7 +67,7 @@ package struct Candidate: Sendable {
         let isStaleRead = breach.property == .safety && breach.witnesses.last?.isRead == true
         let widest = witnesses.max { $0.story.faults.count < $1.story.faults.count }
         let mayBeStaleLog = breach.property == .convergence && story.faults.contains(where: \.kind.isOutage)
-        let untilBreach = breach.lastStep.map(story.until)
+        let untilBreach = profile.strategies.contains(.untilBreach) ? breach.lastStep.map(story.until) : nil
         let recovery = derive(story.recoveryGuesses(from: breach), by: .witnesses)
         let boldest = recovery.filter { $0.story.volume > 0 && !$0.story.faults.isEmpty && $0.story.allowsRounds }
             .prefix(1)
@@ -78,7 +78,7 @@ package struct Candidate: Sendable {
             needsOrder ? ordered + short : short + ordered,
             // Where messages show the breach, an election is the likeliest cause, whatever has started it.
             derive(breach.messages.isEmpty ? [] : StoryDraw(profile, seed: "").elections, by: .usualRaces),
-            derive((untilBreach ?? story).restartGuesses(profile), by: .restarts),
+            derive(story.isSeries ? (untilBreach ?? story).restartGuesses(profile) : [], by: .restarts),
             witnesses,
             derive(mayBeStaleLog ? StoryDraw(profile, seed: "").deposedLeaders : [], by: .backlog),
             derive([untilBreach].compactMap(\.self), by: .untilBreach),

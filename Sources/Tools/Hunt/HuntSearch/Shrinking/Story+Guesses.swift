@@ -48,10 +48,10 @@ extension Story {
         }
     }
 
-    /// Returns a guess with only the crashes of a long story. Each follows a write, once the nodes have had time to start.
+    /// Returns a guess with only the crashes of this story. Each follows a write, once the nodes have had time to start.
     func restartGuesses(_ profile: Profile) -> [Story] {
         let crashes = faults.filter(\.kind.kills)
-        guard isSeries, volume == 0, crashes.count > 1 else { return [] }
+        guard volume == 0, crashes.count > 1 else { return [] }
         let period = Fault.moment + Int(profile.startTime * 1.5 / .milliseconds(1))
         var story = Story(nodes: nodes)
         for (index, var crash) in crashes.enumerated() {

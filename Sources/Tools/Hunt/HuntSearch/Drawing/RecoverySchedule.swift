@@ -45,7 +45,7 @@ struct RecoverySchedule: Sendable {
     mutating func count(_ story: Story, _ profile: Profile, within time: Duration) {
         usualStories += 1
         let hasBegun = usualStories >= StoryGenerator.singleFaultLives || allowsBursts(within: time)
-        isSmallOneDue = hasBegun && usualStories.isMultiple(of: Self.cycle - 1)
+        if hasBegun, usualStories.isMultiple(of: Self.cycle - 1) { isSmallOneDue = true }
         if allowsBursts(within: time) { credit += cost(of: story, profile) }
     }
 

@@ -17,7 +17,9 @@ package struct StoryGenerator: Sendable {
     private static let electionCycle = 5
 
     private let seed: UInt64
+    /// The number of usual stories so far, and of those of recovery.
     private var drawn = 0
+    private var drawnForRecovery = 0
     /// The lengths of all stories so far.
     private var played: Milliseconds = 0
     /// The absences that are still to be tried.
@@ -58,10 +60,17 @@ package struct StoryGenerator: Sendable {
             hasDrawnAbsence = true
             return Attempt(story, for: .search, by: [.absences])
         }
-        if let attempt = recovery.next(for: profile, within: time) { return attempt }
+        var draw = StoryDraw(profile, seed: "\(seed) \(drawn + 1)")
+        let mayBeLong = time >= StoryDraw.maxSeriesTime
+        // Elections keep their share of all lives, because a race often needs several series to succeed.
+        let isTurnOfElections = (drawn + drawnForRecovery + 1).isMultiple(of: Self.electionCycle)
+        let hasElections = isTurnOfElections && mayBeLong && draw.canRaceElections && draw.use(.elections)
+        if !hasElections, let attempt = recovery.next(for: profile, within: time) {
+            drawnForRecovery += 1
+            return attempt
+        }
         drawn += 1
-        var draw = StoryDraw(profile, seed: "\(seed) \(drawn)")
-        let story = story(from: &draw, mayBeLong: time >= StoryDraw.maxSeriesTime)
+        let story = hasElections ? draw.seriesOfElections() : story(from: &draw, mayBeLong: mayBeLong)
         played += story.end
         // What an absence has added to the profile shapes all later stories.
         let strategies = draw.used.union(hasDrawnAbsence && profile.hasLeaderChanged ? [.absences] : [])
@@ -72,9 +81,6 @@ package struct StoryGenerator: Sendable {
     }
 
     private func story(from draw: inout StoryDraw, mayBeLong: Bool) -> Story {
-        if mayBeLong, draw.canRaceElections, drawn.isMultiple(of: Self.electionCycle), draw.use(.elections) {
-            return draw.seriesOfElections()
-        }
         if mayBeLong, draw.profile.life == nil, drawn.isMultiple(of: Self.seriesCycle),
             let story = draw.absence(ofNode: drawn / Self.seriesCycle), draw.use(.absences)
         {

@@ -13,8 +13,9 @@ package struct Aims: Sendable {
     private enum Aim: Hashable {
         case message(type: String?, from: Title?)
         case call(FileCall)
-        case race(type: String?)
+        case race(type: String?, silencesNode: Bool)
         case effect(Fault.Kind, namedNodes: Int, isBrief: Bool)
+        case effectAtMessage(Fault.Kind)
         case anyNamedType
         case any(Fault.Kind)
 
@@ -23,7 +24,7 @@ package struct Aims: Sendable {
             switch self {
             case .message(type: .some, _): .anyNamedType
             case .race: .any(.race)
-            case .effect(let kind, _, _): .any(kind)
+            case .effect(let kind, _, _), .effectAtMessage(let kind): .any(kind)
             case .message, .call, .anyNamedType, .any: nil
             }
         }
@@ -36,9 +37,13 @@ package struct Aims: Sendable {
         /// a certain effect is idle only if its node happens to be dead.
         init?(effectOf fault: Fault) {
             if fault.kind.isLasting || fault.kind.hasCertainEffect { return nil }
-            self =
-                fault.race.map { .race(type: $0.type) }
-                ?? .effect(fault.kind, namedNodes: fault.titles.count, isBrief: fault.length < briefLength)
+            if let race = fault.race {
+                self = .race(type: race.type, silencesNode: !fault.titles.isEmpty)
+            } else if fault.trigger != nil, !fault.kind.isOfNode {
+                self = .effectAtMessage(fault.kind)
+            } else {
+                self = .effect(fault.kind, namedNodes: fault.titles.count, isBrief: fault.length < briefLength)
+            }
         }
     }
 
@@ -57,7 +62,10 @@ package struct Aims: Sendable {
 
     /// Counts a drawn fault as idle if no similar one has worked yet, so that one story does not repeat an untested aim.
     package mutating func doubt(_ fault: Fault) {
-        for case let aim? in [fault.trigger.map(Aim.init), Aim(effectOf: fault)] where counts[aim]?.hits ?? 0 == 0 {
+        let effect = Aim(effectOf: fault)
+        // A whole kind is in doubt only if it acts on a node: a slow disk never affects a program that does not sync.
+        let kind = fault.kind.isOfNode ? effect?.family : nil
+        for case let aim? in [fault.trigger.map(Aim.init), effect, kind] where counts[aim]?.hits ?? 0 == 0 {
             counts[aim, default: (0, 0)].tries += 1
         }
     }

@@ -94,11 +94,13 @@ extension StoryDraw {
         }
     }
 
+    func allowsStaleRead(during fault: Fault) -> Bool {
+        profile.reads && profile.nodes > 1 && fault.kind.canDelayWrites && fault.trigger == nil
+    }
+
     /// Returns a write that a fault keeps from a node, and reads at that node, where a stale answer is then likely.
     private mutating func staleReads(during fault: Fault) -> [ClientRequest] {
-        guard profile.reads, profile.nodes > 1, fault.kind.canDelayWrites, fault.trigger == nil else {
-            return []
-        }
+        guard allowsStaleRead(during: fault) else { return [] }
         let victim = fault.titles.last ?? pick(profile.titles)
         let others = profile.titles.filter { $0 != victim && !(fault.kind.isOutage && fault.titles.contains($0)) }
         guard !others.isEmpty else { return [] }

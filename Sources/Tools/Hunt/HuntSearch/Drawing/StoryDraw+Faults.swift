@@ -23,13 +23,36 @@ extension StoryDraw {
     mutating func fault(within span: Milliseconds) -> Fault {
         let kind = usefulKind()
         var fault = anyFault(kind, within: span)
+        // A series has so few requests that a fault of single messages rarely meets one by chance.
+        let needsAim = isSeries && [.direction, .directionOrAll].contains(kind.targets) && use(.aims)
         for _ in 1..<Self.maxDraws {
-            if takes(chance: profile.aims.chance(ofEffectOf: fault)) { break }
+            let isLikely = takes(chance: profile.aims.chance(ofEffectOf: fault))
+            if needsAim || !isLikely, case let aimed = aimedAtTraffic(fault, within: span), aimed != fault {
+                fault = aimed
+                break
+            }
+            if isLikely { break }
             let other = anyFault(kind, within: span)
             if profile.aims.chance(ofEffectOf: other) >= profile.aims.chance(ofEffectOf: fault) { fault = other }
         }
         profile.aims.doubt(fault)
         return fault
+    }
+
+    /// Returns a link fault that is more likely to meet traffic: it begins at the next message, on that message's link, and
+    /// hits the largest share. A random link is often silent, like the one between two followers.
+    private func aimedAtTraffic(_ fault: Fault, within span: Milliseconds) -> Fault {
+        guard !fault.kind.isOfNode, profile.canTrigger, profile.census.hasMessages else { return fault }
+        var aimed = fault
+        aimed.race?.type = nil
+        if let amount = fault.kind.amount, amount.isShare {
+            aimed.amount = amount.choices(span, profile).reduce(0, max)
+        }
+        // A stale read has to know its node in advance, and brings its own write.
+        guard fault.trigger == nil, fault.race == nil, !allowsStaleRead(during: fault) else { return aimed }
+        aimed.trigger = Fault.Trigger(from: fault.titles.first == .leader ? .leader : nil, timeout: 2 * span)
+        aimed.titles = Array([.sender, .receiver].prefix(fault.titles.count))
+        return aimed
     }
 
     /// Decides whether to keep a fault or trigger that works with this chance.

@@ -19,6 +19,7 @@ struct StoryDraw {
     let allowsDowngrades: Bool
     var random: SeededGenerator
     private(set) var used: Set<Strategy> = []
+    private(set) var isSeries = false
     /// Whether the story ends so soon that a fault should not wait for a message of a certain type.
     private(set) var isNearEnd = false
 
@@ -62,6 +63,7 @@ struct StoryDraw {
     mutating func series() -> Story {
         var story = Story(nodes: profile.nodes)
         var time = 0
+        isSeries = true
         let length = min(Self.maxStretch, Self.seriesLength * max(profile.tempo, Self.minSeriesTempo))
         while time < length {
             isNearEnd = time > length * 2 / 3

@@ -106,6 +106,8 @@ extension Fault {
         package let option: String?
         /// Returns equally likely amounts for an episode of this length.
         package let choices: @Sendable (Milliseconds, any FaultProfile) -> [Int]
+
+        package var isShare: Bool { unit == .percent }
     }
 }
 

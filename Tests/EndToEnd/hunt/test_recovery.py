@@ -100,6 +100,14 @@ class TestBursts:
         assert steps[0].startswith("in round 3 of 3, clients write 25 values")
         assert steps[1:-1] == ["the other rounds have the same steps"]
 
+    @pytest.mark.parametrize("never", ["", "never: {crash: true}\n"])
+    def test_rounds_end_with_the_one_from_which_the_node_does_not_recover(self, journal, never):
+        store = journal(10_000, more=never)
+        store.write("journal.py", (store.folder / "journal.py").read_text().replace("def compact", "assert len(values) < 50\ndef compact"))
+        steps = store.finding("rounds 20", "0ms write 30 values at node-1 and wait", "1ms kill for 20ms", nodes=1)["steps"]
+        assert steps[0].startswith("in round 2 of 20, clients write 30 values") and len(steps) <= 5
+        assert len(store.history()["faults"]) == 2
+
     def test_a_search_reaches_the_first_snapshot_and_shrinks_the_burst(self, journal):
         store = journal(120, "drops-one")
         [story] = store.report("hunt", "--faults", "pause", "--clusters", 2, code=BROKEN)["stories"]

@@ -140,6 +140,11 @@ package struct Profile: FaultProfile {
         tempos.last { .milliseconds($0) <= time } ?? tempos[0]
     }
 
+    /// Returns about how long a life takes, if the nodes have to start for each round of its story.
+    package func duration(of story: Story) -> Duration {
+        (startTime + volume.duration(ofBurst: story.volume)) * story.rounds + .milliseconds(story.unrolled.end)
+    }
+
     package var waits: Waits {
         Waits(settle: settle, start: max(startTime, surveyedWriteDelay, slowFailover ?? .zero), roundTrip: roundTrip)
     }

@@ -18,6 +18,8 @@ package enum Strategy: String, CaseIterable, Sendable {
     case reboots
     /// Bursts of thousands of writes, before and during faults.
     case volume
+    /// Many rounds of a small burst and a kill, for bugs that only one crash in a hundred hits.
+    case crashRounds = "crash-rounds"
     /// A story that has caused a call on a file is played again, with a crash at that call.
     case fileCalls = "file-calls"
     /// Crashes at the second snapshot of a burst, which also replaces the files of the first.

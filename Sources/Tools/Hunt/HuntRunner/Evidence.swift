@@ -67,21 +67,27 @@ struct Evidence {
         return steps.prefix(1).map { "in round \(round + 1) of \(story.rounds), \($0)" } + steps.dropFirst()
     }
 
-    /// Returns the steps of the round with the first witness, if a story repeats a burst. The other rounds are mentioned,
-    /// because one of them may have lost that write.
+    /// Returns the steps of one round, if a story repeats a burst: the round with the first witness, else the one before the
+    /// first crash, else the last. The other rounds are mentioned, because one of them may have done the damage.
     private static func witnessedRound(
         of story: Story,
         _ history: History,
         _ breach: Breach,
         _ tell: (History) -> [Sentence]
     ) -> [String]? {
-        guard story.rounds > 1, story.volume > 0, let step = breach.witnesses.lazy.compactMap(\.step).first,
-            let round = story.roundStarts.lastIndex(where: { $0 <= step.at })
-        else { return nil }
+        guard story.rounds > 1, story.volume > 0 else { return nil }
+        let untilCrash = history.crashes.map(\.at).min().map(history.until) ?? history
+        let step = breach.witnesses.lazy.compactMap(\.step).first ?? untilCrash.calls.last(where: \.isOfBurst)?.step
+        guard let step, let round = story.roundStarts.lastIndex(where: { $0 <= step.at }) else { return nil }
         let start = story.roundStarts[round]
-        let steps = tell(history.only(stepsIn: start...start + story.end)).map(\.text)
-        return steps.prefix(1).map { "in round \(round + 1) of \(story.rounds), \($0)" } + steps.dropFirst()
-            + ["the other rounds have the same steps"]
+        let excerpt = history.only(stepsIn: start...start + story.end)
+        let began = (excerpt.calls.map(\.began) + excerpt.faults.map(\.time.lowerBound)).min() ?? .zero
+        var steps = tell(excerpt)
+        // The crashes of earlier rounds come first, and must not get this round's number.
+        if let first = steps.firstIndex(where: { $0.at >= began }) {
+            steps[first].text = "in round \(round + 1) of \(story.rounds), \(steps[first].text)"
+        }
+        return steps.map(\.text) + ["the other rounds have the same steps"]
     }
 
     /// Returns how long the hunt has waited for the breach to go away, as the beginning of a sentence.

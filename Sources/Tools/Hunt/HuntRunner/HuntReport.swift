@@ -122,7 +122,7 @@ struct HuntReport {
     static func change(from old: Story, to new: Story) -> String {
         "\(ReadableText.count(old.faults.count, "fault")) → \(new.faults.count), "
             + "\(ReadableText.count(old.writeCount, "write")) → \(new.writeCount)"
-            + (new.rounds > old.rounds ? ", in \(new.rounds) rounds" : "")
+            + (new.rounds > 1 ? ", in \(new.rounds) rounds" : "")
     }
 
     // MARK: For programs

@@ -196,7 +196,7 @@ final class Life {
             since: origin,
             // After a burst, a node may only seem to be silent or to lack values because its long answer is slow.
             in: ClientManner(
-                extraTime: history.burstTime / 2,
+                extraTime: history.burstTimes.reduce(.zero, +) / 2,
                 awaitsLastLine: settling.breach != nil && history.burstTime > .zero
             )
         ) {

@@ -31,6 +31,7 @@ final class StoryPlayer {
 
     private let start: Instant
     private let story: Story
+    private let endsIfUnacknowledged: (ClientRequest) -> Bool
     /// The faults of the story, then the kills with which its races have restarted nodes.
     private var script: [Fault]
     private let cluster: HuntedCluster
@@ -71,6 +72,7 @@ final class StoryPlayer {
         done: @escaping Done
     ) {
         self.story = story.unrolled
+        endsIfUnacknowledged = story.endsIfUnacknowledged
         self.messages = messages
         self.cluster = cluster
         self.start = start
@@ -161,6 +163,9 @@ final class StoryPlayer {
     }
 
     private func answered(_ request: ClientRequest) {
+        if endsIfUnacknowledged(request), !clients.calls.contains(where: { $0.step == request && $0.isAcknowledged }) {
+            return cutShort()
+        }
         if awaited == .answer(to: request) { stopWaiting() }
         advance()
     }

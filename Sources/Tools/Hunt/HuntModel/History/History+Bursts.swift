@@ -6,10 +6,12 @@ extension History {
     /// How many writes of bursts a condensed history keeps as witnesses.
     private static let maxWitnessesInBursts = 3
 
-    /// How long the longest burst took, from its first write to its last answer. This ignores bursts with `at once`.
-    package var burstTime: Duration {
+    /// The longest of the ``burstTimes``.
+    package var burstTime: Duration { burstTimes.max() ?? .zero }
+
+    /// How long each burst took, from its first write to its last answer. This ignores bursts with `at once`.
+    package var burstTimes: [Duration] {
         bursts.filter { $0[0].step?.isAtOnce != true }.compactMap(Self.period).map { $0.upperBound - $0.lowerBound }
-            .max() ?? .zero
     }
 
     private var bursts: [[Call]] {

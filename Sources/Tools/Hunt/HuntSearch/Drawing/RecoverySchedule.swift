@@ -15,6 +15,8 @@ struct RecoverySchedule: Sendable {
     private static let maxBurstTime: Duration = .seconds(40)
     /// A life with a burst may take so long, so none begins closer to the end of a search.
     private static let minTimeForBurst: Duration = .seconds(10)
+    /// A story of crashes in rounds takes at most this share of the time that is left.
+    private static let maxShareOfRounds = 0.125
     /// A story with more faults is too hard to shrink after it has got another.
     private static let maxFaultsOfCause = 4
 
@@ -46,7 +48,7 @@ struct RecoverySchedule: Sendable {
         usualStories += 1
         let hasBegun = usualStories >= StoryGenerator.singleFaultLives || allowsBursts(within: time)
         if hasBegun, usualStories.isMultiple(of: Self.cycle - 1) { isSmallOneDue = true }
-        if allowsBursts(within: time) { credit += cost(of: story, profile) }
+        if allowsBursts(within: time) { credit += profile.duration(of: story) }
     }
 
     /// Returns whether the life of the latest usual story is to count the calls on files.
@@ -70,13 +72,15 @@ struct RecoverySchedule: Sendable {
         if story.volume > 0 {
             if profile.files.hasSnapshotOfBurst { storiesAtSnapshot += 1 }
             let isAmongFirst = (1...Self.firstAtSnapshot.stories).contains(storiesAtSnapshot)
-            credit -= cost(of: story, profile) / (isAmongFirst ? Self.firstAtSnapshot.share : 1)
+            credit -= profile.duration(of: story) / (isAmongFirst ? Self.firstAtSnapshot.share : 1)
         } else if allowsBursts(within: time) {
-            credit += cost(of: story, profile)
+            credit += profile.duration(of: story)
         }
         var attempt = Attempt(story, for: .search, by: draw.used)
+        // A rollout or a story in rounds cannot serve as the cause of a call.
         attempt.countsFileCalls =
-            rollout == nil && profile.canTrapFileCalls && (story.volume > 0 || wantsFileCalls(profile))
+            rollout == nil && story.rounds == 1 && profile.canTrapFileCalls
+            && (story.volume > 0 || wantsFileCalls(profile))
         return attempt
     }
 
@@ -88,10 +92,6 @@ struct RecoverySchedule: Sendable {
     private func wantsFileCalls(_ profile: Profile) -> Bool {
         profile.strategies.contains(.fileCalls) && profile.canTrapFileCalls
             && profile.kinds.contains(where: \.beginsAtFileCalls)
-    }
-
-    private func cost(of story: Story, _ profile: Profile) -> Duration {
-        profile.startTime + .milliseconds(story.end) + profile.volume.duration(ofBurst: story.volume)
     }
 
     private mutating func small(_ draw: inout StoryDraw, in rollout: Story?) -> Story? {
@@ -135,8 +135,13 @@ struct RecoverySchedule: Sendable {
         let story: Story? =
             switch turn {
             case .call: interruption(&draw, withBurst: true)
-            case .deposedLeader where !profile.files.thresholds.isEmpty: draw.deposedLeader(duringBurstOf: count)
-            case .deposedLeader, .any: nil
+            case .deposedLeader where draw.canDeposeLeader && !profile.files.thresholds.isEmpty:
+                draw.deposedLeader(duringBurstOf: count)
+            // Crashes in rounds get the turns that a deposed leader cannot use, and half of the random ones.
+            case .deposedLeader,
+                .any where !turns.large.isMultiple(of: 2):
+                draw.crashRounds(within: time * Self.maxShareOfRounds)
+            case .any: nil
             }
         return story ?? (profile.kinds.isEmpty ? nil : draw.story(aroundBurstOf: count))
     }

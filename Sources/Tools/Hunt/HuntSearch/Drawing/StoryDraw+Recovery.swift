@@ -8,6 +8,10 @@ extension StoryDraw {
     private static let maxFaultsInBurst = 3
     /// The shortest and the longest delay of a file call. Between them, the delay equals the program's tempo.
     private static let callDelays: ClosedRange<Milliseconds> = 100...1_000
+    /// The numbers of writes before each kill of ``crashRounds(within:)``. The largest lets all clients join in.
+    private static let writesInRound = 20...250
+    /// With fewer rounds, such a story would add little to those with one burst.
+    private static let minCrashRounds = 8
 
     /// Whether a kill may take several nodes.
     var canReboot: Bool { profile.kinds.contains(.kill) && min(profile.maxDown, profile.nodes) > 1 }
@@ -75,6 +79,21 @@ extension StoryDraw {
             return pick([true, false]) ? faults(duringBurstOf: count) : faults(afterBurstOf: count)
         }
         return fallingBehind(byBurstOf: count, pick(absences))
+    }
+
+    /// Returns a story that loads the nodes and kills them, again and again; nil if too few rounds fit into the time.
+    ///
+    /// Under load, a race between a program's threads can leave its files inconsistent for a moment. No file call marks
+    /// that moment, so only many crashes hit it.
+    mutating func crashRounds(within time: Duration) -> Story? {
+        let count = min(Self.writesInRound.upperBound, (profile.volume.testedSizes.max() ?? 0) / Story.maxRounds)
+        guard profile.kinds.contains(.kill), Self.writesInRound.contains(count) else { return nil }
+        let titles = canTakeAll(.kill) ? [] : Array(profile.titles.prefix(profile.maxDown))
+        var story = burst(of: count)
+        story.faults = [Fault(kind: .kill, at: 1, length: Fault.moment, titles: titles)]
+        story.rounds = Story.maxRounds
+        story.rounds = min(story.rounds, Int(time * story.rounds / profile.duration(of: story)))
+        return story.rounds >= Self.minCrashRounds && use(.crashRounds) ? story : nil
     }
 
     /// Returns a story that isolates the leader and writes to it, while the others take a snapshot. Returns nil if the

@@ -26,7 +26,7 @@ package struct Candidate: Sendable {
         self.strategies = strategies
         size = (
             story.stepCount + story.faults.count + (story.mixesVersions ? 1 : 0),
-            story.faults.flatMap(\.simpler).count + story.requests.reduce(0) { $0 + $1.count - 1 }
+            story.faults.flatMap(\.simpler).count + story.requests.reduce(0) { $0 + $1.count - 1 } * story.rounds
         )
     }
 
@@ -72,6 +72,7 @@ package struct Candidate: Sendable {
         let boldest = recovery.filter { $0.story.volume > 0 && !$0.story.faults.isEmpty && $0.story.allowsRounds }
             .prefix(1)
         let groups: [[Candidate]] = [
+            derive(story.withFewerRounds, by: .rounds),
             recovery,
             boldest.flatMap { $0.derive([$0.story.inRounds], by: .rounds) },
             derive(isStaleRead ? Story.staleReads(profile) : [], by: .staleRead),

@@ -251,7 +251,10 @@ package struct Shrinker: Sendable {
     private func size(_ place: Int) -> (steps: Int, details: Int) {
         let candidate = candidates[place]
         return profile.isSlow
-            ? (candidate.size.steps + max(0, 3 - candidate.story.requests.count), candidate.story.volume)
+            ? (
+                candidate.size.steps + max(0, 3 - candidate.story.requests.count),
+                candidate.story.volume * candidate.story.rounds
+            )
             : candidate.size
     }
 

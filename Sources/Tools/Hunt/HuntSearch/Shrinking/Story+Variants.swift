@@ -12,7 +12,12 @@ extension Story {
     /// Whether the story has too many faults to try each alone.
     var isSeries: Bool { faults.count > Self.maxSuspects }
 
-    var inRounds: Story { changed { $0.rounds = Self.steadyRounds } }
+    var inRounds: Story { changed { $0.rounds = max(rounds, Self.steadyRounds) } }
+
+    /// The story once and in a few rounds, if it has many.
+    var withFewerRounds: [Story] {
+        (rounds > Self.steadyRounds ? [1, Self.steadyRounds] : []).map { count in changed { $0.rounds = count } }
+    }
 
     /// Whether the story is short enough to repeat in rounds, and would stay within the limits of a saved story.
     var allowsRounds: Bool {

@@ -16,7 +16,7 @@ extension Story {
     package static let maxJoins = 10
     /// How many writes the bursts of a story may have together.
     package static let maxVolume = 200_000
-    private static let maxRounds = 20
+    package static let maxRounds = 20
     private static let maxSteps = 1_000
     /// Each fault that waits for a message takes one of the 256 connections that a daemon allows a client.
     private static let maxTriggers = 250

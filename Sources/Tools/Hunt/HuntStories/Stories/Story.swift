@@ -46,6 +46,12 @@ package struct Story: Hashable, Sendable {
         (0..<rounds).map { $0 * (end + 1 + Self.pause(afterWriteWithin: timeToRecover)) }
     }
 
+    /// Returns whether the remaining rounds are pointless once this request of ``unrolled`` has failed. If the cluster has
+    /// not recovered between two rounds, each further burst would only wait for its timeout.
+    package func endsIfUnacknowledged(_ request: ClientRequest) -> Bool {
+        volume > 0 && roundStarts.contains(request.at - end - 1)
+    }
+
     /// How long the next round waits for a leader. A node that has missed a burst needs longer to catch up.
     private var timeToRecover: Milliseconds { max(volume > 0 ? 20_000 : 2_000, 2 * end) }
 

@@ -128,12 +128,41 @@ private func probe(of count: Int) -> Story {
         #expect(lenient > 0.5 && aims.acceptance(of: 0.8) < 0.2 && aims.acceptance(of: 1) == 1)
     }
 
-    @Test(arguments: [(Fault.Kind.disk, 0.5), (.pause, 1), (.join, 1)])
+    @Test(arguments: [(Fault.Kind.disk, 0.25), (.cut, 0.5), (.pause, 1), (.join, 1)])
     func aStoryDoubtsItsUntestedAims(kind: Fault.Kind, chance: Double) {
         let fault = Fault(kind: kind, at: 0, length: 5, titles: [.node(1)])
         var aims = Aims()
         aims.doubt(fault)
         #expect(aims.chance(ofEffectOf: fault) == chance)
+    }
+
+    @Test(arguments: [false, true])
+    func aLossInASeriesBeginsAtAMessageUnlessAStaleReadNeedsItsNode(reads: Bool) {
+        var profile = Profile(nodes: 3, settle: .seconds(1))
+        profile.wantedKinds = [.packetLoss]
+        profile.reads = reads
+        profile.countLife(with: [
+            NodeMessage(cursor: 0, time: "", from: "node-1", to: "node-2", type: nil, bytes: 0, text: nil)
+        ])
+        var draw = StoryDraw(profile, seed: "1")
+        let faults = (0..<5).flatMap { _ in draw.series().faults }
+        #expect(Set(faults.map(\.amount)) == [50])
+        #expect(faults.contains { $0.trigger == nil } == reads)
+    }
+
+    @Test func noEpisodePausesANodeThatItKeepsDead() {
+        var profile = Profile(nodes: 1, settle: .seconds(1))
+        profile.wantedKinds = [.kill, .pause]
+        var draw = StoryDraw(profile, seed: "1")
+        let pairs = (0..<200).map { _ in draw.episode(maxFaults: 2).faults }.filter { $0.count == 2 }
+        let overlapping = pairs.filter { ($0[0].at + 1..<$0[0].at + $0[0].length).contains($0[1].at) }
+        #expect(Set(overlapping.map(\.[0].kind)) == [.pause])
+    }
+
+    @Test(arguments: [("write 30 values", ["v1", "v2"]), ("write v1", [])])
+    func onlyAFailedWriteBetweenRoundsOfBurstsEndsAStory(step: String, values: [String]) throws {
+        let story = try Story(parsing: "nodes 3\nrounds 3\n0ms \(step) at node-1\n1ms kill for 20ms")
+        #expect(story.unrolled.requests.filter(story.endsIfUnacknowledged).compactMap(\.value) == values)
     }
 
     @Test(arguments: [Fault.Kind.kill, .pause, .power], [1, 2])
@@ -258,6 +287,7 @@ private func probe(of count: Int) -> Story {
         #expect(stories.contains { $0.volume > 1_000 && $0.faults.contains { $0.fileCall?.file == "snap" } })
         #expect(stories.contains { $0.requests.contains { $0.isBurst && !$0.isAwaited && !$0.isAtOnce } })
         #expect(stories.contains { $0.volume > 0 && $0.faults.first?.titles == [.busiest] })
+        #expect(stories.contains { $0.rounds == Story.maxRounds && $0.faults.map(\.kind) == [.kill] })
         let first = try #require(stories.flatMap(\.faults).first { $0.fileCall?.file == "snap" })
         #expect(first.titles.isEmpty && first.trigger?.isAfterCall == true && first.trigger?.delay != nil)
         for story in stories { #expect(try Story(parsing: story.text(comments: [])) == story) }
@@ -273,6 +303,24 @@ private func probe(of count: Int) -> Story {
         census.learn([(snapshot, 3, .milliseconds(500))], from: probe(of: 600), history, Aims())
         let entry = try #require(census.entries.first)
         #expect(entry.target == target && (entry.cause.volume > 1_000) == (target > 1))
+    }
+
+    @Test(arguments: [false, true])
+    func aLargeBurstIsABetterCauseThanASmallOneWithAFault(comesFirst: Bool) {
+        let kill = Fault(kind: .kill, at: 0, length: 5, titles: [.node(1)])
+        var killed = life(writing: 250)
+        killed.faults = [PastFault(ActiveFault(kill, leader: 1), time: .zero ... .zero, hadEffect: true)]
+        let lives = [(probe(of: 1_500), life(writing: 1_500)), (probe(of: 250).changed { $0.faults = [kill] }, killed)]
+        var census = FileCensus()
+        for (story, history) in comesFirst ? lives : lives.reversed() {
+            census.learn([(FileCall(.rename, of: "snap"), 1, .seconds(1))], from: story, history, Aims())
+        }
+        #expect(census.entries.map(\.cause) == [probe(of: 1_500)])
+    }
+
+    @Test func allRoundsTogetherStayWithinTheVolumeThatTheUserAllows() {
+        let stories = search { $0.volume = Volume(wanted: 1_000) }.filter { $0.rounds > 1 }
+        #expect(!stories.isEmpty && stories.allSatisfy { $0.unrolled.volume <= 1_000 })
     }
 
     @Test func eachCallOfASnapshotGetsACrashBeforeOtherBursts() {

@@ -90,6 +90,13 @@ import Testing
         #expect(result.story == story.inRounds && result.trial.breaches == 10)
     }
 
+    @Test(arguments: [(1, 1), (3, 4), (20, 20)])
+    func crashesInRoundsKeepOnlyTheRoundsThatTheyNeed(needed: Int, kept: Int) throws {
+        let story = try Story(parsing: "nodes 3\nrounds 20\n0ms write 250 values at node-1 and wait\n1ms kill for 20ms")
+        let end = shrink(story, life: .seconds(5)) { $0.story.rounds >= needed && $0.story.stepCount == 2 ? 4 : 0 }
+        #expect(end.result.story.rounds == kept)
+    }
+
     @Test func aStoryThatNeedsTheShortenedWaitsIsNoFinding() {
         #expect(shrink(story, life: .seconds(1)) { $0.isProbe || $0.story == story ? 4 : 0 }.result.story == story)
     }

@@ -82,12 +82,14 @@ import Testing
         #expect(drawn.allSatisfy { $0.faults.count == 1 })
     }
 
-    @Test func electionsRaceOnceTheLeaderHasChanged() throws {
+    @Test(arguments: [[], [Strategy.reboots]])
+    func electionsRaceOnceTheLeaderHasChanged(beside recovery: [Strategy]) throws {
         func elections(after leader: Int) -> [Story] {
             var life = history([call(0...1, write: "v1", at: leader)])
             life.firstLeader = "node-1"
             let drawn = stories {
                 $0.hasLeader = true
+                $0.strategies.formUnion(recovery)
                 $0.learn(from: life, lull: .zero)
             }
             return drawn.filter { $0.faults.count > 4 && $0.faults.allSatisfy { $0.kind == .race } }

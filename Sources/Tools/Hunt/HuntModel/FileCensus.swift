@@ -83,7 +83,7 @@ package struct FileCensus: Sendable {
                     isAwaited: true
                 )
             ]
-        let cause = Story(nodes: story.nodes, requests: requests)
+        let cause = Story(nodes: story.nodes, requests: requests).changed { $0.oldCommand = story.oldCommand }
         return Entry(
             call: call,
             cause: cause,

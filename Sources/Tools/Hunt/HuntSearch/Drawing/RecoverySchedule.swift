@@ -28,7 +28,8 @@ struct RecoverySchedule: Sendable {
     private static let firstAtSnapshot = (stories: 6 * LargeTurn.allCases.count, share: 3)
 
     private let seed: UInt64
-    private var searchTime: Duration?
+    /// The length of the search. With two versions, two short searches come before the long one.
+    private var searchTime = Duration.zero
     private var drawn = 0
     private var usualStories = 0
     private var isSmallOneDue = false
@@ -62,7 +63,7 @@ struct RecoverySchedule: Sendable {
     ///   - time: how long the search goes on.
     ///   - rollout: a story that upgrades the nodes, to which the burst or the reboot is added.
     mutating func next(for profile: Profile, within time: Duration, in rollout: Story? = nil) -> Attempt? {
-        searchTime = searchTime ?? time
+        searchTime = max(searchTime, time)
         var draw = StoryDraw(profile, seed: "\(seed) recovery \(drawn)")
         var story: Story?
         if allowsBursts(within: time), credit >= .zero { story = large(&draw, within: time, in: rollout) }
@@ -77,16 +78,15 @@ struct RecoverySchedule: Sendable {
             credit += profile.duration(of: story)
         }
         var attempt = Attempt(story, for: .search, by: draw.used)
-        // A rollout or a story in rounds cannot serve as the cause of a call.
+        // A story in rounds cannot serve as the cause of a call.
         attempt.countsFileCalls =
-            rollout == nil && story.rounds == 1 && profile.canTrapFileCalls
+            story.rounds == 1 && profile.canTrapFileCalls
             && (story.volume > 0 || wantsFileCalls(profile))
         return attempt
     }
 
     private func allowsBursts(within time: Duration) -> Bool {
-        guard let searchTime else { return false }
-        return time >= Self.minTimeForBurst && searchTime - time >= min(Self.timeWithoutBursts, searchTime / 4)
+        time >= Self.minTimeForBurst && searchTime - time >= min(Self.timeWithoutBursts, searchTime / 4)
     }
 
     private func wantsFileCalls(_ profile: Profile) -> Bool {
@@ -97,7 +97,7 @@ struct RecoverySchedule: Sendable {
     private mutating func small(_ draw: inout StoryDraw, in rollout: Story?) -> Story? {
         let turn = SmallTurn.allCases[turns.small % SmallTurn.allCases.count]
         turns.small += 1
-        if rollout == nil, turn != .reboot || !draw.canReboot, let story = interruption(&draw, withBurst: false) {
+        if turn != .reboot || !draw.canReboot, let story = interruption(&draw, withBurst: false) {
             return story
         }
         guard turn != .call, draw.canReboot, draw.use(.reboots) else { return nil }

@@ -220,6 +220,7 @@ extension StoryDraw {
         }
         if let amount = kind.amount { fault.amount = pick(amount.choices(Fault.moment, profile)) }
         var story = Story(nodes: profile.nodes)
+        story.oldCommand = entry.cause.oldCommand
         add(entry.cause.requests, entry.cause.faults, to: &story, at: Fault.timeToArm)
         story.faults.append(fault)
         return story

@@ -46,8 +46,7 @@ package struct StoryGenerator: Sendable {
             if count > Self.singleFaultLives, let attempt = recovery.next(for: profile, within: time, in: rollout) {
                 return attempt
             }
-            recovery.count(rollout, profile, within: time)
-            return Attempt(rollout, for: .search)
+            return usualAttempt(at: rollout, by: [], profile, within: time)
         }
         let isUsual = count.isMultiple(of: 2) && !draw.profile.kinds.isEmpty
         let attempt = isUsual ? next(for: profile, within: time) : Attempt(rollout, for: .search)
@@ -74,6 +73,15 @@ package struct StoryGenerator: Sendable {
         played += story.end
         // What an absence has added to the profile shapes all later stories.
         let strategies = draw.used.union(hasDrawnAbsence && profile.hasLeaderChanged ? [.absences] : [])
+        return usualAttempt(at: story, by: strategies, profile, within: time)
+    }
+
+    private mutating func usualAttempt(
+        at story: Story,
+        by strategies: Set<Strategy>,
+        _ profile: Profile,
+        within time: Duration
+    ) -> Attempt {
         var attempt = Attempt(story, for: .search, by: strategies)
         recovery.count(story, profile, within: time)
         attempt.countsFileCalls = recovery.wantsFileCallsOfUsualStory(profile)

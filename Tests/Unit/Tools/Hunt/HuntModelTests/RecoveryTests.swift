@@ -323,6 +323,23 @@ private func probe(of count: Int) -> Story {
         #expect(!stories.isEmpty && stories.allSatisfy { $0.unrolled.volume <= 1_000 })
     }
 
+    @Test func upgradesAreMixedWithBurstsAndWithCrashesAtTheirCalls() {
+        var profile = Profile(nodes: 3, settle: .seconds(1))
+        profile.wantedKinds = [.kill, .upgrade]
+        profile.oldVersion = OldVersion(["old"], typed: "old", exceptions: [])
+        profile.volume.learn(from: life(writing: 1_500), of: probe(of: 12_000))
+        var generator = StoryGenerator(seed: 1)
+        for _ in 0..<2 { _ = generator.next(for: profile, alone: .old, within: .seconds(15)) }
+        let stories = (0..<200).map { turn in
+            let attempt = generator.next(for: profile, alone: nil, within: .seconds(600 - turn))
+            let calls = attempt.countsFileCalls ? [(FileCall(.rename, of: "migrated"), 1, Duration.zero)] : []
+            profile.files.learn(calls, from: attempt.story, History(), Aims())
+            return attempt.story
+        }.filter { $0.startsOld && $0.mixesVersions }
+        #expect(stories.contains { $0.volume > 0 })
+        #expect(stories.contains { $0.faults.contains { $0.fileCall != nil } })
+    }
+
     @Test func eachCallOfASnapshotGetsACrashBeforeOtherBursts() {
         var profile = Profile(nodes: 1, settle: .seconds(1))
         let (story, history) = (probe(of: 12_000), life(writing: 1_500))

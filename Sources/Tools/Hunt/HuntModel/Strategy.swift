@@ -31,8 +31,6 @@ package enum Strategy: String, CaseIterable, Sendable {
 
     // MARK: Guessing the short story
 
-    /// The story without the steps that came after its breach.
-    case untilBreach = "until-breach"
     /// Only the crashes of a long story, with a write before each, where damage builds up over several restarts.
     case restarts
     /// A node is cut off and then read, whatever has caused the first stale read.

@@ -67,7 +67,7 @@ package struct Candidate: Sendable {
         let isStaleRead = breach.property == .safety && breach.witnesses.last?.isRead == true
         let widest = witnesses.max { $0.story.faults.count < $1.story.faults.count }
         let mayBeStaleLog = breach.property == .convergence && story.faults.contains(where: \.kind.isOutage)
-        let untilBreach = profile.strategies.contains(.untilBreach) ? breach.lastStep.map(story.until) : nil
+        let untilBreach = breach.lastStep.map(story.until) ?? story
         let recovery = derive(story.recoveryGuesses(from: breach), by: .witnesses)
         let boldest = recovery.filter { $0.story.volume > 0 && !$0.story.faults.isEmpty && $0.story.allowsRounds }
             .prefix(1)
@@ -79,10 +79,9 @@ package struct Candidate: Sendable {
             needsOrder ? ordered + short : short + ordered,
             // Where messages show the breach, an election is the likeliest cause, whatever has started it.
             derive(breach.messages.isEmpty ? [] : StoryDraw(profile, seed: "").elections, by: .usualRaces),
-            derive(story.isSeries ? (untilBreach ?? story).restartGuesses(profile) : [], by: .restarts),
+            derive(story.isSeries ? untilBreach.restartGuesses(profile) : [], by: .restarts),
             witnesses,
             derive(mayBeStaleLog ? StoryDraw(profile, seed: "").deposedLeaders : [], by: .backlog),
-            derive([untilBreach].compactMap(\.self), by: .untilBreach),
             // The mix is to blame only if neither version breaks the promise alone.
             (story.mixesVersions ? [.new, .old] : []).map { Candidate(story.alone($0, profile), by: strategies) },
             witnesses.first?.widenings(profile) ?? [],

@@ -14,8 +14,6 @@ package struct FileCensus: Sendable {
         package let count: Int
         /// How many writes had been acknowledged before the first.
         package let writes: Int
-        /// Which of these calls to crash at first, counted from 1.
-        package fileprivate(set) var target = 1
         /// The number of lives with such a call.
         package fileprivate(set) var lives = 0
 
@@ -32,22 +30,20 @@ package struct FileCensus: Sendable {
     /// - Parameters:
     ///   - counts: with times that count from the beginning of the story.
     ///   - aims: how often each trigger has fired. If the stored story rarely causes its call, this one replaces it.
-    ///   - wantsSecond: whether a cause should reach the second snapshot, if the nodes have taken one.
     package mutating func learn(
         _ counts: [(call: FileCall, count: Int, first: Duration)],
         from story: Story,
         _ history: History,
-        _ aims: Aims,
-        wantsSecond: Bool = true
+        _ aims: Aims
     ) {
         // Ignore the calls that follow the write after healing, because the traps are disarmed by then.
         let end = (history.calls + history.after).first { $0.step == nil && !$0.isRead }?.began
         for (call, count, first) in counts where first < end ?? .seconds(Int.max) {
-            var entry = Self.entry(for: call, count: count, first: first, story, history, wantsSecond: wantsSecond)
+            var entry = Self.entry(for: call, count: count, first: first, story, history)
             if let place = entries.firstIndex(where: { $0.call == call }) {
                 let known = entries.remove(at: place)
                 let works = aims.chance(of: call) >= 0.5
-                if works, known.size <= entry.size || known.target > 1 && entry.needsOnlyBurst { entry = known }
+                if works, known.size <= entry.size { entry = known }
                 entry.lives = known.lives
             }
             entry.lives += 1
@@ -58,27 +54,21 @@ package struct FileCensus: Sendable {
 
     /// If only writes have come before a call, the cause is a few more writes than those, one after the other. That repeats
     /// better than a story with faults and times.
-    private static func entry(
-        for call: FileCall,
-        count: Int,
-        first: Duration,
-        _ story: Story,
-        _ history: History,
-        wantsSecond: Bool
-    ) -> Entry {
+    private static func entry(for call: FileCall, count: Int, first: Duration, _ story: Story, _ history: History)
+        -> Entry
+    {
         let acknowledged = history.calls.filter { !$0.isRead && $0.isAcknowledged }
         let writes = acknowledged.count { $0.ended <= first }
         guard history.faults.allSatisfy({ $0.time.lowerBound > first }), let node = acknowledged.first?.step?.node,
             writes <= maxSingleWrites || story.volume > 0
         else { return Entry(call: call, cause: story, count: count, writes: writes) }
-        let reachesSecond = wantsSecond && count >= 2 * story.nodes && story.volume >= Volume.enough(for: 2 * writes)
         let requests =
             writes <= maxSingleWrites
             ? (1...writes + 2).map { ClientRequest(at: $0, value: "v\($0)", node: node, isAwaited: true) }
             : [
                 ClientRequest(
                     at: 0,
-                    burstOf: min(story.volume, Volume.enough(for: reachesSecond ? 2 * writes : writes)),
+                    burstOf: min(story.volume, Volume.enough(for: writes)),
                     node: node,
                     isAwaited: true
                 )
@@ -88,8 +78,7 @@ package struct FileCensus: Sendable {
             call: call,
             cause: cause,
             count: max(1, min(count, count * cause.writeCount / acknowledged.count)),
-            writes: writes,
-            target: reachesSecond && cause.volume > 0 ? story.nodes + 1 : 1
+            writes: writes
         )
     }
 

@@ -22,8 +22,6 @@ package enum Strategy: String, CaseIterable, Sendable {
     case crashRounds = "crash-rounds"
     /// A story that has caused a call on a file is played again, with a crash at that call.
     case fileCalls = "file-calls"
-    /// Crashes at the second snapshot of a burst, which also replaces the files of the first.
-    case secondSnapshot = "second-snapshot"
     /// Delays a file call before crashing at it. Other threads run on meanwhile, and other nodes reach the same call.
     case slowCalls = "slow-calls"
     /// Faults that have often been idle begin at a message instead, or are drawn less often.

@@ -199,8 +199,7 @@ final class Hunter {
         let calls = try life.cluster.fileCalls().map {
             ($0.call, $0.count, Duration.microseconds($0.first - life.storyStart))
         }
-        let wantsSecond = profile.strategies.contains(.secondSnapshot)
-        profile.files.learn(calls, from: life.story, life.history, profile.aims, wantsSecond: wantsSecond)
+        profile.files.learn(calls, from: life.story, life.history, profile.aims)
     }
 
     /// Looks for a refused write in the first life, and in each that has gone wrong. Otherwise a program that could not

@@ -186,8 +186,7 @@ extension StoryDraw {
     mutating func worstCase(at entry: FileCensus.Entry) -> Story {
         let kind = kindsAtFileCalls.first(where: \.kills) ?? kindsAtFileCalls[0]
         let takesAll = canTakeAll(kind)
-        let nth = entry.target > 1 && use(.secondSnapshot) ? entry.target : 1
-        let trigger = Fault.Trigger(entry.call, nth: nth, isAfter: kind.kills && profile.stopsAfterCalls)
+        let trigger = Fault.Trigger(entry.call, nth: 1, isAfter: kind.kills && profile.stopsAfterCalls)
         return story(causing: entry, kind, at: trigger, takesAll: takesAll, isSlow: takesAll && profile.nodes > 1)
     }
 

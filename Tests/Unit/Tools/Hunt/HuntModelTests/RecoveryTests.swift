@@ -293,18 +293,6 @@ private func probe(of count: Int) -> Story {
         for story in stories { #expect(try Story(parsing: story.text(comments: [])) == story) }
     }
 
-    @Test(arguments: [(3, 1), (6, 4)])
-    func theFirstCrashAimsAtTheSecondSnapshotIfThereWasOne(calls: Int, target: Int) throws {
-        var (census, history) = (FileCensus(), History())
-        history.calls = (1...1_500).map { write($0, from: $0, to: $0) }
-        let snapshot = FileCall(.rename, of: "snap")
-        census.learn([(snapshot, calls, .milliseconds(500))], from: probe(of: 1_500), history, Aims())
-        history.calls.removeLast(900)
-        census.learn([(snapshot, 3, .milliseconds(500))], from: probe(of: 600), history, Aims())
-        let entry = try #require(census.entries.first)
-        #expect(entry.target == target && (entry.cause.volume > 1_000) == (target > 1))
-    }
-
     @Test(arguments: [false, true])
     func aLargeBurstIsABetterCauseThanASmallOneWithAFault(comesFirst: Bool) {
         let kill = Fault(kind: .kill, at: 0, length: 5, titles: [.node(1)])
@@ -315,7 +303,7 @@ private func probe(of count: Int) -> Story {
         for (story, history) in comesFirst ? lives : lives.reversed() {
             census.learn([(FileCall(.rename, of: "snap"), 1, .seconds(1))], from: story, history, Aims())
         }
-        #expect(census.entries.map(\.cause) == [probe(of: 1_500)])
+        #expect(census.entries.map(\.cause.volume) == [1_500])
     }
 
     @Test func allRoundsTogetherStayWithinTheVolumeThatTheUserAllows() {

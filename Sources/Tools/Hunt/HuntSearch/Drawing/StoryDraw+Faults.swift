@@ -23,17 +23,18 @@ extension StoryDraw {
     mutating func fault(within span: Milliseconds) -> Fault {
         let kind = usefulKind()
         var fault = anyFault(kind, within: span)
-        // A series has so few requests that a fault of single messages rarely meets one by chance.
-        let needsAim = isSeries && [.direction, .directionOrAll].contains(kind.targets) && use(.aims)
         for _ in 1..<Self.maxDraws {
-            let isLikely = takes(chance: profile.aims.chance(ofEffectOf: fault))
-            if needsAim || !isLikely, case let aimed = aimedAtTraffic(fault, within: span), aimed != fault {
+            if takes(chance: profile.aims.chance(ofEffectOf: fault)) { break }
+            if case let aimed = aimedAtTraffic(fault, within: span), aimed != fault {
                 fault = aimed
                 break
             }
-            if isLikely { break }
             let other = anyFault(kind, within: span)
             if profile.aims.chance(ofEffectOf: other) >= profile.aims.chance(ofEffectOf: fault) { fault = other }
+        }
+        // A series has so few requests that a fault which acts on single messages rarely meets one by chance.
+        if isSeries, [.direction, .directionOrAll].contains(kind.targets), use(.aims) {
+            fault = aimedAtTraffic(fault, within: span)
         }
         profile.aims.doubt(fault)
         return fault

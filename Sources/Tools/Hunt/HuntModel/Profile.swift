@@ -142,7 +142,8 @@ package struct Profile: FaultProfile {
 
     /// Returns about how long a life takes, if the nodes have to start for each round of its story.
     package func duration(of story: Story) -> Duration {
-        (startTime + volume.duration(ofBurst: story.volume)) * story.rounds + .milliseconds(story.unrolled.end)
+        let round = startTime + volume.duration(ofBurst: story.volume) + volume.readTimePerWrite * story.volume
+        return round * story.rounds + .milliseconds(story.unrolled.end)
     }
 
     package var waits: Waits {

@@ -21,6 +21,8 @@ package struct Volume: Sendable {
     /// The number of such lives that have ended.
     package private(set) var probes = 0
     private var writesPerSecond: Double?
+    /// How much each write adds to the time of reading all nodes. With a key for each write, that can exceed the burst's time.
+    package private(set) var readTimePerWrite = Duration.zero
 
     package init(wanted: Int? = nil) {
         self.wanted = wanted
@@ -54,6 +56,8 @@ package struct Volume: Sendable {
         probes += 1
         tested = max(tested, story.volume)
         writesPerSecond = Double(written) / max(0.001, history.burstTime.seconds)
+        readTimePerWrite =
+            (History.period(of: history.after).map { $0.upperBound - $0.lowerBound } ?? .zero) / story.volume
     }
 
     package var allowsBursts: Bool { !sizes.isEmpty }

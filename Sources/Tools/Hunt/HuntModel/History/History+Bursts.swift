@@ -18,7 +18,7 @@ extension History {
         Dictionary(grouping: calls.filter(\.isOfBurst), by: \.step).values.sorted(on: \.[0].began)
     }
 
-    private static func period(of calls: [Call]) -> ClosedRange<Duration>? {
+    static func period(of calls: [Call]) -> ClosedRange<Duration>? {
         calls.map(\.began).min().map { $0...(calls.map(\.ended).max() ?? $0) }
     }
 

@@ -241,6 +241,16 @@ private func probe(of count: Int) -> Story {
         #expect(next(Volume(wanted: 0)) == nil)
     }
 
+    @Test func slowReadsCountTowardsTheTimeOfALife() {
+        var profile = Profile(nodes: 3, settle: .seconds(1))
+        var history = life(writing: 250)
+        history.after.append(
+            Call(.read, key: "k1", node: "node-2", time: .seconds(2) ... .seconds(7), history.after[0].answer)
+        )
+        profile.volume.learn(from: history, of: probe(of: 250))
+        #expect(profile.duration(of: probe(of: 500)) == .seconds(2 + 10))
+    }
+
     @Test func readsInPagesLimitTheBursts() {
         var volume = Volume()
         volume.learn(from: life(writing: 250, showing: 100), of: probe(of: 250))

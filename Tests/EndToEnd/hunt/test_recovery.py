@@ -104,7 +104,8 @@ class TestBursts:
     def test_rounds_end_with_the_one_from_which_the_node_does_not_recover(self, journal, never):
         store = journal(10_000, more=never)
         store.write("journal.py", (store.folder / "journal.py").read_text().replace("def compact", "assert len(values) < 50\ndef compact"))
-        steps = store.finding("rounds 20", "0ms write 30 values at node-1 and wait", "1ms kill for 20ms", nodes=1)["steps"]
+        store.story("rounds 20", "0ms write 30 values at node-1 and wait", "1ms kill for 20ms", nodes=1)
+        steps = store.report(*AGAIN, code=BROKEN)["stories"][0]["steps"]
         assert steps[0].startswith("in round 2 of 20, clients write 30 values") and len(steps) <= 5
         assert len(store.history()["faults"]) == 2
 
@@ -226,6 +227,15 @@ class TestFindings:
         [story] = json.loads(result.stdout)["stories"]
         assert (story["faults"], story["folders"]) == (1, None) and "folders were not kept" in result.stderr
         assert result.stderr.endswith("1.story\n2.html\n2.json\n2.story\n")
+
+    def test_shrinking_a_saved_story_does_not_mistake_a_late_value_for_a_lost_one(self, journal):
+        store = journal(10_000, "drops-one")
+        store.promises(requests=REQUESTS, settle="6s", more=COMPACT)
+        source = (store.folder / "journal.py").read_text().replace("values[value] = None", "values[value] = time.time() + 3 * (value == 'v1')")
+        store.write("journal.py", source.replace("list(values)", "[value for value in values if values[value] < time.time()]"))
+        store.story("0ms write v1 at node-1 and wait", "50ms command compact node-1", nodes=1)
+        output = store.run("hunt", "again", "1", "--shrink", code=BROKEN).stdout
+        assert set(re.findall(r"([\d.]+) s (?:later|after all is healed)", output)) == {"6"}
 
     def test_a_saved_story_is_shrunk_into_a_new_one(self, journal):
         store = journal(10_000, "drops-one", more=COMPACT)

@@ -83,7 +83,7 @@ package struct Profile: FaultProfile {
     /// How long a new leader has taken, if that was longer than the usual faults.
     package private(set) var slowFailover: Duration?
     /// The longest time in which nothing changed, and after which the nodes still came to agree.
-    private var longestLull = Duration.zero
+    package var longestLull = Duration.zero
 
     package init(nodes: Int, settle: Duration) {
         self.nodes = nodes

@@ -102,6 +102,8 @@ struct HuntSetup {
         profile.roundTrip = cluster.slowestRoundTrip(among: Array(cluster.nodeNumbers.prefix(cluster.nodes + joins)))
         profile.oldVersion = oldVersion
         profile.strategies.subtract(omittedStrategies ?? [])
+        // Without a search, no life shows how long correct nodes may lag, so shortened waits would accuse slow ones.
+        if invocation.arguments.has(Hunt.shrink) { profile.longestLull = plan.settle }
         return profile
     }
 

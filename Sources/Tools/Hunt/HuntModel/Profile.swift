@@ -140,7 +140,7 @@ package struct Profile: FaultProfile {
         tempos.last { .milliseconds($0) <= time } ?? tempos[0]
     }
 
-    /// Returns about how long a life takes, if the nodes have to start for each round of its story.
+    /// Estimates how long a life of this story takes. Assumes that the nodes restart in each round.
     package func duration(of story: Story) -> Duration {
         let round = startTime + volume.duration(ofBurst: story.volume) + volume.readTimePerWrite * story.volume
         return round * story.rounds + .milliseconds(story.unrolled.end)

@@ -32,8 +32,8 @@ extension Hunt {
         }
         if mayBeSlow, report.stories[0].trial.breaches == 1 {
             report.notes.append(
-                "this story broke the promise only once, and all processors were busy at the first breach, so the nodes "
-                    + "may only have been slow; repeat the story on an idle machine, or raise `settle`"
+                "this story broke the promise only once. All processors were busy at the first breach, which can make "
+                    + "correct nodes too slow. Repeat the story on an idle machine, or raise `settle`"
             )
         }
         if report.stories[0].story.faults.isEmpty { report.notes.append("the promise breaks even without any fault") }

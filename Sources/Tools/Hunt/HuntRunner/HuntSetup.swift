@@ -102,7 +102,7 @@ struct HuntSetup {
         profile.roundTrip = cluster.slowestRoundTrip(among: Array(cluster.nodeNumbers.prefix(cluster.nodes + joins)))
         profile.oldVersion = oldVersion
         profile.strategies.subtract(omittedStrategies ?? [])
-        // Without a search, no life shows how long correct nodes may lag, so shortened waits would accuse slow ones.
+        // `--shrink` waits for all of `settle`, because only a search measures how long correct nodes can lag.
         if invocation.arguments.has(Hunt.shrink) { profile.longestLull = plan.settle }
         return profile
     }

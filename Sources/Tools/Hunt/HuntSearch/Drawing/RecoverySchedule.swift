@@ -78,7 +78,7 @@ struct RecoverySchedule: Sendable {
             credit += profile.duration(of: story)
         }
         var attempt = Attempt(story, for: .search, by: draw.used)
-        // A story in rounds cannot serve as the cause of a call.
+        // Do not count the calls of a story with rounds: the search would replay only one round to cause them again.
         attempt.countsFileCalls =
             story.rounds == 1 && profile.canTrapFileCalls
             && (story.volume > 0 || wantsFileCalls(profile))
@@ -137,7 +137,7 @@ struct RecoverySchedule: Sendable {
             case .call: interruption(&draw, withBurst: true)
             case .deposedLeader where draw.canDeposeLeader && !profile.files.thresholds.isEmpty:
                 draw.deposedLeader(duringBurstOf: count)
-            // Crashes in rounds get the turns that a deposed leader cannot use, and half of the random ones.
+            // Play crash rounds if the case above does not apply, and in every second turn of a random story.
             case .deposedLeader,
                 .any where !turns.large.isMultiple(of: 2):
                 draw.crashRounds(within: time * Self.maxShareOfRounds)

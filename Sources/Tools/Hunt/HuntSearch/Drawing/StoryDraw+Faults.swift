@@ -40,8 +40,10 @@ extension StoryDraw {
         return fault
     }
 
-    /// Returns a link fault that is more likely to meet traffic: it begins at the next message, on that message's link, and
-    /// hits the largest share. A random link is often silent, like the one between two followers.
+    /// Returns a variant of a link fault that is more likely to affect a message.
+    ///
+    /// A random link is often silent, like the one between two followers. So the variant waits for the next message, and
+    /// acts on its link. A fault with a percentage gets the highest one, and a race holds messages of every type.
     private func aimedAtTraffic(_ fault: Fault, within span: Milliseconds) -> Fault {
         guard !fault.kind.isOfNode, profile.canTrigger, profile.census.hasMessages else { return fault }
         var aimed = fault
@@ -49,7 +51,7 @@ extension StoryDraw {
         if let amount = fault.kind.amount, amount.isShare {
             aimed.amount = amount.choices(span, profile).reduce(0, max)
         }
-        // A stale read has to know its node in advance, and brings its own write.
+        // Keep the nodes if the episode will read from one of them. Its write before that read causes traffic anyway.
         guard fault.trigger == nil, fault.race == nil, !allowsStaleRead(during: fault) else { return aimed }
         aimed.trigger = Fault.Trigger(from: fault.titles.first == .leader ? .leader : nil, timeout: 2 * span)
         aimed.titles = Array([.sender, .receiver].prefix(fault.titles.count))

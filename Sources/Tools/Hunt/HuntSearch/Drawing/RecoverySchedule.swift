@@ -23,9 +23,10 @@ struct RecoverySchedule: Sendable {
     /// The small stories take turns. Without known calls on files, the turn of a call goes to a usual story.
     private enum SmallTurn: CaseIterable { case reboot, call, callOrElseReboot }
     /// A search has time for few bursts, so they take turns too, instead of leaving it to chance which ones are played.
-    private enum LargeTurn: CaseIterable { case deposedLeader, call, any }
+    private enum LargeTurn { case deposedLeader, call, crashRounds, any }
+    private static let largeTurns: [LargeTurn] = [.deposedLeader, .call, .any, .deposedLeader, .call, .crashRounds]
     /// Once a burst has caused a snapshot, so many stories get a larger share of the time.
-    private static let firstAtSnapshot = (stories: 6 * LargeTurn.allCases.count, share: 3)
+    private static let firstAtSnapshot = (stories: 3 * largeTurns.count, share: 3)
 
     private let seed: UInt64
     /// The length of the search. With two versions, two short searches come before the long one.
@@ -128,7 +129,7 @@ struct RecoverySchedule: Sendable {
             return rollout.retimed { $0 + 1 }.changed { $0.requests += burst }
         }
         defer { turns.large += 1 }
-        var turn = LargeTurn.allCases[turns.large % LargeTurn.allCases.count]
+        var turn = Self.largeTurns[turns.large % Self.largeTurns.count]
         // Each call of a snapshot gets a crash before any burst with random faults is played.
         let hasUntriedCall = profile.files.entries.contains { $0.needsOnlyBurst && triesOfCalls[$0.call] == nil }
         if hasUntriedCall, wantsFileCalls(profile), turn != .deposedLeader || !draw.canDeposeLeader { turn = .call }
@@ -137,10 +138,7 @@ struct RecoverySchedule: Sendable {
             case .call: interruption(&draw, withBurst: true)
             case .deposedLeader where draw.canDeposeLeader && !profile.files.thresholds.isEmpty:
                 draw.deposedLeader(duringBurstOf: count)
-            // Play crash rounds if the case above does not apply, and in every second turn of a random story.
-            case .deposedLeader,
-                .any where !turns.large.isMultiple(of: 2):
-                draw.crashRounds(within: time * Self.maxShareOfRounds)
+            case .deposedLeader, .crashRounds: draw.crashRounds(within: time * Self.maxShareOfRounds)
             case .any: nil
             }
         return story ?? (profile.kinds.isEmpty ? nil : draw.story(aroundBurstOf: count))
